@@ -224,13 +224,14 @@ public sealed class CallbackTests
     [Fact]
     public async Task What_the_application_does_not_get_leaves_one_warning_for_each_reason()
     {
-        await using var node = TestNode.Start("node", configure: s => s with
+        await using var node = TestNode.Start("node", "akka.loglevel = INFO", s => s with
         {
             MaxMessageSize = 1024, MaxLag = 2048, Capacity = 1, ListenerBatch = 1, EventBuffer = 16,
         });
-        var warnings = new ConcurrentQueue<string>();
+        var (warnings, notes) = (new ConcurrentQueue<string>(), new ConcurrentQueue<string>());
         node.System.EventStream.Subscribe(
             node.System.ActorOf(Props.Create(() => new Lines(warnings))), typeof(Warning));
+        node.System.EventStream.Subscribe(node.System.ActorOf(Props.Create(() => new Lines(notes))), typeof(Info));
         int Count(string text) => warnings.Count(line => line.Contains(text, StringComparison.Ordinal));
 
         // Nobody looks at these answers.
@@ -252,8 +253,11 @@ public sealed class CallbackTests
 
         await node.Flood.LeaveAsync().Soon();
         for (var i = 0; i < 5; i++) node.Flood.Append("too late");
-        await Eventually.Holds(() => Count("An append was rejected") == 3, "so are appends after the end");
-        Assert.Equal((1, 1), (Count("is too slow"), Count("cannot decode")));
+        // Services that go on until the end are usual: that is told, and is no alarm.
+        await Eventually.Holds(
+            () => notes.Count(line => line.Contains("An append was rejected", StringComparison.Ordinal)) == 1,
+            "so are appends after the end");
+        Assert.Equal((2, 1, 1), (Count("An append was rejected"), Count("is too slow"), Count("cannot decode")));
     }
 
     private sealed class Lines(ConcurrentQueue<string> lines) : UntypedActor
