@@ -112,6 +112,7 @@ internal sealed partial class Oracle
             Whole = _whole.ToFigures(),
             SecondHalf = _secondHalf.ToFigures(),
             ValueCrossings = _valueCrossings,
+            LongestWait = TimeSpan.FromMicroseconds(world.Network.LongestWait),
             Times = _times,
             PeakLogMessages = _peakMessages,
             PeakLogBytes = _peakBytes,

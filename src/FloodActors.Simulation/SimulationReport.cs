@@ -107,6 +107,11 @@ public sealed record SimulationReport
     /// </summary>
     internal long ValueCrossings { get; init; }
 
+    /// <summary>
+    /// The longest time that anything waited for the line between two regions, such as a heartbeat would.
+    /// </summary>
+    internal TimeSpan LongestWait { get; init; }
+
     /// <summary>When each message arrived, to compare runs.</summary>
     internal DeliveryTimes? Times { get; init; }
 

@@ -71,7 +71,7 @@ public sealed class FoundByTheSimulatorPromptTests
         var sent = new List<Frame>();
         var window = new SendWindow(_ => { }) { Limit = 512 << 10 };
         var recovery = new LossRecovery(window, new FloodSettings(), sent.Add);
-        window.Add(new Frame(1, 1, default, false, 0, 100), now: 0);
+        window.Add(new Frame(1, 1, default, false, 0, 100), fullFrame: 60_000, now: 0);
         foreach (var now in new[] { 1000, 3000 }) Assert.Null(recovery.Tick(now));
         Assert.Equal(2, sent.Count);
         for (var i = 0; i < frames; i++) recovery.PeerIsBusy(bytes: 60_000, isRepeated: false, now: 4900);

@@ -41,8 +41,8 @@ public sealed class LargeMessagesTests
     }
 
     /// <summary>
-    /// A frame takes nearly as long as <c>peer-timeout</c>, and is sent again meanwhile: the next one waits behind the
-    /// copies. Random schedules have no line that is so slow for its timeout.
+    /// The smallest frame takes nearly as long as <c>peer-timeout</c>, and is sent again meanwhile: the next one waits
+    /// behind the copies. Random schedules have no line that is so slow for its timeout.
     /// </summary>
     [Fact]
     public void A_link_that_takes_a_slow_line_for_a_broken_one_is_found()
@@ -50,8 +50,8 @@ public sealed class LargeMessagesTests
         var options = new SimulationOptions
         {
             Topology = Topology.Line(2),
-            Network = new NetworkConditions { BytesPerSecond = 1500, Latency = TimeSpan.FromMilliseconds(20) },
-            Appends = [.. Enumerable.Range(0, 3).Select(i => new SimulatedAppend(5 * Second, 0, 300_000, i))],
+            Network = new NetworkConditions { BytesPerSecond = 1000, Latency = TimeSpan.FromMilliseconds(20) },
+            Appends = [.. Enumerable.Range(0, 3).Select(i => new SimulatedAppend(5 * Second, 0, 30_000, i))],
             Limit = TimeSpan.FromHours(1),
         };
         Assert.Empty(Simulator.Run(options).Verify().LinkEnds);

@@ -334,6 +334,8 @@ internal sealed class LinkState : IDisposable
     /// </summary>
     private bool Greeted(LinkMessage message)
     {
+        // Frames may find the line full from the first one on. Of several greetings nobody knows which is answered.
+        if (_greetings == 1) _sending.Pace.RoundTrip(Now - _started, isProbe: true, Now);
         if (IsDialler)
         {
             switch (message)

@@ -34,7 +34,7 @@ internal sealed class LossRecovery(SendWindow window, FloodSettings settings, Ac
     private long _resentTo; // frames that seem lost were sent again up to here
     private long _lostTo; // and are to be up to here
     private int _resends; // so many at a time
-    private long _pace; // milliseconds that the last frame took that was sent once, after the one before it
+    private long _pace; // milliseconds that the last frame took that was sent once
     private int _backoff;
     private int _sends; // of the oldest frame that has not arrived
     private long _passedAt; // when frames were last seen to get through; at first, when that one was sent
@@ -136,7 +136,8 @@ internal sealed class LossRecovery(SendWindow window, FloodSettings settings, Ac
             _isProbing = false;
             window.Arrive(upTo);
             // If a frame was sent twice, nobody knows which copy was acknowledged, nor how long that took.
-            if (!window[upTo].IsResent) (_backoff, _pace) = (0, now - _passedAt);
+            // On a line that others share, the frames of a link come together, and the next ones as much later again.
+            if (!window[upTo].IsResent) (_backoff, _pace) = (0, now - Math.Min(_passedAt, window[upTo].SentAt));
             FramesPass(now);
         }
         else if (reason is AckReason.Repeated)

@@ -15,13 +15,19 @@ internal struct SentFrame
 
     public bool IsResent;
 
-    /// <summary>Whether nothing else was in flight, and it asked for an acknowledgement.</summary>
-    public bool IsFresh;
+    /// <summary>Whether it asked to be acknowledged at once.</summary>
+    public bool AsksForAnswer;
 
-    /// <summary>Bytes that had left the window by then.</summary>
-    public long FreedBytes;
+    /// <summary>Bytes that were in flight when it was sent, with its own.</summary>
+    public int InFlight;
 
-    /// <summary>When the last of them did, or the window began to fill.</summary>
+    /// <summary>Bytes that might be.</summary>
+    public int Window;
+
+    /// <summary>Whether there was no room for a full frame after it.</summary>
+    public bool FillsWindow;
+
+    /// <summary>When a frame had last left the window by then, or the window began to fill.</summary>
     public long FreedAt;
 }
 
@@ -35,19 +41,17 @@ internal sealed class SendWindow(Action<Frame> arrived)
     /// <summary>The most frames in flight; a power of two. It bounds the mailbox of the other end.</summary>
     internal const int MaxFrames = 256;
 
-    /// <summary>Frames that were sent within this come out of the line one right after the other.</summary>
-    private const long TogetherMs = 1;
-
     private SentFrame[] _sent = new SentFrame[4];
-    private long _freedBytes;
     private long _freedAt;
-    private long _freedSentAt; // when the last of them was sent
 
     /// <summary>The most bytes that may ever be in flight.</summary>
     public int Limit { get; set; }
 
     /// <summary>What the path of the link carries.</summary>
     public SendPace Pace { get; } = new();
+
+    /// <summary>Bytes that may be in flight now.</summary>
+    public int Allowed => (int)Math.Min(Pace.Window, Limit);
 
     /// <summary>Bytes that are.</summary>
     public int Bytes { get; private set; }
@@ -72,18 +76,20 @@ internal sealed class SendWindow(Action<Frame> arrived)
     /// <summary>A frame in the window, or one of the last before it.</summary>
     public ref SentFrame this[long number] => ref _sent[number & (_sent.Length - 1)];
 
-    public void Add(Frame frame, long now)
+    /// <summary>A frame is sent.</summary>
+    /// <param name="frame">The frame.</param>
+    /// <param name="fullFrame">Bytes of a full one.</param>
+    /// <param name="now">Milliseconds of the monotonic clock.</param>
+    public void Add(Frame frame, int fullFrame, long now)
     {
         if (Frames == _sent.Length) Grow();
-        var isFirst = Bytes == 0;
-        if (isFirst) _freedAt = now;
-        this[Next] = new SentFrame
-        {
-            Frame = frame, Size = frame.Size, SentAt = now, IsFresh = isFirst && frame.Push,
-            FreedBytes = _freedBytes, FreedAt = _freedAt,
-        };
+        if (Bytes == 0) _freedAt = now;
         Bytes += frame.Size;
-        Next++;
+        this[Next++] = new SentFrame
+        {
+            Frame = frame, Size = frame.Size, SentAt = now, AsksForAnswer = frame.Push, InFlight = Bytes,
+            Window = Allowed, FillsWindow = Bytes + fullFrame > Allowed, FreedAt = _freedAt,
+        };
     }
 
     public void Arrive(long upTo)
@@ -104,14 +110,10 @@ internal sealed class SendWindow(Action<Frame> arrived)
         if (upTo <= Freed) return;
         var before = Bytes;
         for (; Freed < upTo; Freed++) Bytes -= this[Freed + 1].Size;
+        _freedAt = now;
         ref var last = ref this[upTo];
-        // Otherwise the time between two is the flood's, which had nothing to send.
-        var isOfLine = last.SentAt - _freedSentAt <= TogetherMs || FullAt >= last.SentAt;
-        if (last.SentAt < _freedAt && isOfLine) Pace.Followed(before - Bytes, now - _freedAt);
-        (_freedBytes, _freedAt, _freedSentAt) = (_freedBytes + before - Bytes, now, last.SentAt);
-        if (last.IsResent) return;
-        Pace.RoundTrip(now - last.SentAt, last.Size, last.IsFresh);
-        if (FullAt >= last.SentAt) Pace.Carried(_freedBytes - last.FreedBytes, now - last.FreedAt, now);
+        // Of a frame that was sent twice nobody knows which copy was answered.
+        if (!last.IsResent) Pace.Freed(last, before - Bytes, wasFull: FullAt >= last.SentAt, now);
     }
 
     private void Grow()

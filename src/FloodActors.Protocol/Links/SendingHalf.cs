@@ -31,10 +31,10 @@ internal sealed class SendingHalf
     private const long CloselyMs = 20;
 
     /// <summary>
-    /// On a slow link a frame is as small as this, so that it does not hold up others. Smaller ones cost more than they
-    /// carry.
+    /// While the path decides how large the window is, each such part of it is acknowledged at once: so the line never
+    /// runs empty, and the link learns what it carries.
     /// </summary>
-    private const int LeastFrame = 4 << 10;
+    private const int Parts = 4;
 
     private readonly LinkState _link;
     private readonly ILinkOutput _output;
@@ -49,6 +49,7 @@ internal sealed class SendingHalf
     private long _lastPosition; // the flood's log was passed to the link up to here
     private long _ackedReported;
     private long _pushed; // the last frame that requested an acknowledgement
+    private int _unpushedBytes; // of those after it that are in flight
     private bool _confirm;
     private long _sentAt; // the last frame
     private bool _asked;
@@ -106,6 +107,7 @@ internal sealed class SendingHalf
             _pending.Enqueue(new Pending(records[i], i == records.Length - 1 ? upTo : 0));
         }
         _pendingBytes += bytes;
+        _window.Pace.GoOn(_link.Now);
         _lastBatchWasFull = bytes >= FullFrame;
         Continue();
     }
@@ -123,20 +125,10 @@ internal sealed class SendingHalf
         }
     }
 
-    /// <summary>Bytes that may be in flight now.</summary>
-    private int Limit
-    {
-        get
-        {
-            var window = _window.Pace.Window;
-            // Of the smallest frames a second one would never fit, and nobody would learn that the path takes it.
-            if (window >= LeastFrame * 5 / 4) window = Math.Max(window, 2 * LeastFrame);
-            return (int)Math.Clamp(window, Math.Min(LeastFrame, _window.Limit), _window.Limit);
-        }
-    }
+    /// <summary>Bytes of a full frame. On a slow line it is small, so that it does not hold up others.</summary>
+    private int FullFrame => Math.Min(_link.FrameLimit, Math.Max(SendPace.Least, Math.Min(Part, _window.Limit / 2)));
 
-    /// <summary>Bytes of a full frame.</summary>
-    private int FullFrame => Math.Min(_link.FrameLimit, Math.Max(LeastFrame, Limit / 2));
+    private int Part => (int)(_window.Pace.Window / Parts);
 
     /// <summary>Sends what can be sent, and shows demand for more.</summary>
     public void Continue()
@@ -171,6 +163,8 @@ internal sealed class SendingHalf
             (AckedPosition, _takenBytes) = (handed.Position, handed.Bytes);
             _untaken.Dequeue();
         }
+        // Frames need not end where batches do.
+        if (confirmed.Taken == _window.Freed) _takenBytes = _sentBytes - _window.Bytes;
         if (!_link.IsUp) return;
         _recovery.Continue(reason, _link.Now);
         Continue();
@@ -194,7 +188,7 @@ internal sealed class SendingHalf
                 _output.WakeAt(_sentAt + GatherMs);
                 break;
             }
-            if (_window.Bytes > 0 && _window.Bytes + Math.Min(_pendingBytes, FullFrame) > Limit)
+            if (_window.Bytes > 0 && _window.Bytes + Math.Min(_pendingBytes, FullFrame) > _window.Allowed)
             {
                 _window.IsFull(_link.Now);
                 break;
@@ -213,7 +207,7 @@ internal sealed class SendingHalf
             _untaken.Enqueue((_window.Next, position, _sentBytes));
         }
         if (_window.HasAllArrived) _recovery.FramesPass(_link.Now);
-        _window.Add(frame, _link.Now);
+        _window.Add(frame, FullFrame, _link.Now);
         _sentAt = _link.Now;
         _link.Send(frame);
     }
@@ -261,16 +255,18 @@ internal sealed class SendingHalf
     }
 
     /// <summary>
-    /// Whether the next frame requests an acknowledgement: because there is no room for a full one after it, or because
-    /// somebody waits for it.
+    /// Whether the next frame requests an acknowledgement: because there is no room for a full one after it, because it
+    /// ends a part of the window, or because somebody waits for it.
     /// </summary>
     private bool Push(int size)
     {
-        var push = _window.Bytes + size + FullFrame > Limit || _window.Frames + 1 >= SendWindow.MaxFrames
+        _unpushedBytes = Math.Min(_unpushedBytes, _window.Bytes) + size;
+        var push = _window.Bytes + size + FullFrame > _window.Allowed || _window.Frames + 1 >= SendWindow.MaxFrames
+            || _unpushedBytes >= Part * 3 / 4 // a full frame of whole records is a little less than a part
             || (_pending.Count == 0
                 && (_confirm || (_window.Next - _pushed >= SmallFramesPerAck && FollowsClosely)));
         if (!push) return false;
-        _pushed = _window.Next;
+        (_pushed, _unpushedBytes) = (_window.Next, 0);
         if (_pending.Count == 0) _confirm = false;
         return true;
     }
@@ -283,7 +279,7 @@ internal sealed class SendingHalf
     private void AskForMore()
     {
         if (!_link.IsUp) return;
-        var room = Limit - InFlight;
+        var room = _window.Allowed - InFlight;
         if (room < FullFrame && _lastBatchWasFull) _window.IsFull(_link.Now);
         var hasRoom = !_asked && room >= FullFrame && _window.Frames < SendWindow.MaxFrames;
         if (hasRoom && !_lastBatchWasFull && IsGathering)

@@ -64,7 +64,7 @@ public sealed class GrowingWindowTests
             pairs.Add(Linked(latency: 100, shared, seed: i));
             if (i == 0) pairs[i].Left.ToSend(4_000, Size, Size);
             else pairs[i].Left.ToSendLike(pairs[0].Left);
-            pairs[i].RunUntil(() => pairs[i].Left.Link.Window > 3 << 20, TimeSpan.FromSeconds(2));
+            pairs[i].RunUntil(() => pairs[i].Left.Link.Window > 3 << 20, TimeSpan.FromSeconds(3));
             pairs[i].Right.HoldsAll = true;
             pairs[i].Run(TimeSpan.FromSeconds(2));
         }
@@ -131,8 +131,8 @@ public sealed class GrowingWindowTests
     private static double Share(LinkPair pair)
     {
         const int seconds = 2;
-        pair.Left.ToSend(5 * seconds * 1000 * Millisecond / Size / 2, Size, Size);
-        pair.Run(TimeSpan.FromSeconds(2));
+        pair.Left.ToSend(3 * seconds * 1000 * Millisecond / Size, Size, Size);
+        pair.Run(TimeSpan.FromSeconds(3));
         var before = pair.Right.Received.Count;
         pair.Run(TimeSpan.FromSeconds(seconds));
         return (pair.Right.Received.Count - before) * (double)Size / (seconds * 1000 * Millisecond);

@@ -59,12 +59,9 @@ public sealed class HostileLinkTests : ILinkOutput
     [Fact]
     public void A_peer_that_lives_and_takes_nothing_is_not_sent_its_window_again_and_again()
     {
-        var records = Enumerable.Range(0, 200)
-            .Select(i => new LinkRecord(LinkSamples.Message(new byte[5000], new MessageId(7, (ulong)i)))).ToArray();
-        _link.OnRecords(records, records.Length, 4);
+        FillWindow();
         var window = _sent.OfType<Frame>().Sum(frame => frame.Size);
-        // As much as is sent before the path is known.
-        Assert.InRange(window, 100_000, 130_000);
+        Assert.InRange(window, 100_000, _settings.Window);
         // It shows signs of life until the link gives it up.
         for (long now = 250; _ended is null && now < 120_000; now += 250)
         {
@@ -78,15 +75,13 @@ public sealed class HostileLinkTests : ILinkOutput
     [Fact]
     public void What_was_lost_is_sent_again_as_fast_as_it_gets_through_when_the_peer_is_there_again()
     {
-        var records = Enumerable.Range(0, 200)
-            .Select(i => new LinkRecord(LinkSamples.Message(new byte[5000], new MessageId(7, (ulong)i)))).ToArray();
-        _link.OnRecords(records, records.Length, 4);
+        FillWindow();
         var frames = _sent.OfType<Frame>().Count();
         _sent.Clear();
         _link.Tick(4 + _settings.ResendTimeoutMs);
-        Assert.Equal(1, Assert.Single(_sent.OfType<Frame>()).Seq);
+        Assert.Equal(2, Assert.Single(_sent.OfType<Frame>()).Seq);
         List<int> rounds = [];
-        for (var arrived = 1L; arrived < frames; arrived = _sent.OfType<Frame>().Last().Seq)
+        for (var arrived = 2L; arrived < frames; arrived = _sent.OfType<Frame>().Last().Seq)
         {
             var before = _sent.Count;
             var confirmed = new Confirmed(arrived, 0, 0);
@@ -95,16 +90,14 @@ public sealed class HostileLinkTests : ILinkOutput
         }
         Assert.Equal([1, 2, 4], rounds.Take(3));
         Assert.Equal(
-            Enumerable.Range(1, frames).Select(i => (long)i),
+            Enumerable.Range(2, frames - 1).Select(i => (long)i),
             _sent.OfType<Frame>().Select(frame => frame.Seq));
     }
 
     [Fact]
     public void What_was_not_lost_is_not_sent_again()
     {
-        var records = Enumerable.Range(0, 200)
-            .Select(i => new LinkRecord(LinkSamples.Message(new byte[5000], new MessageId(7, (ulong)i)))).ToArray();
-        _link.OnRecords(records, records.Length, 4);
+        FillWindow();
         _sent.Clear();
         _link.On(new Ack(LinkSamples.Session, new Confirmed(1, 0, 0), AckReason.Missing), 5);
         Assert.Equal([2], _sent.OfType<Frame>().Select(frame => frame.Seq));
@@ -227,9 +220,18 @@ public sealed class HostileLinkTests : ILinkOutput
     [Fact]
     public void Asking_again_and_again_for_the_same_frames_does_not_make_us_send_them_again_and_again()
     {
-        _link.OnRecords([new LinkRecord(LinkSamples.Message(new byte[8000]))], 1, 4);
+        _link.OnRecords([new LinkRecord(LinkSamples.Message(new byte[3000]))], 1, 4);
         for (var i = 0; i < 1000; i++) _link.On(new Ack(LinkSamples.Session, default, AckReason.Missing), 5);
         Assert.InRange(_sent.OfType<Frame>().Count(), 1, 2);
+    }
+
+    /// <summary>The first frame is taken at once, so the path is known to be fast. Many more follow.</summary>
+    private void FillWindow()
+    {
+        var records = Enumerable.Range(0, 200)
+            .Select(i => new LinkRecord(LinkSamples.Message(new byte[5000], new MessageId(7, (ulong)i)))).ToArray();
+        _link.OnRecords(records, records.Length, 4);
+        _link.On(new Ack(LinkSamples.Session, new Confirmed(1, 1, 1), AckReason.Due), 4);
     }
 
     private static LinkMessage Raw(long seq, byte[] records) => LinkCodec.DecodeFrame(

@@ -31,10 +31,75 @@ public sealed class LinkPaceTests
         for (var i = 0; i < 100; i++)
         {
             pair.Run(TimeSpan.FromMilliseconds(100));
-            // What is sent before anything is known takes a second.
-            Assert.InRange(pair.Right.BusyUntil - pair.Now, long.MinValue, i < 20 ? 1100 : 500);
+            Assert.InRange(pair.Right.BusyUntil - pair.Now, long.MinValue, 500);
         }
-        Assert.InRange(pair.Right.Received.Count, 100, 130);
+        Assert.InRange(pair.Right.Received.Count, 115, 130);
+    }
+
+    /// <summary>Each seed is another line, and another time at which the receiver stands still.</summary>
+    [Fact]
+    public void Whatever_the_line_is_and_whenever_answers_are_late_a_link_fills_it_soon_after()
+    {
+        for (var seed = 0; seed < 50; seed++)
+        {
+            var random = new Random(seed);
+            var (latency, rate) = (Draw(random, 1, 600), Draw(random, 20_000, 1_000_000));
+            var size = Draw(random, rate / 500, rate / 10);
+            var pair = Linked(new FloodSettings { Window = 4 << 20 }, latency, rate);
+            pair.Left.ToSend(50 * rate / size, size, size);
+            for (var stalls = 3; stalls > 0; stalls--)
+            {
+                pair.Right.Slow = true;
+                pair.Run(TimeSpan.FromMilliseconds(random.Next(4000)));
+                pair.Right.Slow = false;
+                pair.Run(TimeSpan.FromMilliseconds(Draw(random, 1, 3000)));
+            }
+            pair.Run(TimeSpan.FromMilliseconds(1000 + (15 * 2 * latency)));
+            var share = Share(pair, size);
+            Assert.True(share > 0.8, $"seed {seed}: {share:P0} of {rate} B/s, {latency} ms away, {size} B each");
+        }
+
+        static int Draw(Random random, int least, int most) =>
+            (int)(least * Math.Pow((double)most / least, random.NextDouble()));
+    }
+
+    [Theory, InlineData(150), InlineData(300)]
+    public void A_path_that_has_become_longer_is_filled_again(int latency)
+    {
+        const int rate = 1_000_000, size = 10_000;
+        var pair = Linked(new FloodSettings { Window = 4 << 20 }, latency: 10, rate);
+        pair.Left.ToSend(4000, size, size);
+        pair.Run(TimeSpan.FromSeconds(2));
+        pair.Latency = latency;
+        pair.Run(TimeSpan.FromSeconds(25));
+        Assert.InRange(Share(pair, size), 0.85, 1.05);
+    }
+
+    [Fact]
+    public void A_short_and_fast_path_has_its_window_after_one_answer_and_keeps_it_over_a_pause()
+    {
+        var pair = Linked(new FloodSettings(), latency: 0, rate: 0);
+        for (var burst = 1; burst <= 2; burst++)
+        {
+            var frames = pair.Left.Frames;
+            pair.Left.ToSend(1, 1_000_000, 1_000_000);
+            pair.RunUntil(() => pair.Right.Received.Count == burst);
+            // Seventeen are full ones.
+            Assert.InRange(pair.Left.Frames - frames, 17, burst == 1 ? 20 : 17);
+            pair.Run(TimeSpan.FromMinutes(1));
+        }
+    }
+
+    /// <summary>Others may have begun to use the line meanwhile, or begin at the same moment.</summary>
+    [Fact]
+    public void After_a_pause_a_link_begins_anew_on_a_slow_line()
+    {
+        var pair = Linked(new FloodSettings(), latency: 20, rate: 125_000);
+        pair.Left.ToSend(50, 10_000, 10_000);
+        pair.Run(TimeSpan.FromSeconds(10));
+        pair.Left.ToSend(50, 10_000, 10_000);
+        pair.Run(TimeSpan.FromMilliseconds(1));
+        Assert.InRange(pair.Right.BusyUntil - pair.Now, 50, SendPace.AtOnceMs);
     }
 
     [Fact]
@@ -76,20 +141,6 @@ public sealed class LinkPaceTests
         }
     }
 
-    /// <summary>The time between two of them is the flood's, and not the line's.</summary>
-    [Theory, InlineData(50), InlineData(5_000)]
-    public void Frames_that_follow_each_other_at_leisure_do_not_make_the_path_seem_short(int size)
-    {
-        const int roundTrip = 80, pause = 30;
-        var window = new SendWindow(_ => { }) { Limit = SendPace.Usual };
-        for (var now = 1; now < 100 * pause; now++)
-        {
-            if (now % pause == 0) window.Add(new Frame(1, window.Next, default, push: true, opens: 0, size), now);
-            if (now > roundTrip && (now - roundTrip) % pause == 0) window.Free(window.Freed + 1, now);
-        }
-        Assert.Equal(roundTrip, window.Pace.RoundTripMs);
-    }
-
     [Fact]
     public void In_quiet_nothing_is_sent_twice_however_short_resend_timeout_is()
     {
@@ -102,9 +153,17 @@ public sealed class LinkPaceTests
         Assert.Equal((20, 0), (pair.Right.Received.Count, pair.Left.Link.FramesResent));
     }
 
+    /// <summary>How much of the line the next ten seconds use, with messages of this size.</summary>
+    private static double Share(LinkPair pair, int size)
+    {
+        var before = pair.Right.Received.Count;
+        pair.Run(TimeSpan.FromSeconds(10));
+        return (pair.Right.Received.Count - before) * (double)size / (10 * pair.BytesPerSecond);
+    }
+
     private static LinkPair Linked(FloodSettings settings, int latency, int rate)
     {
-        var pair = new LinkPair(1, records: false, settings) { Latency = latency, BytesPerSecond = rate };
+        var pair = new LinkPair(1, records: false, settings, latency: latency) { BytesPerSecond = rate };
         pair.RunUntil(() => pair.Left.Link is { IsUp: true } && pair.Right.Link is { IsUp: true });
         return pair;
     }

@@ -170,8 +170,9 @@ public sealed class LinkStateTests
         pair.Left.ToSend(50_000, maxSize: 100, minSize: 100);
         pair.Run(TimeSpan.FromSeconds(5));
         Assert.Equal(50_000, pair.Right.Received.Count);
-        // 50,000 records of 104 bytes in frames of 60,000: 87 frames, if all were full.
-        Assert.InRange(pair.Left.Frames, 87, 100);
+        // 50,000 records of 104 bytes in frames of 60,000: 87 frames, if all were full. The first ones are smaller,
+        // until the path is known.
+        Assert.InRange(pair.Left.Frames, 87, 110);
     }
 
     [Fact]
@@ -258,7 +259,7 @@ public sealed class LinkStateTests
         pair.Loss = 1;
         for (var i = 0; i < 100; i++)
         {
-            pair.Left.ToSend(1);
+            pair.Left.ToSend(1, maxSize: 16); // all fit into the first window
             pair.Run(TimeSpan.FromMilliseconds(20));
         }
         pair.Loss = 0;

@@ -1,0 +1,38 @@
+namespace FloodActors.Simulation.Tests;
+
+/// <summary>Links that have one slow line between them, on which a cluster's heartbeats go, too.</summary>
+public sealed class SharedLineTests
+{
+    private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
+
+    /// <summary>
+    /// All links have a minute of work at the same moment: as they come up, or later. A cluster calls a member
+    /// unreachable when its heartbeats are three seconds late.
+    /// </summary>
+    [Theory]
+    [InlineData(2, 0.1, 60_000), InlineData(20, 0.1, 60_000), InlineData(100, 0.1, 60_000)]
+    [InlineData(2, 3, 60_000), InlineData(20, 3, 60_000), InlineData(100, 3, 60_000)]
+    [InlineData(20, 0.1, 1000), InlineData(20, 3, 1000)]
+    public void A_dozen_links_that_begin_together_hold_up_heartbeats_for_less_than_a_cluster_waits(
+        int apartMs, double after, int size)
+    {
+        var report = Simulator.Run(new SimulationOptions
+        {
+            Topology = Topology.Complete(7),
+            Regions = 2, // of four nodes and of three: a dozen links
+            Network = new NetworkConditions
+            {
+                BetweenRegions = TimeSpan.FromMilliseconds(apartMs), SharedBytesPerSecond = 125_000,
+            },
+            Appends =
+            [
+                .. Enumerable.Range(0, 2_400_000 / size)
+                    .Select(i => new SimulatedAppend(after * Second, i % 4, size, i)),
+            ],
+            Limit = TimeSpan.FromMinutes(10),
+        }).Verify();
+        Assert.Equal(7, report.NodesWithAll);
+        Assert.Empty(report.LinkEnds);
+        Assert.InRange(report.LongestWait, Second / 4, 2 * Second);
+    }
+}
