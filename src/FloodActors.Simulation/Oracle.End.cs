@@ -113,6 +113,7 @@ internal sealed partial class Oracle
             SecondHalf = _secondHalf.ToFigures(),
             ValueCrossings = _valueCrossings,
             LongestWait = TimeSpan.FromMicroseconds(world.Network.LongestWait),
+            SharedBytes = world.Network.SharedBytes,
             Times = _times,
             PeakLogMessages = _peakMessages,
             PeakLogBytes = _peakBytes,

@@ -112,6 +112,9 @@ public sealed record SimulationReport
     /// </summary>
     internal TimeSpan LongestWait { get; init; }
 
+    /// <summary>Bytes that have crossed such lines.</summary>
+    internal long SharedBytes { get; init; }
+
     /// <summary>When each message arrived, to compare runs.</summary>
     internal DeliveryTimes? Times { get; init; }
 

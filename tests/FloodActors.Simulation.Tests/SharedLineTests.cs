@@ -35,4 +35,25 @@ public sealed class SharedLineTests
         Assert.Empty(report.LinkEnds);
         Assert.InRange(report.LongestWait, Second / 4, 2 * Second);
     }
+
+    /// <summary>
+    /// One node beyond sees it arrive. The others, and those who tell them its id, have never measured the line.
+    /// </summary>
+    [Theory, InlineData(2_000_000), InlineData(4_000_000)]
+    public void The_first_large_message_crosses_a_line_of_10_Mbit_once(int size)
+    {
+        const int rate = 1_250_000;
+        var report = Simulator.Run(new SimulationOptions
+        {
+            Topology = Topology.Complete(8),
+            Regions = 2,
+            Network = new NetworkConditions { BetweenRegions = Second / 50, SharedBytesPerSecond = rate },
+            Appends =
+            [
+                .. Enumerable.Range(1, 30).Select(i => new SimulatedAppend(i * Second, 0, i == 15 ? size : 100, i)),
+            ],
+        }).Verify();
+        Assert.Equal(8, report.NodesWithAll);
+        Assert.InRange(report.SharedBytes, size, size * 3 / 2);
+    }
 }

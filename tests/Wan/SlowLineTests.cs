@@ -1,7 +1,9 @@
+using Xunit.Abstractions;
+
 namespace FloodActors.Wan;
 
 /// <summary>What a flood sends leaves room for others on the same line, such as a cluster's heartbeats.</summary>
-public sealed class SlowLineTests
+public sealed class SlowLineTests(ITestOutputHelper output)
 {
     /// <summary>
     /// A busy machine holds up acknowledgements, and then the link is wrong for a moment about what the line carries.
@@ -31,5 +33,40 @@ public sealed class SlowLineTests
             if (longest[^1] > TimeSpan.Zero && longest[^1] < TimeSpan.FromSeconds(1)) return;
         }
         Assert.Fail($"So long packets had to wait: {string.Join(", ", longest)}");
+    }
+
+    /// <summary>
+    /// Four nodes and three, with a dozen links between them that have nothing to go by. A cluster waits for a
+    /// heartbeat for three seconds.
+    /// </summary>
+    [WanFact]
+    public async Task A_dozen_links_that_begin_together_leave_room_for_heartbeats()
+    {
+        const int authors = 4, readers = 3, size = 50_000;
+        await using var network = await Network.Create(authors, readers);
+        network.Between(1, 2, line =>
+            (line.Delay, line.BytesPerSecond, line.Queue) = (TimeSpan.FromMilliseconds(20), 125_000, 2_000_000));
+        var nodes = new List<Node>();
+        try
+        {
+            for (var i = 1; i <= authors; i++) nodes.Add(await Node.Start(network, 1, i, ""));
+            string[] peers =
+                [.. Enumerable.Range(1, authors).SelectMany(i => new[] { "--peer", Node.AddressOf(1, i) })];
+            for (var i = 1; i <= readers; i++) nodes.Add(await Node.Start(network, 2, i, "", peers));
+            foreach (var node in nodes[..authors])
+                await node.Until("all are linked", () => node.Count("connected") == readers);
+            await Task.WhenAll(nodes[..authors].Select((node, i) => node.Type($"{i}{new string('x', size)}")));
+            foreach (var node in nodes[authors..])
+                await node.Until("all is there", () => node.Count("message") == authors);
+
+            var longest = network[1, 2].LongestWait;
+            output.WriteLine($"packets waited for {longest.TotalSeconds:0.0} s at most");
+            Assert.InRange(longest, TimeSpan.FromMilliseconds(100), TimeSpan.FromSeconds(3));
+            Assert.All(nodes, node => Assert.Equal(0, node.Count("disconnected")));
+        }
+        finally
+        {
+            foreach (var node in nodes) await node.DisposeAsync();
+        }
     }
 }

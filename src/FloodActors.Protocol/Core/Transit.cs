@@ -5,16 +5,20 @@ namespace FloodActors.Core;
 /// <summary>
 /// How long a message may be on its way without anything being wrong: whoever told of it or asked for it sooner would
 /// fill a slow line with further copies. That goes by its size and by what links have measured; before they have, as
-/// over a line of 1 Mbit/s. And a node sees of a message that is larger than a frame that it is arriving.
+/// over a slow line. And a node sees of a message that is larger than a frame that it is arriving.
 /// </summary>
 internal static class Transit
 {
     /// <summary>Smaller messages come in less time than ids are batched, over any line of use.</summary>
     internal const int Small = 16 << 10;
 
+    /// <summary>1 Mbit/s.</summary>
     private const int BytesPerMs = 125;
 
-    /// <summary>Longer than this a message is waited for only if a link is known to be so slow.</summary>
+    /// <summary>
+    /// A line that is not known is taken to be so slow for no longer than this. Who sends what would take longer has
+    /// ten times the rate.
+    /// </summary>
     private const long MostMs = 1000;
 
     /// <summary>However large a message is said to be, and whatever arrives, it is asked for after this.</summary>
@@ -24,12 +28,12 @@ internal static class Transit
     /// <param name="size">Bytes.</param>
     /// <param name="pace">Of the path, as far as it is known. Something else may be before the message.</param>
     public static long MsFor(long size, LinkPace pace) => size <= Small
-        ? 0
-        : pace.BytesPerSecond > 0
-            ? Math.Min(2 * pace.MsFor(size), WaitingMessages.MostPatienceMs) : Math.Min(size / BytesPerMs, MostMs);
+        ? 0 : Math.Min(pace.BytesPerSecond > 0 ? 2 * pace.MsFor(size) : Guess(size), WaitingMessages.MostPatienceMs);
 
     /// <summary>For how long it is waited for while something large arrives: it may be that, or be next.</summary>
     /// <param name="size">Bytes, as a peer says.</param>
     public static long MostMsFor(long size) => size <= Small
         ? 0 : Math.Min(WaitingMessages.MostPatienceMs + (2 * size / BytesPerMs), LongestMs);
+
+    private static long Guess(long size) => Math.Max(Math.Min(size / BytesPerMs, MostMs), size / (10 * BytesPerMs));
 }
