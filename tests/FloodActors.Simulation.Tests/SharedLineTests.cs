@@ -56,4 +56,31 @@ public sealed class SharedLineTests
         Assert.Equal(8, report.NodesWithAll);
         Assert.InRange(report.SharedBytes, size, size * 3 / 2);
     }
+
+    /// <summary>
+    /// A third of the line is needed. It is full at first, since messages cross it four times until trees stand; or
+    /// later, for a burst. If late messages were asked for, their copies would keep it full.
+    /// </summary>
+    [Theory]
+    [InlineData(40_000, 1, 0), InlineData(10_000, 4, 0), InlineData(1000, 4, 0)]
+    [InlineData(40_000, 4, 2_000_000), InlineData(10_000, 1, 2_000_000)]
+    public void A_line_that_was_full_does_not_stay_so(int size, int authors, int burst)
+    {
+        const int rate = 40_000, seconds = 180;
+        var count = seconds * rate / size;
+        var steady = Enumerable.Range(0, count)
+            .Select(i => new SimulatedAppend((10 + ((double)seconds * i / count)) * Second, i % authors, size, i));
+        var atOnce = Enumerable.Range(count, burst / size)
+            .Select(i => new SimulatedAppend(40 * Second, i % authors, size, i));
+        var report = Simulator.Run(new SimulationOptions
+        {
+            Topology = Topology.Complete(8),
+            Regions = 2,
+            Network = new NetworkConditions { BetweenRegions = Second / 50, SharedBytesPerSecond = 125_000 },
+            Appends = [.. steady.Concat(atOnce).OrderBy(append => append.At)],
+        }).Verify();
+        Assert.Equal(8, report.NodesWithAll);
+        Assert.InRange(report.SecondHalf!.MedianDelay, TimeSpan.Zero, Second);
+        Assert.InRange(report.Whole!.Crossings, count, 2 * (count + (burst / size)));
+    }
 }

@@ -170,7 +170,7 @@ internal sealed class Intake(
                 header, cameEarly: entry.Type == RecordType.Early);
             if (SaysNothingOfRoutes(entry, run.Carrier)) continue;
             if (entry.Type == RecordType.Answer) routes.OnAnswer(run.Carrier, route);
-            else routes.OnFirst(run.Carrier, route);
+            else routes.OnFirst(run.Carrier, route, entry.Hops);
         }
         run.Carrier.CountTaken(places.Length);
     }
@@ -197,7 +197,7 @@ internal sealed class Intake(
     /// <summary>A message has been taken: perhaps one that was waited for.</summary>
     private void Match(in MessageId id, long position)
     {
-        if (waiting.Take(id) is { } waited) OnWaited(waited, position);
+        if (waiting.Take(id, journal.Now) is { } waited) OnWaited(waited, position);
         if (waiting.Count == 0) journal.Chores &= ~Chores.Match;
     }
 

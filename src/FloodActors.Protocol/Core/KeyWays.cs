@@ -46,7 +46,7 @@ internal sealed class KeyWays(Routes routes, Journal journal)
         {
             // It has held the value back, and then nobody else had brought it.
             if (note.Have.Contains(from.Slot)) routes.OnAnswer(from, route);
-            else routes.OnFirst(from, route);
+            else routes.OnFirst(from, route, message.Hops);
         }
         return new Way(route, note.Have, message.Hops, isExpected);
     }

@@ -2,7 +2,7 @@ namespace FloodActors.Core;
 
 /// <summary>
 /// The search for a peer nearby that has the messages of an origin which come from afar. Each try costs a few copies,
-/// so the next one is after twice as long.
+/// so each round of the peers takes twice as long as the one before.
 /// </summary>
 internal sealed class NearbySearch
 {
@@ -19,7 +19,7 @@ internal sealed class NearbySearch
     /// <summary>A peer is tried, or there is none.</summary>
     public void Try(ulong? rank, long now)
     {
-        _after = Math.Clamp(2 * _after, FirstMs, Routes.RetryDirectAtMostMs);
+        if (_after == 0 || !(rank > Tried)) _after = Math.Clamp(2 * _after, FirstMs, Routes.RetryDirectAtMostMs);
         (Tried, At) = (rank ?? 0, now + _after);
     }
 }

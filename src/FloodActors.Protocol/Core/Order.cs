@@ -207,7 +207,7 @@ internal sealed class Order(
             if (entry.Type == RecordType.Message)
             {
                 if (seen.Contains(entry.Id, journal.Now, out _)) continue;
-                waiting.Hold(entry.Id, from, batch.Entries, i);
+                waiting.Hold(entry.Id, from, batch.Entries, i, journal.Now);
                 journal.Chores |= Chores.Spread; // it may go ahead of its order
                 journal.Counters.HeldBack++;
                 continue;

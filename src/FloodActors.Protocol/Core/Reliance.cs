@@ -23,6 +23,9 @@ internal sealed class Reliance(int redundancy)
     /// <summary>Whether a message of it came since this was last set back.</summary>
     public bool IsUsed { get; set; }
 
+    /// <summary>Whether its last message came from a peer nearby, which had it from the origin itself.</summary>
+    public bool IsNextDoor { get; set; }
+
     public bool IsOn(Peer peer, long now)
     {
         foreach (var relied in _reliedOn)

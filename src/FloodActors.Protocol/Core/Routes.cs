@@ -163,12 +163,13 @@ internal sealed partial class Routes(
     /// If it was about to be told to send only ids of this origin, it is not, for the same reason. If it has been told
     /// before, it may have sent this message by then, and will not send the next one.
     /// </remarks>
-    public void OnFirst(Peer from, int route)
+    public void OnFirst(Peer from, int route, int hops)
     {
         var routes = from.Routes;
         if (routes.PrunesDue.Count > 0 && !routes.Told.Contains(route) && routes.PrunesDue.Remove(route))
             routes.Pruned.Remove(route);
         if (!routes.Pruned.Contains(route)) _origins[route].Rely(from, journal.Now);
+        _origins[route].IsNextDoor = hops <= 2 && !from.Distance.IsFar;
         if (from.Distance.IsFar) LookNearby(from, route);
     }
 
@@ -247,7 +248,8 @@ internal sealed partial class Routes(
             if (peer.Connected && now >= peer.Distance.AskAt) peer.Distance.Ask(peer.Link?.Questions, now);
             if (!peer.Connected || now < peer.Routes.DirectRoute.At) continue;
             var after = peer.Routes.DirectRoute.After;
-            if (after > 0 && _index.TryGetValue(peer.Incarnation, out var route)) Graft(peer, route);
+            if (after > 0 && _index.TryGetValue(peer.Incarnation, out var route)
+                && !(peer.Distance.IsFar && _origins[route].IsNextDoor)) Graft(peer, route);
             after = after == 0 ? RetryDirectMs : Math.Min(2 * after, RetryDirectAtMostMs);
             // There somebody nearby may do it for all, and each of them would be sent a copy.
             if (peer.Distance.IsFar) after = Math.Max(after, RetryFarMs);

@@ -70,6 +70,9 @@ internal struct ToldId
     /// <summary>How large it may be, in bytes, if it may be on its way; else 0.</summary>
     public int Size;
 
+    /// <summary>How long it may take from afar, if a peer there told of it and it may be on its way; else 0.</summary>
+    public int UsualMs;
+
     /// <summary>The peers that certainly have it.</summary>
     public SlotSet Holders;
 
@@ -91,6 +94,9 @@ internal struct ToldId
     /// <inheritdoc cref="LastAsked"/>
     public long Request;
 
+    /// <summary>Whether it came because it was asked for.</summary>
+    public bool IsAnswered;
+
     /// <summary>Whether the message will not be taken.</summary>
     public bool IsRefused;
 }
@@ -110,7 +116,7 @@ internal struct HeldCopy(Peer carrier, LinkEntry[] entries, int index)
     /// <summary>Its weight if it is outside the order; 0 when an inbox holds it.</summary>
     public long Weight;
 
-    /// <summary>When it came, if it is outside the order.</summary>
+    /// <summary>When it came.</summary>
     public long Since;
 
     /// <summary>The peers that have it early: they sent it early, or were sent it early.</summary>

@@ -19,7 +19,7 @@ namespace FloodActors.Core;
 /// </remarks>
 /// <param name="comparer">With a salt that is unknown to the peers: see <see cref="IdHash"/>.</param>
 /// <param name="room">See <see cref="Room"/>.</param>
-internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
+internal sealed partial class WaitingMessages(IdHash.Comparer comparer, long room)
 {
     /// <summary>
     /// How long a message may be missing before it is requested. It rises when requests prove needless.
@@ -46,7 +46,7 @@ internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
     /// <summary>How many of the latest held messages a peer can still be sent early.</summary>
     internal const int Recent = 1024;
 
-    /// <summary>How long a message that came early is kept if no peer's stream reaches it.</summary>
+    /// <summary>How long a message that came early is kept if no peer tells its id.</summary>
     internal const long EarlyMs = 30_000;
 
     /// <summary>
@@ -55,6 +55,7 @@ internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
     internal const int AsideWeight = 192;
 
     private readonly Dictionary<MessageId, WaitingMessage> _messages = new(comparer);
+    private readonly Congestion _congestion = new();
     private MessageId[] _recent = [];
     private int _held; // messages that are here
     private long _askAfter = AskAfterMs;
@@ -136,6 +137,7 @@ internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
             ToldCount++;
         }
         if (isOffer && told.Attempts == 0) told.Due = Math.Min(told.Due, now + _askAfter - AskAfterMs);
+        if (size > 0 && peer.Distance.IsFar) told.UsualMs = Math.Max(told.UsualMs, Congestion.UsualMs(peer, size));
         told.Holders.Add(peer.Slot);
         AskNext = Math.Min(AskNext, told.Due);
     }
@@ -149,8 +151,8 @@ internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
     }
 
     /// <summary>A message in the inbox of a peer must wait.</summary>
-    public void Hold(in MessageId id, Peer carrier, LinkEntry[] entries, int index) =>
-        Hold(id, new HeldCopy(carrier, entries, index));
+    public void Hold(in MessageId id, Peer carrier, LinkEntry[] entries, int index, long now) =>
+        Hold(id, new HeldCopy(carrier, entries, index) { Since = now });
 
     /// <summary>A message outside the order of the peer's stream must wait: no inbox holds it.</summary>
     public void HoldAside(LinkEntry entry, Peer carrier, long now)
@@ -167,10 +169,12 @@ internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
     public static long WeightAside(long size) => size + AsideWeight;
 
     /// <summary>A message is taken, and no longer waits. Returns what was known of it.</summary>
-    public WaitingMessage? Take(in MessageId id)
+    public WaitingMessage? Take(in MessageId id, long now)
     {
         if (_messages.Count == 0 || !_messages.Remove(id, out var message)) return null;
         if (message.Told.Streams > 0) ToldCount--;
+        if (!message.Told.IsAnswered)
+            _congestion.Came(message.Told, message.Told.Since, message.Copy.IsHere ? message.Copy.Since : now);
         if (message.Copy.IsHere) CountGone(message.Copy);
         if (message.Copy.Weight > 0) Resume();
         return message;
@@ -215,6 +219,12 @@ internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
     /// <summary>A peer has answered with the message. Returns whether it was asked to.</summary>
     public bool Answered(in MessageId id, Peer peer, long now)
     {
+        if (TryFindTold(id, out var message))
+        {
+            message.Told.IsAnswered = !message.Copy.IsHere;
+            if (message.Told.LastAsked == peer && peer.Distance.IsFar)
+                _congestion.Answered(message.Told, peer.Inbox.Requests, now);
+        }
         if (!peer.Inbox.Requests.Came(id, now)) return false;
         Resume();
         return true;
@@ -239,14 +249,15 @@ internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
         if (_waitsForRoom) AskNext = 0;
     }
 
-    /// <summary>Time passes: messages that came early, and that no peer's stream has reached, are forgotten.</summary>
+    /// <summary>Time passes: messages that came early, and whose ids no peer has told, are forgotten.</summary>
     public void Tick(long now)
     {
         _askAfter = Math.Max(AskAfterMs, _askAfter - (_askAfter / 32));
         var before = _held;
         // A dictionary allows removal while it is enumerated.
         foreach (var (id, message) in _messages)
-            if (message.Copy.IsEarly && now - message.Copy.Since >= EarlyMs) RemoveCopy(id, message);
+            if (message.Copy.IsEarly && message.Told.Streams == 0 && now - message.Copy.Since >= EarlyMs)
+                RemoveCopy(id, message);
         if (_held < before) AskNext = 0;
     }
 
@@ -270,69 +281,7 @@ internal sealed class WaitingMessages(IdHash.Comparer comparer, long room)
         AskNext = 0;
     }
 
-    /// <summary>Requests messages that have been missing for too long.</summary>
-    /// <param name="peers">Those whose streams wait.</param>
-    /// <param name="now">Milliseconds of the monotonic clock.</param>
-    public void AskForDue(List<Peer> peers, long now)
-    {
-        if (now < AskAt.At) return;
-        (AskNext, _waitsForRoom) = (long.MaxValue, false);
-        foreach (var peer in peers) AskForDue(peer, now);
-    }
-
     private void NoteWhenToAsk() => AskAt.At = ToldCount == 0 ? Deadlines.Never : AskNext;
-
-    private void AskForDue(Peer peer, long now)
-    {
-        var inbox = peer.Inbox;
-        var isFirst = true;
-        foreach (var (id, size) in inbox.ToPass())
-        {
-            if (!TryFindTold(id, out var message)) continue;
-            if (message.State is MessageState.Told or MessageState.Asked && inbox.Requests.MayAsk(id)
-                && IsDue(ref message.Told, now))
-            {
-                var weight = WeightAside(size);
-                if (!isFirst && inbox.Requests.PendingBytes + inbox.AsideBytes + weight > room)
-                {
-                    _waitsForRoom = true;
-                    return;
-                }
-                Ask(ref message.Told, id, weight, peer, now);
-            }
-            isFirst = false;
-        }
-        // A message that all peers have dropped is passed over eventually.
-        if (inbox.Length > 0 && inbox.Requests.Any) AskNext = Math.Min(AskNext, now + GoneAfterMs);
-    }
-
-    private bool IsDue(ref ToldId told, long now)
-    {
-        // As long as the peer that was asked works off earlier requests, it will answer this one in its turn.
-        if (told is { Gone: 0, LastAsked: { Connected: true } last })
-        {
-            var turn = last.Inbox.Requests.BusyBefore(told.Request) + Patience(told);
-            told.Due = Math.Max(told.Due, Math.Min(turn, told.AskedAt + MostPatienceMs));
-        }
-        // It may be what arrives, or be next. That is no reason to wait when it is to be asked for at once.
-        if (told.Due > 0 && told.Due <= now && AreArriving?.Invoke() == true
-            && now - Math.Max(told.Since, told.AskedAt) < Transit.MostMsFor(told.Size)) told.Due = now + AskAfterMs;
-        if (told.Due <= now) return true;
-        AskNext = Math.Min(AskNext, told.Due);
-        return false;
-    }
-
-    private void Ask(ref ToldId told, in MessageId id, long weight, Peer peer, long now)
-    {
-        told.Due = now + Patience(told) + Transit.MsFor(weight, peer.Pace.In);
-        (told.LastAsked, told.AskedAt, told.Size) = (peer, now, (int)Math.Min(weight, int.MaxValue));
-        told.Request = peer.Inbox.Requests.Add(id, weight, comparer);
-        told.Attempts++;
-        AskNext = Math.Min(AskNext, told.Due);
-        peer.Outbox.Wants.Add(id);
-    }
-
-    private static long Patience(in ToldId told) => AskNextAfterMs << Math.Min(told.Attempts, 5);
 
     /// <summary>One of those who told of a message cannot bring it: the next one is asked at once.</summary>
     private void CannotComeFrom(in MessageId id)

@@ -26,6 +26,9 @@ internal sealed class Requests
     /// <summary>How many bytes the pending answers may have.</summary>
     public long PendingBytes { get; private set; }
 
+    /// <summary>Until when its line counts as having room, since it has answered in time.</summary>
+    public long HasRoomUntil { get; set; }
+
     /// <summary>
     /// Whether the peer can be asked: it was not, or its answer came and is lost, because the id was forgotten or
     /// another link that had brought the message too has ended.

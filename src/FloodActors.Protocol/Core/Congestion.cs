@@ -1,0 +1,57 @@
+using System.Numerics;
+using FloodActors.Links;
+using FloodActors.Peers;
+
+namespace FloodActors.Core;
+
+/// <summary>
+/// Whether messages from afar are late because a line is full. Their ids come in time then, over links that have no
+/// more to carry. Whoever asked for the messages would put further copies on the line, and so keep it full for ever.
+/// </summary>
+/// <remarks>
+/// A far peer is asked for little at first, and for all when it has answered in time. While messages come late, and go
+/// on coming, it is asked for nothing. Peers nearby always are, and so are all for what they had before the link.
+/// </remarks>
+internal sealed class Congestion
+{
+    /// <summary>Bytes of the first missing messages that are asked for before the line is known to have room.</summary>
+    internal const int FirstBytes = Transit.Small;
+
+    /// <summary>For how long an answer in time shows that.</summary>
+    private const long RoomMs = 2000;
+
+    /// <summary>After a late message the next one may take so many times as long.</summary>
+    private const int Times = 4;
+
+    /// <summary>Until when the next message may come by itself, in milliseconds of the monotonic clock.</summary>
+    public long Until { get; private set; }
+
+    /// <summary>How long a message may take from a far peer when no line is full, with the first window.</summary>
+    public static int UsualMs(Peer peer, int size) => (int)(WaitingMessages.MostAskAfterMs
+        + (peer.Distance.RoundTripMs * (2 + BitOperations.Log2((uint)(size / SendPace.First) + 1))));
+
+    /// <summary>Whether a peer may be asked for everything that is due.</summary>
+    public static bool HasRoom(Peer peer, long now) => !peer.Distance.IsFar || now < peer.Inbox.Requests.HasRoomUntil;
+
+    /// <summary>A message has come that a far peer had told of.</summary>
+    /// <param name="told">What was told.</param>
+    /// <param name="since">When it began to be waited for.</param>
+    /// <param name="at">When it came.</param>
+    public void Came(in ToldId told, long since, long at)
+    {
+        if (told.UsualMs == 0 || at - since <= told.UsualMs) return;
+        var most = Math.Max(WaitingMessages.MostPatienceMs, Transit.MostMsFor(told.Size));
+        Until = Math.Max(Until, at + Math.Min(Times * (at - since), most));
+    }
+
+    /// <summary>The peer that was asked last for a message has answered.</summary>
+    /// <param name="told">What was told.</param>
+    /// <param name="requests">Of that peer, without this answer.</param>
+    /// <param name="now">Milliseconds of the monotonic clock.</param>
+    public void Answered(in ToldId told, Requests requests, long now)
+    {
+        requests.HasRoomUntil = now - told.AskedAt <= told.UsualMs ? now + RoomMs : 0;
+        // Those that were asked for before it have had their turn first.
+        Came(told, Math.Max(told.AskedAt, requests.BusyBefore(told.Request)), now);
+    }
+}
