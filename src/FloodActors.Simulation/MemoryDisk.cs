@@ -118,7 +118,7 @@ internal sealed class MemoryDisk(ulong log, long keeps, TimeSpan keepFor)
         var (start, bytes) = (Next, 0L);
         while (start > _first && _messages[(int)start - 1] is { } message && Next - start < settings.Capacity
             && ((bytes += message.Weight) <= settings.CapacityBytes || start == Next)) start--;
-        return new StoredNode(log, State, Next)
+        var node = new StoredNode(log, State, Next)
         {
             LastTicks = LastTicks,
             Recent = Read(start, _messages.Skip((int)start).ToList()!),
@@ -142,6 +142,12 @@ internal sealed class MemoryDisk(ulong log, long keeps, TimeSpan keepFor)
             LostBefore = _lostBefore,
             Missed = [.. _missed.Select(one => new MissedMessages(one.Key.Item1, one.Key.Item2, one.Value))],
         };
+        if (TopicRules.Of(settings) is not { Rooms.Count: > 0 } topics) return node;
+        var mostIds = settings.MessageId == MessageIdMode.Sequence ? 0 : settings.SeenMaxCount;
+        var rooms = new RoomContents(topics, settings.Capacity, settings.CapacityBytes, mostIds, node.Recent);
+        for (var position = start - 1; position >= _first; position--)
+            if (_messages[(int)position] is { } message) rooms.Add(Read(position, [message])[0]);
+        return rooms.AddTo(node);
     }
 
     public DiskState Write(Changes changes)

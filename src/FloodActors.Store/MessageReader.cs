@@ -83,7 +83,8 @@ internal sealed class MessageReader(Connection connection, IPayloadDecoder? deco
         recent.Reverse();
         ids.Reverse();
         var state = _gaps.Correct(node.State, last) with { Newest = (setup.Ids / 2, tellable) };
-        return node with { Recent = recent, Ids = ids, State = state };
+        node = node with { Recent = recent, Ids = ids, State = state };
+        return setup.Topics.Rooms.Count > 0 ? LoadRooms(node, setup) : node;
 
         // Some are of messages between those that are there.
         void AddEarlier(long after)
@@ -91,6 +92,39 @@ internal sealed class MessageReader(Connection connection, IPayloadDecoder? deco
             for (; hasEarlier && ids.Count < setup.Ids && earlier.Number(0) > after; hasEarlier = earlier.Step())
                 AddIds(ids, earlier.Bytes(1), setup.Ids);
         }
+    }
+
+    /// <summary>What the rooms of topics hold before the newest messages.</summary>
+    private StoredNode LoadRooms(StoredNode node, DiskSetup setup)
+    {
+        var mostIds = setup.IdMode == 0 ? 0 : setup.Ids;
+        var rooms = new RoomContents(setup.Topics, setup.Recent, setup.RecentBytes, mostIds, node.Recent);
+        var (before, search) = (node.Next - node.Recent.Count, (long)MostSearched);
+        using var row = connection.Once(
+            "SELECT first, count, topics FROM messages WHERE first < ? ORDER BY first DESC");
+        row.Set(1, before);
+        var found = new List<FloodMessage>();
+        while (!rooms.IsComplete && row.Step())
+        {
+            // A group does not say whether it has messages without a topic besides.
+            var isNamed = row.IsNull(2) || NamesWanted(row.Bytes(2), rooms);
+            if (!isNamed && (search <= 0 || !rooms.Wants([]))) continue;
+            var reader = Open(row.Number(0), row.Number(1), out var size);
+            if (!isNamed) search -= size;
+            while (reader.Next() && reader.Position < before)
+                if (rooms.Wants(MessageHeader.TopicOf(reader.Header))) found.Add(reader.ToMessage(decoder));
+            _content.Reset();
+            for (var i = found.Count - 1; i >= 0; i--) rooms.Add(found[i]);
+            found.Clear();
+        }
+        return rooms.AddTo(node);
+    }
+
+    private static bool NamesWanted(ReadOnlySpan<byte> topics, RoomContents rooms)
+    {
+        foreach (var range in topics.Split((byte)'\n'))
+            if (rooms.Wants(topics[range])) return true;
+        return false;
     }
 
     private static void AddIds(List<MessageId> ids, ReadOnlySpan<byte> told, int most)

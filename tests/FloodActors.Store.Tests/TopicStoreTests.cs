@@ -1,3 +1,4 @@
+using System.Text;
 using FloodActors.Tests;
 using FloodActors.Wire;
 
@@ -91,6 +92,56 @@ public sealed class TopicStoreTests : DiskTest
         {
             Topics = ["alerts: store = off, capacity = 3", "prices: capacity = 10"], Capacity = 50,
         };
+    }
+
+    [Theory]
+    [InlineData("prices: capacity = 10", MessageIdMode.Content)]
+    [InlineData("prices: capacity = 10", MessageIdMode.Sequence)]
+    [InlineData("prices: capacity = 10, store = off", MessageIdMode.Content)]
+    public async Task After_a_restart_each_room_has_what_it_had(string rule, MessageIdMode ids)
+    {
+        await using var node = new RestartableNode("a", Folder, settings => settings with
+        {
+            Topics = [rule, "alerts: capacity = 2"], Capacity = 4, MessageId = ids,
+        });
+        node.Start();
+        for (var i = 0; i < 3; i++)
+        {
+            await Topic(node, "alerts").AppendAsync($"a{i}");
+            await Topic(node, "orders").AppendAsync($"o{i}");
+            await node.Flood.AppendAsync($"t{i}");
+        }
+        for (var i = 0; i < 5000; i++) await Topic(node, "prices").AppendAsync($"p{i}");
+        await node.Leave();
+        node.Start();
+
+        var prices = rule.EndsWith("off", StringComparison.Ordinal) ? 0 : 10;
+        Assert.Equal(
+            ["a1", "o1", "t1", "a2", "o2", "t2", .. Enumerable.Range(5000 - prices, prices).Select(i => $"p{i}")],
+            await Data());
+        await Topic(node, "orders").AppendAsync("o3");
+        Assert.Equal(["a1", "t1", "a2", "o2", "t2", "o3"], (await Data()).Where(text => text[0] != 'p'));
+
+        async Task<IEnumerable<string>> Data() =>
+            (await node.Flood.DataAsync()).Values.Select(message => Encoding.UTF8.GetString(message.Body.Span));
+    }
+
+    /// <summary>Another node still has them, and may bring them.</summary>
+    [Fact]
+    public async Task After_a_restart_old_orders_are_known_however_many_prices_were_stored_since()
+    {
+        await using var node = new RestartableNode("a", Folder, settings => settings with
+        {
+            Topics = ["prices: capacity = 10"], Capacity = 4, SeenMaxCount = 1000, MessageId = MessageIdMode.Content,
+        });
+        node.Start();
+        for (var i = 0; i < 8; i++) await Topic(node, "orders").AppendAsync($"o{i}");
+        for (var i = 0; i < 2000; i++) await Topic(node, "prices").AppendAsync($"p{i}");
+        await node.Leave();
+        node.Start();
+        for (var i = 2000; i < 4000; i++) await Topic(node, "prices").AppendAsync($"p{i}");
+        for (var i = 0; i < 8; i++)
+            Assert.False(Assert.IsType<Appended>(await Topic(node, "orders").AppendAsync($"o{i}")).IsNew);
     }
 
     [Fact]

@@ -109,7 +109,7 @@ internal sealed class DataRoom(long most, long mostBytes)
     /// The ids of so many times as many messages as there may be stay known when these have left. Other nodes may still
     /// have them, and a busier topic would push the ids out.
     /// </summary>
-    private const int TimesKnown = 10;
+    internal const int TimesKnown = 10;
 
     private readonly Queue<MessageId> _known = new();
     private FloodMessage?[] _messages = new FloodMessage?[8];

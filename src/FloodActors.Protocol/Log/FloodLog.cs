@@ -83,10 +83,14 @@ internal sealed class FloodLog(DataRooms? rooms = null)
     /// <summary>The note of a message that is in the log.</summary>
     public ref LogNote NoteOf(long position) => ref _notes[(int)position & _mask];
 
-    /// <summary>
-    /// Before the first message: an earlier life of the node has given the positions before this one.
-    /// </summary>
-    public void BeginAt(long position) => (First, DataStart, Next, _begunAt) = (position, position, position, position);
+    /// <summary>Before the first message: an earlier life of the node has given the positions before one.</summary>
+    /// <param name="position">That one.</param>
+    /// <param name="older">Its messages that are still part of <c>data</c>, since topics have room of their own.</param>
+    public void BeginAt(long position, IReadOnlyList<FloodMessage> older)
+    {
+        (First, DataStart, Next, _begunAt) = (position, position, position, position - older.Count);
+        foreach (var message in older) rooms!.Add(message);
+    }
 
     public void Append(FloodMessage message, in LogNote note)
     {

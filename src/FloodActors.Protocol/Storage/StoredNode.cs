@@ -22,6 +22,12 @@ internal sealed record StoredNode(ulong Log, DiskState State, long Next)
     /// <summary>With content ids: the ids of the messages before <see cref="Recent"/>, the oldest first.</summary>
     public IReadOnlyList<MessageId> Ids { get; init; } = [];
 
+    /// <summary>Where topics have room of their own: what is in it before <see cref="Recent"/>, in order.</summary>
+    public IReadOnlyList<FloodMessage> Older { get; init; } = [];
+
+    /// <summary>The ids of the messages that left such rooms last, the oldest first.</summary>
+    public IReadOnlyList<MessageId> OlderIds { get; init; } = [];
+
     /// <summary>With sequence ids: which numbers of each origin have been seen; the longest silent one first.</summary>
     public IReadOnlyList<OriginNumbers> Origins { get; init; } = [];
 
