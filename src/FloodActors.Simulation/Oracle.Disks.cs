@@ -224,7 +224,8 @@ internal sealed partial class Oracle
     {
         var (state, settings) = (node.Node.State, node.Settings);
         var (log, history) = (state.Log, state.History);
-        if (log.RetainedBytes > settings.MaxLag && log.First < Math.Min(history.NeededFrom, log.DataStart))
+        if (node.HasStarted && log.RetainedBytes > settings.MaxLag
+            && log.First < Math.Min(history.NeededFrom, log.DataStart))
         {
             Break(Guarantee.Bounded,
                 $"{node.Name} keeps {log.RetainedBytes} bytes for slow peers; flood.max-lag is {settings.MaxLag}");

@@ -30,6 +30,7 @@ internal sealed partial class Oracle
     private readonly Dictionary<SimLink, long> _resentBefore = [];
     private readonly Dictionary<MessageId, long> _setAt = []; // values of keys
     private long _linkDelay; // the longest time that anything takes over a link, in microseconds
+    private long _beginning; // how much longer all that a newcomer lacks takes over a link that is new
     private long _goodFrom = long.MaxValue;
     private long _settledFrom; // when all nodes are linked again
     private long _lastAppend = long.MinValue / 2;
@@ -42,7 +43,7 @@ internal sealed partial class Oracle
     /// cut its tree at another place.
     /// </summary>
     private long Detours => (Math.Max(1, world.Options.RefusesOneIn.Count) * MendMicros)
-        + (3 * world.Options.Topology.Diameter * _linkDelay);
+        + (3 * world.Options.Topology.Diameter * _linkDelay) + _beginning;
 
     /// <summary>
     /// How much longer a value of a key may take then: who is far is given it when it has not shown in time to have got
@@ -94,11 +95,15 @@ internal sealed partial class Oracle
         var largest = Math.Max(
             options.Appends.Select(append => append.Size).DefaultIfEmpty().Max(),
             options.Keys.Select(key => key.Size).DefaultIfEmpty().Max());
-        // A link begins with the usual window, however large it may become.
+        // The usual window counts, however large it may become.
         var window = Math.Min(
             SendPace.Usual, options.NodeSettings.Values.Append(options.Settings).Min(settings => settings.Window));
         var parts = largest <= window / 8 ? 0 : (4L * largest / window) + 1;
-        _linkDelay = (SimWorld.Micros(options.Network.Longest) * (1 + (2 * parts))) + ClockMicros;
+        var longest = SimWorld.Micros(options.Network.Longest);
+        _linkDelay = (longest * (1 + (2 * parts))) + ClockMicros;
+        // A link begins with little under way, and doubles that with each round trip.
+        var all = options.Appends.Sum(append => (long)append.Size) + options.Keys.Sum(key => (long)key.Size);
+        for (long first = SendPace.First; first < Math.Min(all, window); first *= 2) _beginning += 2 * longest;
     }
 
     /// <summary>A node has started: its neighbours and it have a deadline to link.</summary>

@@ -82,7 +82,9 @@ internal sealed partial class Oracle
     private void NoteMissed(SimNode node, SimNamedSubscriber subscriber, long count)
     {
         if (!_subscribers.TryGetValue(subscriber.Who, out var record)) return;
-        foreach (var index in Wanted(node, subscriber.Who, subscriber.NextTold, subscriber.Subscriber.Next))
+        // What the disk has just deleted may be counted with an earlier gap.
+        var end = Math.Max(subscriber.Subscriber.Next, node.Node.State.History.First);
+        foreach (var index in Wanted(node, subscriber.Who, subscriber.NextTold, end))
             if (count > 0 && record.Done.Add(index)) count--;
     }
 

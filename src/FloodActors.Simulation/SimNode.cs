@@ -83,6 +83,9 @@ internal sealed class SimNode : Mailbox, INodeDriver
 
     public Node Node { get; }
 
+    /// <summary>Until then the node has all that it found on its disk.</summary>
+    public bool HasStarted { get; private set; }
+
     public AppendQueue Queue { get; }
 
     public Refusals Refusals { get; } = new();
@@ -148,7 +151,11 @@ internal sealed class SimNode : Mailbox, INodeDriver
         Subscribe(new SimSubscriber(this, wantsDrops: (Incarnation & 1) == 0, replay: false, delay));
         if (World.Options.Appends.Any(append => append.IsByHandler && append.Node == Index))
             Subscribe(Answerer = new SimAnswerer(this, Math.Max(delay, World.TickMicros)));
-        Post(() => Node.Start(Time));
+        Post(() =>
+        {
+            HasStarted = true;
+            Node.Start(Time);
+        });
         Process.Run();
     }
 
