@@ -87,7 +87,8 @@ internal sealed partial class Oracle
         var nodes = options.Topology.Nodes;
         if (options.Regions == 1 || !IsGood || _lastLeave >= 0 || messages < 50 || options.Settings.Redundancy != 0
             || options.Topology.Links.Count < nodes * (nodes - 1) / 2) return;
-        // Trees need some seconds of messages.
+        // Regions show only if they are several times as far as nodes in them, and trees need some seconds of messages.
+        if (options.Network.BetweenRegions < 4 * (options.Network.Latency + options.Network.Jitter)) return;
         var times = options.Appends.Select(append => append.At).Order().ToList();
         if (times[times.Count / 2] - times[times.Count / 4] < TimeSpan.FromSeconds(1)) return;
         var most = messages * (options.Regions - 1 + options.OldNodes.Count + 0.5);

@@ -19,13 +19,16 @@ public sealed class ShareTests : InFolder
         Assert.Equal(300, _handled.Count);
         Assert.Equal(3, _handled.Select(one => one.Node).Distinct().Count());
 
+        // What it did last it has not said at once.
+        foreach (var node in new[] { first, second })
+        {
+            await Eventually.HoldsAsync(
+                async () => Assert.Single(await node.Flood.SubscribersAsync()).Behind == 0, "all is known to be done");
+        }
         await third.Abort();
         await AppendAsync(second, 300, 300);
         await AllAreHandled(600);
-        // It may not have got out any more what it did last.
-        var again = _handled.GroupBy(one => one.Order).Where(same => same.Count() > 1).ToList();
-        Assert.All(again, same => Assert.Equal("third", same.First().Node));
-        Assert.InRange(again.Count, 0, 20);
+        Assert.Equal(600, _handled.Count);
     }
 
     [Fact]
