@@ -100,10 +100,17 @@ internal sealed partial class Oracle
             SendPace.Usual, options.NodeSettings.Values.Append(options.Settings).Min(settings => settings.Window));
         var parts = largest <= window / 8 ? 0 : (4L * largest / window) + 1;
         var longest = SimWorld.Micros(options.Network.Longest);
-        _linkDelay = (longest * (1 + (2 * parts))) + ClockMicros;
-        // A link begins with little under way, and doubles that with each round trip.
+        _linkDelay = (longest * (1 + (2 * Math.Max(parts, RoundsFor(largest))))) + ClockMicros;
         var all = options.Appends.Sum(append => (long)append.Size) + options.Keys.Sum(key => (long)key.Size);
-        for (long first = SendPace.First; first < Math.Min(all, window); first *= 2) _beginning += 2 * longest;
+        _beginning = 2 * longest * RoundsFor(all);
+
+        // A link begins with little under way, and doubles that with each round trip.
+        int RoundsFor(long bytes)
+        {
+            var rounds = 0;
+            for (long first = SendPace.First; first < Math.Min(bytes, window); first *= 2) rounds++;
+            return rounds;
+        }
     }
 
     /// <summary>A node has started: its neighbours and it have a deadline to link.</summary>

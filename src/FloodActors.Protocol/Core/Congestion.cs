@@ -17,11 +17,19 @@ internal sealed class Congestion
     /// <summary>Bytes of the first missing messages that are asked for before the line is known to have room.</summary>
     internal const int FirstBytes = Transit.Small;
 
-    /// <summary>For how long an answer in time shows that.</summary>
+    /// <summary>
+    /// No peer is spared for longer at a time. Else one whose messages are always late would keep all others from being
+    /// asked for what is really missing.
+    /// </summary>
+    internal const long LongestMs = 60_000;
+
+    /// <summary>For how long an answer in time shows that there is room.</summary>
     private const long RoomMs = 2000;
 
     /// <summary>After a late message the next one may take so many times as long.</summary>
     private const int Times = 4;
+
+    private long _endsAt; // at the latest
 
     /// <summary>Until when the next message may come by itself, in milliseconds of the monotonic clock.</summary>
     public long Until { get; private set; }
@@ -40,8 +48,10 @@ internal sealed class Congestion
     public void Came(in ToldId told, long since, long at)
     {
         if (told.UsualMs == 0 || at - since <= told.UsualMs) return;
+        // After the longest time there is a moment for requests.
+        if (at > Until && (Until < _endsAt || at > _endsAt + WaitingMessages.AskNextAfterMs)) _endsAt = at + LongestMs;
         var most = Math.Max(WaitingMessages.MostPatienceMs, Transit.MostMsFor(told.Size));
-        Until = Math.Max(Until, at + Math.Min(Times * (at - since), most));
+        Until = Math.Clamp(at + Math.Min(Times * (at - since), most), Until, _endsAt);
     }
 
     /// <summary>The peer that was asked last for a message has answered.</summary>

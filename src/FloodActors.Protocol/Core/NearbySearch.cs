@@ -19,7 +19,8 @@ internal sealed class NearbySearch
     /// <summary>A peer is tried, or there is none.</summary>
     public void Try(ulong? rank, long now)
     {
-        if (_after == 0 || !(rank > Tried)) _after = Math.Clamp(2 * _after, FirstMs, Routes.RetryDirectAtMostMs);
+        var beginsRound = _after == 0 || rank is null || rank <= Tried;
+        if (beginsRound) _after = Math.Clamp(2 * _after, FirstMs, Routes.RetryDirectAtMostMs);
         (Tried, At) = (rank ?? 0, now + _after);
     }
 }

@@ -16,8 +16,8 @@ internal static class Transit
     private const int BytesPerMs = 125;
 
     /// <summary>
-    /// A line that is not known is taken to be so slow for no longer than this. Who sends what would take longer has
-    /// ten times the rate.
+    /// So long a message is waited for at that rate, while the line is not known. Who sends larger ones is taken to
+    /// have ten times the rate.
     /// </summary>
     private const long MostMs = 1000;
 

@@ -221,7 +221,7 @@ internal sealed partial class WaitingMessages(IdHash.Comparer comparer, long roo
     {
         if (TryFindTold(id, out var message))
         {
-            message.Told.IsAnswered = !message.Copy.IsHere;
+            message.Told.IsAnswered |= !message.Copy.IsHere;
             if (message.Told.LastAsked == peer && peer.Distance.IsFar)
                 _congestion.Answered(message.Told, peer.Inbox.Requests, now);
         }

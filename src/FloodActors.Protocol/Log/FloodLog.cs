@@ -85,7 +85,7 @@ internal sealed class FloodLog(DataRooms? rooms = null)
 
     /// <summary>Before the first message: an earlier life of the node has given the positions before one.</summary>
     /// <param name="position">That one.</param>
-    /// <param name="older">Its messages that are still part of <c>data</c>, since topics have room of their own.</param>
+    /// <param name="older">Its messages that are still in the rooms of their topics.</param>
     public void BeginAt(long position, IReadOnlyList<FloodMessage> older)
     {
         (First, DataStart, Next, _begunAt) = (position, position, position, position - older.Count);
