@@ -103,14 +103,25 @@ internal sealed partial class Oracle
         _linkDelay = (longest * (1 + (2 * Math.Max(parts, RoundsFor(largest))))) + ClockMicros;
         var all = options.Appends.Sum(append => (long)append.Size) + options.Keys.Sum(key => (long)key.Size);
         _beginning = 2 * longest * RoundsFor(all);
+    }
 
-        // A link begins with little under way, and doubles that with each round trip.
-        int RoundsFor(long bytes)
-        {
-            var rounds = 0;
-            for (long first = SendPace.First; first < Math.Min(bytes, window); first *= 2) rounds++;
-            return rounds;
-        }
+    /// <summary>A link begins with little under way, and doubles that with each round trip.</summary>
+    private static int RoundsFor(long bytes)
+    {
+        var rounds = 0;
+        for (long first = SendPace.First; first < Math.Min(bytes, SendPace.Usual); first *= 2) rounds++;
+        return rounds;
+    }
+
+    /// <summary>How much longer a message may take for what was appended with it, if links begin with that.</summary>
+    private long BurstOf(long appended)
+    {
+        var options = world.Options;
+        var bytes = options.Appends.Select(append => (append.At, append.Size))
+            .Concat(options.Keys.Select(key => (key.At, key.Size)))
+            .Where(one => Math.Abs(SimWorld.Micros(one.At) - appended) <= Crossing).Sum(one => one.Size + 100L);
+        // A window is full when no further frame fits.
+        return 2 * SimWorld.Micros(options.Network.Longest) * RoundsFor(bytes + SendPace.Least);
     }
 
     /// <summary>A node has started: its neighbours and it have a deadline to link.</summary>
@@ -211,6 +222,7 @@ internal sealed partial class Oracle
             : (appended, HasTrees && HaveAllCaughtUp(appended) ? WayOfTree(way, appended) : detours);
         if (world.Time - since <= most) return;
         if (message is not null && most < Detours) most = Math.Min(Detours, most + WaitsOf(message));
+        if (most < Detours) most = Math.Min(Detours, most + BurstOf(appended));
         if (world.Time - since <= most) return;
         var what = value is null ? $"message {message!.Index}" : $"a value of {KeyName(value)}";
         Break(

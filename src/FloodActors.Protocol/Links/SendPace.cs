@@ -54,7 +54,7 @@ internal sealed class SendPace
     private long _shortestMs = long.MaxValue; // of all round trips
     private long _quickAt; // when one was last about as short as the path is taken to be
     private long _usedAt; // when a good part of the window last was
-    private long _atOnce; // bytes, as seen then
+    private long _atOnce; // bytes, the most that was seen since
 
     /// <summary>
     /// The highest rate of the last seconds in which the window was full; 0 before it was. Otherwise it is the flood
@@ -100,6 +100,7 @@ internal sealed class SendPace
         // Frames are not cut to fit, so a full window has some room left.
         long used = frame.FillsWindow ? Math.Max(frame.Window, frame.InFlight) : frame.InFlight;
         if (frame.AsksForAnswer && 4 * used >= frame.Window) (_usedAt, _atOnce) = (now, atOnce);
+        else _atOnce = Math.Max(_atOnce, atOnce);
         if (took <= AimMs)
         {
             // Each frame brings its share of the step: one that found the line empty says little of the others.

@@ -125,6 +125,13 @@ internal sealed class SendingHalf
         }
     }
 
+    /// <summary>
+    /// Bytes that may be in flight now. The window may have shrunk below frames that asked for no acknowledgement: then
+    /// there is room for one that does.
+    /// </summary>
+    private int Limit => _pushed > _window.Freed
+        ? _window.Allowed : Math.Clamp(_window.Bytes + FullFrame, _window.Allowed, _window.Limit);
+
     /// <summary>Bytes of a full frame. On a slow line it is small, so that it does not hold up others.</summary>
     private int FullFrame => Math.Min(_link.FrameLimit, Math.Max(SendPace.Least, Math.Min(Part, _window.Limit / 2)));
 
@@ -188,7 +195,7 @@ internal sealed class SendingHalf
                 _output.WakeAt(_sentAt + GatherMs);
                 break;
             }
-            if (_window.Bytes > 0 && _window.Bytes + Math.Min(_pendingBytes, FullFrame) > _window.Allowed)
+            if (_window.Bytes > 0 && _window.Bytes + Math.Min(_pendingBytes, FullFrame) > Limit)
             {
                 _window.IsFull(_link.Now);
                 break;
@@ -279,7 +286,7 @@ internal sealed class SendingHalf
     private void AskForMore()
     {
         if (!_link.IsUp) return;
-        var room = _window.Allowed - InFlight;
+        var room = Limit - InFlight;
         if (room < FullFrame && _lastBatchWasFull) _window.IsFull(_link.Now);
         var hasRoom = !_asked && room >= FullFrame && _window.Frames < SendWindow.MaxFrames;
         if (hasRoom && !_lastBatchWasFull && IsGathering)

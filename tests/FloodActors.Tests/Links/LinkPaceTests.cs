@@ -90,6 +90,28 @@ public sealed class LinkPaceTests
         }
     }
 
+    /// <summary>What is in flight has asked for no acknowledgement, since there was room enough when it left.</summary>
+    [Fact]
+    public void A_window_that_shrinks_below_what_is_in_flight_waits_for_no_tick()
+    {
+        const int latency = 200;
+        for (var quietMs = 1500; quietMs < 4000; quietMs += 50)
+        {
+            var pair = Linked(new FloodSettings(), latency, rate: 200_000);
+            pair.Left.ToSend(100, 10_000, 10_000);
+            pair.RunUntil(() => pair.Right.Received.Count == 100);
+            pair.BytesPerSecond = 0;
+            pair.Run(TimeSpan.FromMilliseconds(quietMs));
+            pair.Left.ToSend(1, 20_000, 20_000);
+            pair.Run(TimeSpan.FromMilliseconds(100));
+            var before = pair.Now;
+            pair.Left.ToSend(1);
+            pair.RunUntil(() => pair.Right.Received.Count == 102);
+            // At worst after the answer to the large one.
+            Assert.InRange(pair.Now - before, latency, (3 * latency) - 100);
+        }
+    }
+
     /// <summary>Others may have begun to use the line meanwhile, or begin at the same moment.</summary>
     [Fact]
     public void After_a_pause_a_link_begins_anew_on_a_slow_line()
