@@ -151,7 +151,8 @@ internal sealed class SimDisk(SimWorld world, int node, SeededRandom random)
         for (var position = first; position < Math.Min(Content.State.First, _takenAt.Count); position++)
         {
             var kept = world.Time - _takenAt[(int)position];
-            if (kept + LongestMicros >= keepFor || world.Options.DiskKeeps < int.MaxValue
+            // A node that fails writes its last messages with the time of its last call.
+            if (kept + LongestMicros + world.TickMicros >= keepFor || world.Options.DiskKeeps < int.MaxValue
                 || Content.Ever[(int)position] is null) continue;
             world.Oracle.Break(
                 Guarantee.Everywhere,

@@ -35,6 +35,31 @@ public sealed class DiskTests
         Assert.Equal(0, world.Nodes[0]!.Node.State.Counters.Skipped);
     }
 
+    /// <summary>It was written as the node failed, and a power cut would undo that.</summary>
+    [Fact]
+    public void What_a_node_finds_on_its_disk_counts_as_safe_only_when_that_was_synced()
+    {
+        for (var seed = 1UL; seed <= 20; seed++)
+        {
+            Run(Flood(Topology.Line(2), 0, 0, 1) with
+            {
+                Seed = seed,
+                BothEndsDial = true,
+                // The disk is busy with the first one when the second comes.
+                Appends =
+                [
+                    new SimulatedAppend(Second / 4, 1, 100, 0),
+                    new SimulatedAppend(Second / 3, 1, 100, 1) { Until = Saved.OnPeers(1) },
+                ],
+                Faults =
+                [
+                    new SlowDiskFault(Second / 5, 3 * Second, Node: 0, Longer: 3 * Second),
+                    new FailFault(2 * Second, Second / 2, Node: 0, Restarts: true),
+                ],
+            });
+        }
+    }
+
     [Fact]
     public void A_node_hears_how_many_messages_it_missed_that_a_peers_disk_has_deleted()
     {

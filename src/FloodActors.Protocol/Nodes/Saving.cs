@@ -48,7 +48,8 @@ internal sealed class Saving(NodeContext node)
     private long _giveUpAt = long.MaxValue; // the first of the rows
     private long _answersSeen;
     private bool _mayAnswer;
-    private (long Position, long KeyChange) _stored; // when that was last looked at
+    // When that was last looked at. What the node has found on its disk is not safe before it was synced.
+    private (long Position, long KeyChange) _stored = (-1, -1);
     private bool _hasMoreToDelete = true; // perhaps less is kept than before the start
     private bool _areSubscribersUnsafe = true; // a power cut may undo how far they have got, in an earlier life, too
 
