@@ -1,10 +1,12 @@
 using FloodActors.Peers;
+using FloodActors.Tests.Core;
 using FloodActors.Tests.Wire;
 using FloodActors.Wire;
 
 namespace FloodActors.Tests.Links;
 
 /// <summary>Messages that are larger than a frame, over many links, by peers that do not finish them.</summary>
+[Collection(MeasuredCollection.Name)]
 public sealed class ReassemblyTests
 {
     private const int Large = 4 << 20;
@@ -38,7 +40,7 @@ public sealed class ReassemblyTests
             },
             "all but those who have the room are told that there is none");
         Assert.Equal(Budget, most);
-        // Without a budget it would be 160 MiB; other tests of this process take memory, too.
+        // Without a budget it would be 160 MiB; the peers are in this process, too.
         Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, Budget + (64 << 20));
 
         // An honest one waits until a hog is ended, and then arrives whole.
