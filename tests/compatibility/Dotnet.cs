@@ -45,9 +45,11 @@ internal static class Dotnet
             name => name.StartsWith("MSBuild", StringComparison.OrdinalIgnoreCase)).ToList())
             start.Environment.Remove(name);
         start.Environment["NUGET_PACKAGES"] = packageCache;
-        // Neither may outlive the command: both would hold on to its output and its folder.
+        // MSBuild's nodes must not outlive the command: they would hold on to its output and its folder.
         start.Environment["MSBUILDDISABLENODEREUSE"] = "1";
-        start.Environment["UseSharedCompilation"] = "false";
+        // Most of the time of a small build goes into starting: one compiler serves all, and nothing profiles itself.
+        start.Environment["UseSharedCompilation"] = "true";
+        start.Environment["DOTNET_TieredPGO"] = "0";
 
         using var process = Process.Start(start)!;
         process.StandardInput.Close();
