@@ -32,6 +32,30 @@ public sealed class KeyChurnTests
         Faults = [new LeaveFault(Second / 2, 2 * Second, Node: 1, Restarts: true)],
     }).Verify();
 
+    [Fact]
+    public void Value_that_expires_by_a_wrong_clock_during_a_partition_is_reissued_on_all_nodes()
+    {
+        var world = new SimWorld(DistantPair with
+        {
+            Disks = new HashSet<int> { 1 },
+            Subscribers = [new DurableSubscriptionSpec(1, "s", "t0")],
+            Keys = [new SimulatedKeyWrite(Second, Node: 0, Key: 0, Size: 1) { Lifetime = TimeSpan.FromHours(1) }],
+            // The restart corrects the clock, so the node estimates that the value has about a second left.
+            Faults =
+            [
+                new ClockFault(Second / 2, Node: 1, By: (3 * Second) - TimeSpan.FromHours(1)),
+                new CrashFault(2 * Second, Second, Node: 1, Restarts: true),
+                new PartitionFault(2 * Second, 4 * Second, 1),
+            ],
+        });
+
+        world.Run().Verify();
+
+        var history = world.Alive.Single(node => node.Index == 1).Record.KeyValues;
+        Assert.Equal([true, false], history.TakeLast(2).Select(update => update.IsRemoval));
+        Assert.All(world.Alive, node => Assert.Equal(history[^1].Id, Assert.Single(node.Node.State.Keys.Latest()).Id));
+    }
+
     [Theory]
     [InlineData(12), InlineData(40)]
     public void Early_key_expiries_reach_a_high_latency_peer_while_key_churn_evicts_tombstones(int maxKeys)

@@ -6,12 +6,12 @@ namespace FloodActors.Keys;
 internal sealed partial class KeyMap
 {
     /// <summary>
-    /// The minimum remaining TTL for restoring a value on a node that estimated it to have expired.
+    /// The minimum remaining TTL with which a value refutes a provisional tombstone, unless this node has measured it.
     /// <para>
     /// Transit time does not count against the TTL, so a smaller difference does not show that the estimate was wrong.
     /// </para>
     /// </summary>
-    internal const long MinRemainingToRestoreMs = 1000;
+    internal const long MinRemainingToRefuteMs = 1000;
 
     private readonly KeyExpiryQueue _expiries = new();
 
@@ -23,28 +23,56 @@ internal sealed partial class KeyMap
 
     /// <summary>Expires a value immediately if it is still the key's current value. Returns true on success.</summary>
     public bool Expire(string topic, string key, in MessageId value) =>
-        _table.Find(topic, key) is { IsRemoved: false } entry && entry.Message.Id == value && _expiries.Expire(entry);
+        _table.Find(topic, key) is { IsRemoved: false } entry
+            && ExpiryTombstones.IsSameWrite(value, entry.Message.Id) && _expiries.Expire(entry);
 
     /// <summary>
     /// Replaces the next expired value with a tombstone. Returns its entry, or null if no value has expired.
     /// </summary>
-    /// <param name="at">The current time.</param>
-    /// <param name="trustsEstimates">True to remove the value on all nodes even if its expiry time was only estimated
-    /// from the wall clock.</param>
-    public KeyEntry? ExpireNext(MonotonicAndWallTime at, bool trustsEstimates = false)
+    public KeyEntry? ExpireNext(MonotonicAndWallTime at)
     {
         if (_expiries.NextExpired(at) is not { } entry) return null;
-        var isFinal = !entry.HasEstimatedAge || trustsEstimates;
-        var version = isFinal ? entry.Version + 1 : entry.Version;
+        var (version, author) = entry.HasEstimatedAge
+            ? (entry.Version, ExpiryTombstones.NextAuthorOf(entry.Message.Author))
+            : (entry.Version + 1, ExpiryTombstones.FinalAuthorOf(entry.Message.Author));
         if (version >= MessageHeader.MaxVersion) return null;
-        // If the expiry time was only estimated, the tombstone removes the value only on this node. Count the value as
-        // lost, because a disconnected peer still assumes that this node has it.
-        if (!isFinal) CountLost();
+        // Count the value as lost, so that a disconnected peer that cannot refute the tombstone sends the value again.
+        if (entry.HasEstimatedAge) CountLost();
         entry.HasEstimatedAge = false;
         var tombstone = Message(
-            PayloadKind.Bytes, default, ExpiryTombstones.AuthorOf(entry.Message.Author, isFinal), bringsOrigin: false,
-            from: null, hops: 0, at, MessageHeader.CreateTombstone(entry.Message.Header, version), version);
+            PayloadKind.Bytes, default, author, bringsOrigin: false, from: null, hops: 0, at,
+            MessageHeader.CreateTombstone(entry.Message.Header, version), version);
         return _table.Store(entry, tombstone, version);
+    }
+
+    /// <summary>
+    /// Reissues a local value if a newer record is its premature provisional tombstone, or is another node's reissue of
+    /// it. Only the id changes; the value keeps its deadline and its source. Returns false for any other record.
+    /// </summary>
+    public bool TryReissue(KeyEntry entry, in ReceivedRecord newer, long now)
+    {
+        var version = MessageHeader.VersionOf(newer.Header.Span, out var removes);
+        if (!ExpiresValues || _expiries.RemainingMs(entry, now) is not { } remaining
+            || !ExpiryTombstones.IsSameWrite(entry.Message.Id, IdOf(newer))
+            || (removes && entry.HasEstimatedAge && remaining < MinRemainingToRefuteMs))
+            return false;
+        var author = entry.Message.Author with { Incarnation = newer.Author.Incarnation };
+        var (setAt, rewrites) = (entry.SetAt, entry.Rewrites);
+        var reissued = entry.Message.WithAuthor(removes ? ExpiryTombstones.NextAuthorOf(author) : author);
+        if (_table.Store(entry, reissued, version) is null) return false;
+        (entry.SetAt, entry.Rewrites) = (setAt, rewrites);
+        return true;
+    }
+
+    /// <summary>
+    /// Returns true if a received value shows that the local provisional tombstone of that value was premature.
+    /// </summary>
+    public static bool Refutes(in ReceivedRecord value, KeyEntry tombstone)
+    {
+        var header = value.Header.Span;
+        return tombstone.IsRemoved && !ExpiryTombstones.IsExpiry(header)
+            && ExpiryTombstones.IsSameWrite(IdOf(value), tombstone.Message.Id)
+            && MessageHeader.LifetimeOf(header) - ElapsedTimeToLive.Of(header).Ms >= MinRemainingToRefuteMs;
     }
 
     /// <summary>
@@ -69,22 +97,6 @@ internal sealed partial class KeyMap
     }
 
     /// <summary>
-    /// True if a received value has provisionally expired on this node, and is about to expire on its sender too.
-    /// </summary>
-    public static bool ConfirmsExpiry(KeyEntry? entry, in ReceivedRecord value)
-    {
-        var header = value.Header.Span;
-        return entry is { IsRemoved: true } && MessageHeader.LifetimeOf(header) is > 0 and var lifetime
-            && MessageHeader.VersionOf(header, out var removes) == entry.Version && !removes
-            && entry.Message.Author.Incarnation == ExpiryTombstones.AuthorOf(value.Author, isFinal: false).Incarnation
-            && lifetime - ElapsedTimeToLive.Of(header).Ms < MinRemainingToRestoreMs;
-    }
-
-    /// <summary>True if a value has so little time left that a peer may have declined to restore it.</summary>
-    public bool IsAboutToExpire(KeyEntry entry, long now) =>
-        _expiries.RemainingMs(entry, now) < MinRemainingToRestoreMs;
-
-    /// <summary>
     /// Compares the TTL deadline of a key with a peer's, when the peer's value is not newer than the local one.
     /// <para>If the local deadline is an estimate and the peer's is measured, the peer's is adopted.</para>
     /// </summary>
@@ -97,8 +109,7 @@ internal sealed partial class KeyMap
         if (!ExpiresValues || _expiries.RemainingMs(entry, now) is not { } remaining) return false;
         var version = MessageHeader.VersionOf(received.Header.Span, out _);
         if (!entry.HasVersion(version, received.Author.Incarnation))
-            return ExpiryTombstones.IsProvisionalOf(entry, version, received.Author)
-                && remaining >= MinRemainingToRestoreMs;
+            return ExpiryTombstones.IsLegacyOf(entry, version, received.Author) && remaining >= MinRemainingToRefuteMs;
         var age = ElapsedTimeToLive.Of(received.Header.Span);
         if (age.IsEstimate) return !entry.HasEstimatedAge;
         if (entry.HasEstimatedAge) _expiries.Track(entry, now, age);

@@ -150,6 +150,10 @@ internal sealed partial class KeyMap(
         version != present.Version
             ? version > present.Version : incarnation > present.Message.Author.Incarnation;
 
+    /// <summary>Returns the id of a received value or tombstone, which consists of its author and version.</summary>
+    public static MessageId IdOf(in ReceivedRecord value) =>
+        new(value.Author.Incarnation, (ulong)MessageHeader.VersionOf(value.Header.Span, out _));
+
     /// <summary>Returns the entry for a key, or null if the key is unknown.</summary>
     public KeyEntry? EntryOf(ReadOnlySpan<byte> header) => _table.Find(header);
 
@@ -218,7 +222,7 @@ internal sealed partial class KeyMap(
         if (present is null && !removes && RecordsEvictedTombstones
             && _table.FindSupersedingTombstone(value.Header.Span, version, author) is { } tombstone)
         {
-            present = ReconstructTombstone(tombstone, value.Header.Span, at);
+            present = ReconstructTombstone(tombstone, value, at);
             return KeyComparison.Older;
         }
         if ((present is null && removes && _table.IsBelowWatermark(value.Header.Span, version))
@@ -288,14 +292,17 @@ internal sealed partial class KeyMap(
     /// nodes and is not added to the table.
     /// </summary>
     private KeyEntry ReconstructTombstone(
-        in EvictedTombstone tombstone, ReadOnlySpan<byte> value, MonotonicAndWallTime at)
+        in EvictedTombstone tombstone, in ReceivedRecord received, MonotonicAndWallTime at)
     {
+        var value = received.Header.Span;
+        var isProvisional = ExpiryTombstones.IsSameWrite(
+            IdOf(received), new MessageId(tombstone.Author.Incarnation, (ulong)tombstone.Version));
         var subject = TopicCodecAndKey.Of(
             MessageHeader.TextOf(MessageHeader.TopicOf(value))!, MessageHeader.TextOf(MessageHeader.CodecOf(value))!);
         var key = MessageHeader.TextOf(MessageHeader.KeyOf(value))!;
         // Give an expiry tombstone a TTL, because the TTL tells the value's author not to override it. The original TTL
         // was not recorded, so use the TTL of the received value.
-        subject = ExpiryTombstones.IsDerived(tombstone.Author)
+        subject = isProvisional || ExpiryTombstones.IsDerived(tombstone.Author)
             ? subject.WithKey(key, TimeSpan.FromMilliseconds(Math.Max(1, MessageHeader.LifetimeOf(value))))
             : subject.WithKey(key, removes: true);
         var header = MessageHeader.CreateTombstone(MessageHeader.Create(default, subject), tombstone.Version);

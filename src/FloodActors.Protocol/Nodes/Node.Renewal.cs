@@ -1,3 +1,5 @@
+using FloodActors.Keys;
+
 namespace FloodActors.Nodes;
 
 /// <content>Rewrites a value of the replicated key-value map with a newer version.</content>
@@ -9,8 +11,8 @@ internal sealed partial class Node
     /// </summary>
     public MessageId? Renew(string topic, string key, in MessageId value, MonotonicAndWallTime at)
     {
-        if (!Begin(at) || State.Keys.LatestOf(topic, key) is not { } current || current.Id != value
-            || !current.IsOwn)
+        if (!Begin(at) || State.Keys.LatestOf(topic, key) is not { } current
+            || !ExpiryTombstones.IsSameWrite(value, current.Id) || !current.IsOwn)
             return null;
         var request = new AppendRequest(current.Kind, current.Encoded, default, null) { Header = [.. current.Header!] };
         MessageHeader.Stamp(request.Header, at.WallTicks);

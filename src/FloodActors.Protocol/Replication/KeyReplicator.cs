@@ -65,16 +65,12 @@ internal sealed class KeyReplicator
     /// <summary>Removes the keys whose TTL has expired.</summary>
     public void ExpireKeys(MonotonicAndWallTime at)
     {
-        // If any peer lacks TTL support, create final tombstones even at estimated deadlines. Such a peer keeps a value
-        // until it gets a final tombstone. The KeyIds feature indicates TTL support: both came in the same release.
-        var trustsEstimates = _peers.All.Exists(
-            static peer => peer is { Connected: true, IsStream: false } && !peer.Capabilities.Has(LinkFeatures.KeyIds));
         while (true)
         {
             // Distinguish a normal TTL expiry from one that a local caller requested early, because other nodes do not
             // perform the early expiry by themselves.
             var cause = _keys.NextExpiryAt > 0 ? KeyChangeCause.Deadline : KeyChangeCause.Revocation;
-            if (_keys.ExpireNext(at, trustsEstimates) is not { } entry) return;
+            if (_keys.ExpireNext(at) is not { } entry) return;
             Propagate(entry, null, cause);
         }
     }
@@ -86,29 +82,30 @@ internal sealed class KeyReplicator
         var comparison = _keys.Compare(value, at, out var entry);
         switch (comparison)
         {
+            // The peer cannot reissue the value, so this node does it on the peer's behalf.
+            case KeyComparison.Older when NeedsLegacyTombstones(from) && KeyMap.Refutes(value, entry!):
+                Receive(from, value with { Author = ExpiryTombstones.NextAuthorOf(entry!.Message.Author) }, at);
+                return;
             case KeyComparison.Same or KeyComparison.Older:
                 counters.KeysStale++;
                 if (comparison == KeyComparison.Same) _router.OnDuplicate(from, entry!, value.Hops);
                 OnStaleValue(from, entry!, comparison == KeyComparison.Same);
-                ReconcileAge(from, entry!, value, at.Now);
+                if (_keys.ReconcileAge(entry!, value, at.Now)) Resend(entry!, from);
                 return;
             case KeyComparison.Ignored:
                 counters.KeysStale++;
                 return;
-            // Restoring the value would repeat it to subscribers for a moment. Earlier releases may never expire it.
-            case KeyComparison.Newer
-                when KeyMap.ConfirmsExpiry(entry, value) && from.Capabilities.Has(LinkFeatures.Progress):
-                counters.KeysStale++;
-                _keys.CountLost();
+            case KeyComparison.Newer when entry is not null && _keys.TryReissue(entry, value, at.Now):
+                OnReissued(from, entry, value, at.Now);
                 return;
             case KeyComparison.Forged:
                 counters.InvalidFromPeer++;
                 _validation.Refuse(
-                    from, IdOf(value), RefusalCategory.ForgedLocalOrigin,
+                    from, KeyMap.IdOf(value), RefusalCategory.ForgedLocalOrigin,
                     "it names this node as its origin, but this node did not append it");
                 return;
         }
-        if (_validation.IsRefused(from, value, IdOf(value), at.Now))
+        if (_validation.IsRefused(from, value, KeyMap.IdOf(value), at.Now))
         {
             _keys.CountLost();
             return;
@@ -118,7 +115,7 @@ internal sealed class KeyReplicator
         {
             counters.KeysFull++;
             _keys.CountLost();
-            _validation.Refuse(from, IdOf(value), RefusalCategory.KeysFull, _keys.DescribeQuota(value.Header.Span));
+            _validation.Refuse(from, KeyMap.IdOf(value), RefusalCategory.KeysFull, _keys.DescribeQuota(value.Header.Span));
             return;
         }
         if (!change.IsOwn) stored.MarkKnown(from.Slot);
@@ -195,7 +192,10 @@ internal sealed class KeyReplicator
             && (deferred?.TryTake(_call.Now, out var entry) == true || due?.TryDequeue(out entry) == true))
         {
             if (!builder.CheckSendable(entry.Message)) continue;
-            builder.Add(new LinkRecord(_keys.ToSend(entry, _call.Now)));
+            var message = _keys.ToSend(entry, _call.Now);
+            if (NeedsLegacyTombstones(builder.Peer) && ExpiryTombstones.IsProvisional(message))
+                message = message.WithAuthor(ExpiryTombstones.LegacyAuthorOf(message.Author));
+            builder.Add(new LinkRecord(message));
             builder.Peer.Cursor.InFlight.Add(entry);
             _call.Counters.KeysForwarded++;
             _call.Counters.ForwardedBytes += entry.Message.Encoded.Length;
@@ -226,8 +226,12 @@ internal sealed class KeyReplicator
         foreach (var entry in _keys) entry.ClearKnown(peer.Slot);
     }
 
-    private static MessageId IdOf(in ReceivedRecord value) =>
-        new(value.Author.Incarnation, (ulong)MessageHeader.VersionOf(value.Header.Span, out _));
+    /// <summary>
+    /// Returns true if the peer expires values but cannot refute a provisional tombstone, which would therefore remove
+    /// its copy. The <c>KeyIds</c> feature indicates TTL support, because both came in the same release.
+    /// </summary>
+    private static bool NeedsLegacyTombstones(Peer peer) =>
+        peer.Capabilities.Has(LinkFeatures.KeyIds) && !peer.Capabilities.Has(LinkFeatures.Reissues);
 
     private void ReportOverruled(FloodMessage winner, int days)
     {
@@ -262,14 +266,15 @@ internal sealed class KeyReplicator
         }
     }
 
-    /// <summary>Corrects this node's or the peer's estimate of a value's age.</summary>
-    private void ReconcileAge(Peer from, KeyEntry entry, in ReceivedRecord value, long now)
+    /// <summary>Distributes a value that was reissued in response to a peer's record.</summary>
+    private void OnReissued(Peer from, KeyEntry entry, in ReceivedRecord received, long now)
     {
-        var wasAboutToExpire = entry.HasEstimatedAge && _keys.IsAboutToExpire(entry, now);
-        if (_keys.ReconcileAge(entry, value, now)) Resend(entry, from);
-        if (!wasAboutToExpire || _keys.IsAboutToExpire(entry, now)) return;
-        foreach (var peer in _peers.All)
-            if (peer.Connected && peer != from) Resend(entry, peer);
+        var isFromPeer = entry.Message.Id == KeyMap.IdOf(received);
+        if (isFromPeer) entry.MarkKnown(from.Slot);
+        _call.Counters.KeysTaken++;
+        Propagate(entry, isFromPeer ? from : null);
+        Received?.Invoke(entry.Message);
+        if (_keys.ReconcileAge(entry, received, now)) Resend(entry, from);
     }
 
     /// <summary>Queues a key's current value for a peer, even if the peer is recorded as having that value.</summary>

@@ -32,6 +32,9 @@ internal enum LinkFeatures : ulong
     /// it sends.
     /// </summary>
     Progress = 64,
+
+    /// <summary>The node refutes a premature provisional tombstone by reissuing the value.</summary>
+    Reissues = 128,
 }
 
 /// <summary>

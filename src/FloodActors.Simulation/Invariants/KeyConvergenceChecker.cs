@@ -15,6 +15,10 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
     // When each node last evicted the tombstone of a key, by the node's clock.
     private readonly Dictionary<(ExpectedNodeState, string), long> _evictedAtMs = [];
 
+    // The ids of the keyed values in the batch that is being processed, and the peer that sent it.
+    private readonly HashSet<MessageId> _batchValues = [];
+    private string? _batchSender;
+
     /// <summary>Checks the result of a keyed append.</summary>
     public void OnAppendCompleted(SimNode node, SimulatedKeyWrite key, AppendResult outcome)
     {
@@ -53,13 +57,11 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
         RecordEvictedTombstones(node);
         var (name, version) = (KeyedValues.NameOf(message), KeyedValues.VersionOf(message));
         Oracle.Expiry.CheckLifetime(node, message);
-        if (record.Keys.TryGetValue(name, out var held))
-        {
-            if (KeyedValues.IsProvisionalOf(version, held.Version)) Oracle.Expiry.OnRestored(node, message);
-            else if (version.CompareTo(held.Version) <= 0
-                && !(message.IsOwn && KeyedValues.IsProvisionalOf(held.Version, version)))
-                Break(Guarantee.InOrder, $"{node.Name} replaces {held.Version} of {name} by {version}");
-        }
+        var isKnown = record.Keys.TryGetValue(name, out var held);
+        if (isKnown && version.CompareTo(held.Version) <= 0)
+            Break(Guarantee.InOrder, $"{node.Name} replaces {held.Version} of {name} by {version}");
+        var isReissue = isKnown && !held.IsRemoval && !message.IsRemoval && !node.IsOldRelease
+            && ExpiryTombstones.IsSameWrite(new MessageId(held.Version.Item2, (ulong)held.Version.Item1), message.Id);
         if (!KeyedValues.IsExpiry(message) && Model.IsRefused(node, message.Body.Span, message.Key))
             Break(Guarantee.NothingSilent, $"{node.Name} accepted {version} of {name}, which its validator refuses");
         Oracle.Promptness.CheckDelay(node, message);
@@ -68,8 +70,10 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
         foreach (var subscriber in node.Subscribers)
             if (subscriber is { Subscriber: not null, HasEnded: false } && subscriber.Matches(message))
                 subscriber.KeysOffered++;
+        // A reissued value keeps its original sender, so the current batch tells which peer supplied it.
+        var source = !isReissue ? message.From : _batchValues.Contains(message.Id) ? _batchSender : null;
         foreach (var obligations in record.Obligations.Values)
-            if (PeerLinkLookups.IsLinked(node, obligations) && obligations.Cursor!.Id != message.From)
+            if (PeerLinkLookups.IsLinked(node, obligations) && obligations.Cursor!.Id != source)
                 obligations.KeysOwed++;
     }
 
@@ -80,6 +84,8 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
     /// </summary>
     public void BeforeBatch(SimNode node, Link link, ReceivedBatch batch)
     {
+        _batchValues.Clear();
+        _batchSender = link.Peer?.Id;
         if (!batch.HasControlRecords || PeerLinkLookups.ObligationsOf(node, link) is not { } obligations) return;
         Oracle.Durability.CheckCheckpoints(node, link, batch);
         Dictionary<string, PredictedKeySendState>? states = null;
@@ -88,6 +94,7 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
             ref var record = ref batch.Entries[i];
             if (record.Type == RecordType.Have) OnHaveRecord(node, link.Peer!, record.Body.Span, states ??= []);
             if (record.Type != RecordType.Keyed) continue;
+            _batchValues.Add(KeyMap.IdOf(record));
             var header = record.Header.Span;
             var topic = MessageHeader.TopicOf(header);
             var key = MessageHeader.KeyOf(header);
@@ -130,8 +137,7 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
         foreach (var message in snapshot.Keys)
         {
             var version = KeyedValues.VersionOf(message);
-            if (peer.Keys.TryGetValue(KeyedValues.NameOf(message), out var held)
-                && (held.Version.CompareTo(version) >= 0 || KeyedValues.IsProvisionalOf(version, held.Version)))
+            if (peer.Keys.TryGetValue(KeyedValues.NameOf(message), out var held) && held.Version.CompareTo(version) >= 0)
                 continue;
             // The flush may have sent a newer value of the key instead. The peer's missing value is no violation if the
             // peer is allowed to lack this value or any later one.

@@ -17,8 +17,6 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
     private readonly HashSet<KeyedValueIdentity> _revoked = [];
     private readonly HashSet<(string Name, ulong Author, long? AppendedAt)> _revokedWrites = [];
     private readonly HashSet<KeyedValueIdentity> _estimated = [];
-    private readonly HashSet<KeyedValueIdentity> _expiredForOldRelease = [];
-    private readonly HashSet<(SimNode Node, KeyedValueIdentity Value)> _restored = [];
     private bool? _mayMisjudgeDowntime;
     private bool? _hasLifetimes;
     private bool? _hasClockFaults;
@@ -33,26 +31,6 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
     /// </summary>
     private bool MayMisjudgeDowntime => _mayMisjudgeDowntime ??=
         World.Options.Faults.Any(fault => fault is ClockFault clock && World.Options.Disks.Contains(clock.Node));
-
-    /// <summary>Whether a peer has given the node this value back after its provisional expiry.</summary>
-    public bool WasRestored(SimNode node, FloodMessage value) =>
-        _restored.Contains((node, KeyedValueIdentity.Of(value)));
-
-    /// <summary>
-    /// Checks a value that replaces its own provisional tombstone. The sender must have shown the estimate to be wrong
-    /// by a second or more, or run an earlier release.
-    /// </summary>
-    public void OnRestored(SimNode node, FloodMessage value)
-    {
-        _restored.Add((node, KeyedValueIdentity.Of(value)));
-        var remainingMs = MessageHeader.LifetimeOf(value.Header) - ElapsedTimeToLive.Of(value.Header).Ms;
-        if (remainingMs >= 1000
-            || node.Record.ObligationsByPeerId[value.From!].Peer is ExpectedNodeState { Node.IsOldRelease: true })
-            return;
-        Break(
-            Guarantee.InOrder,
-            $"{node.Name} restored the expired value of {KeyedValues.NameOf(value)} for its last {remainingMs} ms");
-    }
 
     /// <summary>
     /// Records that a node has accepted a request to expire a keyed value before its TTL has elapsed.
@@ -96,11 +74,7 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
             return;
         }
         // A value may expire early in two cases: an application revoked it, or a wrong clock expired it provisionally.
-        // A wrong clock may expire a value for good only on a node that has had a peer without TTL support.
-        if (MayMisjudgeDowntime && node.Record.Obligations.Values.Any(
-            link => link.Peer is ExpectedNodeState { Node.IsOldRelease: true })) _expiredForOldRelease.Add(id);
-        var mayBeEarly = _revoked.Contains(id) || _expiredForOldRelease.Contains(id)
-            || (MayMisjudgeDowntime && KeyedValues.IsProvisional(message));
+        var mayBeEarly = _revoked.Contains(id) || (MayMisjudgeDowntime && ExpiryTombstones.IsProvisional(message));
         if (!mayBeEarly && _firstStored.TryGetValue(id, out var first)
             && World.Time - first.Micros < (first.LifetimeMs - 1) * 1000)
         {
@@ -138,7 +112,7 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
         var name = KeyedValues.NameOf(tombstone);
         if (node.Record.Keys.TryGetValue(name, out var held) && held.Version == KeyedValues.VersionOf(tombstone))
             return;
-        if (KeyedValues.IsProvisional(tombstone) && World.Options.Disks.Count == 0)
+        if (ExpiryTombstones.IsProvisional(tombstone) && World.Options.Disks.Count == 0)
             Break(Guarantee.Everywhere, $"{node.Name} removed {name} provisionally without any store");
         Oracle.Keys.OnStored(node, tombstone);
     }
@@ -163,15 +137,16 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
     }
 
     /// <summary>
-    /// Identifies a keyed value in such a way that the value and the tombstone that expires it have the same id.
+    /// Identifies a keyed value in such a way that the value, its reissues and its expiry tombstones are equal.
     /// </summary>
     private readonly record struct KeyedValueIdentity(string Name, long Version, ulong Author)
     {
         public static KeyedValueIdentity Of(FloodMessage message)
         {
             var (name, (version, author)) = (KeyedValues.NameOf(message), KeyedValues.VersionOf(message));
-            return !message.IsRemoval ? new KeyedValueIdentity(name, version, author >> 33)
-                : new KeyedValueIdentity(name, KeyedValues.IsProvisional(message) ? version : version - 1, author >> 1);
+            return !message.IsRemoval || ExpiryTombstones.IsProvisional(message)
+                ? new KeyedValueIdentity(name, version, author >> 33)
+                : new KeyedValueIdentity(name, version - 1, author >> 1);
         }
     }
 }

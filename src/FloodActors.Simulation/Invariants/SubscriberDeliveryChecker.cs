@@ -58,8 +58,7 @@ internal sealed class SubscriberDeliveryChecker(SimWorld world, Oracle oracle) :
                     var mayComeBack = node.Record.EvictedTombstones.ContainsKey(name)
                         && !node.Subscribers.Contains(subscriber);
                     if (subscriber.Versions.TryGetValue(name, out var last) && version.CompareTo(last) <= 0
-                        && !mayComeBack && !notice.WasDeadLettered && !KeyedValues.IsProvisionalOf(last, version)
-                        && !(version == last && Oracle.Expiry.WasRestored(node, message)))
+                        && !mayComeBack && !notice.WasDeadLettered)
                     {
                         Break(
                             Guarantee.InOrder,

@@ -41,6 +41,7 @@ public static partial class RandomSchedule
                 }),
             ],
         };
+        if (new SeededRandom(seed ^ 0x636C6F636B).Chance(0.2)) return WithWrongClocks(options, random, time);
         return random.Chance(0.25)
             ? WithFullTopic(options, random, time, limit) : WithMixedChurn(options, random, time, limit);
     }
@@ -67,6 +68,48 @@ public static partial class RandomSchedule
                 .. Enumerable.Range(1, nodes - 1).Select(node => new LeaveFault(
                     Ms(random.Between(0, time / 2)), Ms(random.Between(1, 1000)), node, Restarts: true)),
             ],
+        };
+    }
+
+    /// <summary>
+    /// Restarts nodes from their stores with clocks that are wrong by about one TTL, some of them while cut off. Their
+    /// estimated deadlines then pass both before and after the start, and peers must refute the early ones.
+    /// </summary>
+    private static SimulationOptions WithWrongClocks(SimulationOptions options, SeededRandom random, long time)
+    {
+        var nodes = options.Topology.Nodes;
+        var (keys, faults) = (new List<SimulatedKeyWrite>(), new List<SimulatedFault>());
+        for (var i = random.Between(3, 15); i > 0; i--)
+        {
+            var key = new SimulatedKeyWrite(Ms(random.Between(500, 1500)), random.Next(nodes), random.Next(10), 10)
+            {
+                Lifetime = random.Chance(0.2) ? TimeSpan.FromHours(1) : Ms(random.Between(1000, 2 * time)),
+            };
+            keys.Add(key);
+            if (random.Chance(0.2))
+                keys.Add(new SimulatedKeyWrite(Ms(random.Between(1500, time)), random.Next(nodes), key.Key, 0)
+                {
+                    Revokes = true,
+                });
+        }
+        for (var i = random.Between(1, 4); i > 0; i--)
+        {
+            var (at, node) = (Ms(random.Between(1500, time)), random.Next(nodes));
+            // A restart corrects the clock, so a clock that was behind makes the node overestimate its downtime.
+            var error = random.Chance(0.2) ? TimeSpan.FromHours(-2) : Ms(random.Between(-2 * time, time));
+            faults.Add(new ClockFault(Ms(random.Between(0, 500)), node, error));
+            faults.Add(new CrashFault(at, Ms(random.Between(1, 500)), node, Restarts: true));
+            if (random.Chance(0.5)) faults.Add(new PartitionFault(at, Ms(random.Between(500, 3000)), node));
+        }
+        var disks = Enumerable.Range(0, nodes).Where(_ => random.Chance(0.85)).ToHashSet();
+        return options with
+        {
+            Keys = [.. keys.OrderBy(key => key.At)],
+            Faults = faults,
+            Disks = disks,
+            HasTimelyExpiry = !faults.OfType<PartitionFault>().Any(),
+            Subscribers =
+                [.. disks.Where(_ => random.Chance(0.5)).Select(n => new DurableSubscriptionSpec(n, "s", "t0"))],
         };
     }
 

@@ -148,8 +148,9 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
         if (_lost.Count == 0 && !isDue) return;
         (_needsScan, _scannedAt) = (false, now);
         var data = await flood.DataAsync().ConfigureAwait(false);
-        var orphans = data.Latest.Where(value => value.Lifetime == Lifetime && !reachable.Contains(value.Id.High))
-            .ToLookup(value => value.Id.High);
+        var orphans = data.Latest
+            .Where(value => value.Lifetime == Lifetime && !reachable.Contains(PresenceService.WriterOf(value.Id)))
+            .ToLookup(value => PresenceService.WriterOf(value.Id));
         _expireAt = orphans.ToDictionary(
             values => values.Key,
             values => deadlines.GetValueOrDefault(

@@ -113,6 +113,12 @@ internal sealed class PresenceService
     }
 
     /// <summary>
+    /// Identifies the incarnation that wrote a keyed value. The low bits are left out, because they change when a value
+    /// with a TTL is reissued after a restart with a wrong clock.
+    /// </summary>
+    public static ulong WriterOf(MessageId value) => value.High >> 32;
+
+    /// <summary>
     /// Returns the process ids (incarnations) of the nodes that wrote the current advertisements, and the subset of
     /// those nodes that is reachable.
     /// </summary>
@@ -215,7 +221,7 @@ internal sealed class PresenceService
         var result = await append.ConfigureAwait(false);
         if (result is Rejected { Rejection: var rejection })
             throw new InvalidOperationException($"This node cannot advertise its presence: {rejection.Message}");
-        lock (_gate) _authors[_key] = (Address, ((Appended)result).Id.High);
+        lock (_gate) _authors[_key] = (Address, WriterOf(((Appended)result).Id));
     }
 
     private static bool HasMatchingKey(TopicMessage<NodeAdvertisement> record) =>
@@ -247,7 +253,7 @@ internal sealed class PresenceService
             }
             else if (isValid)
             {
-                _authors[record.Key!] = (record.Value.Address, record.Id.High);
+                _authors[record.Key!] = (record.Value.Address, WriterOf(record.Id));
                 _database.OnAdvertisement(record.Value.Address, record.Value, Now);
             }
             Schedule(NotifyDelayMs);

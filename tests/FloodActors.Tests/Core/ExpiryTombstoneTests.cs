@@ -12,7 +12,7 @@ public sealed class ExpiryTombstoneTests
     public void Final_tombstone_must_have_the_next_version_and_the_derived_author_of_a_value_with_a_TTL()
     {
         var (value, permanent) = (_node.Set("key", TimeSpan.FromSeconds(10)), _node.Set("permanent"));
-        var author = ExpiryTombstones.AuthorOf(value.Message.Author, isFinal: true);
+        var author = ExpiryTombstones.FinalAuthorOf(value.Message.Author);
 
         Assert.True(ExpiryTombstones.IsFinalOf(value, value.Version + 1, author));
         Assert.False(ExpiryTombstones.IsFinalOf(value, value.Version + 2, author));
@@ -25,19 +25,23 @@ public sealed class ExpiryTombstoneTests
     {
         var incarnations =
             from author in (Origin[])[Remote, Remote with { Incarnation = 98UL << 40 }]
-            from isFinal in (bool[])[false, true]
-            select ExpiryTombstones.AuthorOf(author, isFinal).Incarnation;
+            from derived in (Origin[])
+            [
+                ExpiryTombstones.FinalAuthorOf(author), ExpiryTombstones.NextAuthorOf(author),
+                ExpiryTombstones.LegacyAuthorOf(author),
+            ]
+            select derived.Incarnation;
 
-        Assert.Equal(4, incarnations.Distinct().Count());
+        Assert.Equal(6, incarnations.Distinct().Count());
     }
 
     [Theory]
     [InlineData(0, true), InlineData(9_000, true), InlineData(9_001, false)]
-    public void Peer_that_expired_a_value_too_early_is_sent_the_value_while_a_second_of_its_TTL_remains(
+    public void Legacy_tombstone_is_answered_with_the_value_while_a_second_of_its_TTL_remains(
         long elapsedMs, bool isSent)
     {
         var value = _node.Set("key", TimeSpan.FromSeconds(10));
-        var author = ExpiryTombstones.AuthorOf(value.Message.Author, isFinal: false);
+        var author = ExpiryTombstones.LegacyAuthorOf(value.Message.Author);
 
         Assert.Equal(isSent, IsAnswered(value.Version, author));
         Assert.False(IsAnswered(value.Version - 1, author));

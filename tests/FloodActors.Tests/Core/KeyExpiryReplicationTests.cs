@@ -41,7 +41,7 @@ public sealed class KeyExpiryReplicationTests
         var id = SetFor(author, "session", Hour);
         var header = MessageHeader.Create(default, TopicCodecAndKey.Of("t", "text").WithKey("session", removes: true));
         MessageHeader.SetVersion(header, (long)id.Low + 1);
-        var tombstone = Entry(header, "", ExpiryTombstones.AuthorOf(author.State.Self, isFinal: true));
+        var tombstone = Entry(header, "", ExpiryTombstones.FinalAuthorOf(author.State.Self));
 
         author.State.Receive(author.Connect("old"), NodeStateHarness.Batch(tombstone), author.Time);
 
@@ -114,35 +114,92 @@ public sealed class KeyExpiryReplicationTests
     }
 
     [Fact]
-    public void Expired_value_does_not_come_back_from_a_peer_on_which_it_is_about_to_expire()
+    public void Ids_only_increase_when_a_value_expires_by_a_wrong_clock_is_reissued_and_expires_for_good()
+    {
+        var (healthy, stopped) = (Node(), Node(stored: EmptyStore));
+        var id = SetFor(healthy, "session", Hour);
+        Synchronize(healthy, stopped);
+        var restarted = Restart(stopped, downtime: 55 * Minute);
+        var subscriber = restarted.State.Subscribers.Add(wantsDrops: false, replay: false, "t");
+        List<FloodMessage> updates = [];
+
+        restarted.Advance(10 * Minute);
+        Collect();
+        Synchronize(restarted, healthy);
+        Collect();
+        AdvanceLinked(healthy, restarted, Hour);
+        Collect();
+
+        Assert.Equal([true, false, true], updates.Select(update => update.IsRemoval));
+        var order = updates.Select(update => update.Id).Prepend(id).Select(one => (one.Low, one.High)).ToList();
+        Assert.Equal(order.Distinct().Order(), order);
+
+        void Collect() =>
+            updates.AddRange(restarted.Notices(subscriber).Select(notice => notice.Message).OfType<FloodMessage>());
+    }
+
+    [Fact]
+    public void Reissued_value_stays_its_authors_own_and_can_be_revoked_with_its_original_id()
+    {
+        var (author, stopped) = (Node(), Node(stored: EmptyStore));
+        var id = SetFor(author, "session", Hour);
+        Synchronize(author, stopped);
+        var restarted = Restart(stopped, downtime: 2 * Hour);
+        Synchronize(restarted, author);
+
+        var reissued = author.State.Keys.LatestOf("t", "session")!;
+        Assert.Equal((new MessageId(id.High + 2, id.Low), true), (reissued.Id, reissued.IsOwn));
+        Assert.True(restarted.State.Expire("t", "session", id));
+        AdvanceLinked(restarted, author, TimeSpan.Zero);
+        Assert.Equal((null, null), (Value(author, "session"), Value(restarted, "session")));
+    }
+
+    [Theory]
+    [InlineData(999, null), InlineData(1000, "x")]
+    public void Estimated_age_refutes_an_expiry_only_if_a_second_remains(int remainingMs, string? expected)
+    {
+        var (one, other) = (Node(stored: EmptyStore), Node(stored: EmptyStore));
+        SetFor(one, "session", Hour);
+        Synchronize(one, other);
+        (one, other) = (Restart(one, 2 * Hour), Restart(other, Hour - TimeSpan.FromMilliseconds(remainingMs)));
+
+        Synchronize(one, other);
+
+        Assert.Equal((expected, expected), (Value(one, "session"), Value(other, "session")));
+    }
+
+    [Fact]
+    public void Measured_age_refutes_an_expiry_until_the_deadline()
     {
         var (healthy, stopped) = (Node(), Node(stored: EmptyStore));
         SetFor(healthy, "session", Hour);
         Synchronize(healthy, stopped);
-        var restarted = Restart(stopped, downtime: Hour + Minute);
-        healthy.Advance(Hour - TimeSpan.FromMilliseconds(500));
+        var restarted = Restart(stopped, downtime: 2 * Hour);
+        healthy.Advance(Hour - TimeSpan.FromMilliseconds(1));
 
-        Synchronize(healthy, restarted);
-
-        Assert.Equal(("x", null), (Value(healthy, "session"), Value(restarted, "session")));
+        Synchronize(restarted, healthy);
+        Assert.Equal("x", Value(healthy, "session"));
+        AdvanceLinked(healthy, restarted, TimeSpan.FromMilliseconds(1));
+        Assert.Equal((null, null), (Value(healthy, "session"), Value(restarted, "session")));
     }
 
-    [Fact]
-    public void Value_that_a_node_declined_as_nearly_expired_is_sent_again_when_that_age_proves_wrong()
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void Wrong_clock_removes_no_value_from_a_peer_that_cannot_reissue(bool isEvicted)
     {
-        var (healthy, one, other) = (Node(), Node(stored: EmptyStore), Node(stored: EmptyStore));
-        SetFor(healthy, "session", Hour);
-        Synchronize(healthy, one);
-        Synchronize(healthy, other);
-        (one, other) = (Restart(one, Hour - TimeSpan.FromMilliseconds(500)), Restart(other, 2 * Hour));
-        var (toOther, toOne) = (Connect(one, other), Connect(other, one));
-        Send(one, toOther, other, toOne);
-        Assert.Null(Value(other, "session"));
+        var (earlier, stopped) = (Node(), Node(stored: EmptyStore));
+        var id = SetFor(earlier, "session", Hour);
+        Synchronize(earlier, stopped);
+        var restarted = Restart(stopped, downtime: 2 * Hour);
+        if (isEvicted)
+            for (var i = 0; restarted.State.Keys.EntryOf("t", "session") is not null; i++)
+                Set(restarted, $"cart{i}", null);
+        var own = ProtocolCapabilities.Own;
 
-        Synchronize(healthy, one);
-        Send(one, toOther, other, toOne);
+        Synchronize(restarted, earlier, own with { Features = own.Features & ~LinkFeatures.Reissues });
 
-        Assert.Equal("x", Value(other, "session"));
+        Assert.Equal(id, earlier.State.Keys.LatestOf("t", "session")?.Id);
+        Assert.Equal("x", Value(restarted, "session"));
     }
 
     [Fact]
@@ -241,20 +298,15 @@ public sealed class KeyExpiryReplicationTests
     }
 
     /// <summary>Links two nodes, exchanges keys until both have nothing to send, and disconnects them.</summary>
-    private static void Synchronize(NodeStateHarness one, NodeStateHarness other)
+    private static void Synchronize(NodeStateHarness one, NodeStateHarness other, ProtocolCapabilities? shared = null)
     {
-        var (toOther, toOne) = (Connect(one, other), Connect(other, one));
+        var toOther = one.Connect(other.State.Self.Name, other.State.Self.Incarnation);
+        var toOne = other.Connect(one.State.Self.Name, one.State.Self.Incarnation);
+        toOther.Capabilities = toOne.Capabilities = shared ?? ProtocolCapabilities.Own;
         for (var round = 0; Send(one, toOther, other, toOne) | Send(other, toOne, one, toOther); round++)
             Assert.InRange(round, 0, 5);
         one.State.Disconnect(toOther, keep: false, one.Time.Now);
         other.State.Disconnect(toOne, keep: false, other.Time.Now);
-    }
-
-    private static Peer Connect(NodeStateHarness node, NodeStateHarness to)
-    {
-        var peer = node.Connect(to.State.Self.Name, to.State.Self.Incarnation);
-        peer.Capabilities = ProtocolCapabilities.Own;
-        return peer;
     }
 
     private static bool Send(NodeStateHarness from, Peer to, NodeStateHarness receiver, Peer source)

@@ -236,6 +236,14 @@ public sealed class FloodMessage
             }
             : this;
 
+    /// <summary>Returns a copy of a keyed value with another author, and the id that follows from it.</summary>
+    internal FloodMessage WithAuthor(Origin author) =>
+        new(new MessageId(author.Incarnation, Id.Low), Encoded, _source with { Author = author }, Position,
+            ReceivedTicks)
+        {
+            Header = Header, PublishedAtMs = PublishedAtMs,
+        };
+
     /// <inheritdoc/>
     public override string ToString() =>
         $"FloodMessage({Id}, {Kind}, {Body.Length} B, by {Origin}, from {From ?? "here"}, {Hops} hops)"
