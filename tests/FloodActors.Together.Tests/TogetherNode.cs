@@ -25,6 +25,9 @@ internal sealed class TogetherNode(string name, string folder, params string[] p
 
     public bool IsTraced { get; init; }
 
+    /// <summary>Changes the settings after the other properties have been applied.</summary>
+    public Func<FloodSettings, FloodSettings> Configure { get; init; } = settings => settings;
+
     public string Host { get; init; } = "127.0.0.1";
 
     /// <summary>The TCP port to listen on; 0 selects a free port.</summary>
@@ -47,12 +50,12 @@ internal sealed class TogetherNode(string name, string folder, params string[] p
               remote.dot-netty.tcp { hostname = {{Host}}, port = {{Port}} }
             }
             """).WithFallback(FloodRemoting.Config()));
-        Flood = Flood.Start(_system, configure: settings => settings with
+        Flood = Flood.Start(_system, configure: settings => Configure(settings with
         {
             NodeName = name, StorePath = Path.Combine(folder, $"{name}.db"), MessageId = MessageIdMode.Sequence,
             Peers = peers, Validator = Validator, MaxMessageSize = MaxMessageSize ?? settings.MaxMessageSize,
             StoreKeepBytes = KeepBytes, StoreKeepFor = KeepFor, Trace = IsTraced, Topics = Topics,
-        });
+        }));
         return this;
     }
 

@@ -73,7 +73,7 @@ internal sealed partial class GroupRunner
         if (_definition.Topic is null) return;
         var topic = _flood.Topic(_definition.Topic, new MetadataOnlyCodec(_handler.CodecName));
         _subscriptions.Add(
-            await topic.Listen(told => OnTopicMessage(told.Message), _ => Signal()).ConfigureAwait(false));
+            await topic.Listen(told => OnTopicMessage(told.Message), OnTopicEvent).ConfigureAwait(false));
         foreach (var value in await topic.LatestAsync(_ => { }).ConfigureAwait(false)) OnTopicMessage(value.Message);
         // Messages of other topics matter only if they can be deleted from the middle of the log, which only a
         // per-topic rule in flood.topics can cause.
@@ -330,6 +330,13 @@ internal sealed partial class GroupRunner
             + "the consumer's OrderingKey to keep related messages in order. Further occurrences are only counted, in "
             + "flood.group.ignored_keyed_values",
             message.Origin, key, _definition.Topic);
+    }
+
+    private void OnTopicEvent(FloodEvent @event)
+    {
+        // SubscriberLagged is no loss for a member, which reads its messages from the log and not from the listener.
+        if (@event is MessagesMissed missed) Enter(member => member.OnMessagesMissed(missed.Count));
+        Signal();
     }
 
     private void ReportInvalid(FloodMessage message, string reason) =>

@@ -59,6 +59,11 @@ internal sealed partial class GroupMemberStateMachine
     public void OnOtherTopic(MessageId id) => _intake.OnOtherTopic(id);
 
     /// <summary>
+    /// Receives the node's notice that it may have missed messages, which may belong to the group's topic.
+    /// </summary>
+    public void OnMessagesMissed(long count) => _status.OnMessagesMissed(count);
+
+    /// <summary>
     /// Receives a control record that a member of this group, including this member, wrote to the log. Called after
     /// <see cref="OnLogEntry"/> for the same message. The exception is the partition assignment that is restored after
     /// <see cref="Resume"/>, which is passed without its log entry.

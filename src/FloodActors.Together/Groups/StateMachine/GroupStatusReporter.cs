@@ -10,10 +10,18 @@ internal sealed class GroupStatusReporter(
 {
     private const long CheckIntervalMs = 1_000;
 
+    /// <summary>
+    /// How long a loss notice is listed as a problem. A loss has no end that the member could observe, so the problem
+    /// lasts long enough for health checks and alerts to see it.
+    /// </summary>
+    private const int MissedMessagesMinutes = 5;
+
     private readonly Dictionary<MemberHealthProblem, long> _since = [];
     private readonly SortedDictionary<MemberHealthProblem, string> _reported = [];
     private readonly Dictionary<ulong, int> _inFlightByMember = [];
     private long _nextCheckAt = long.MinValue;
+    private long _missedCount;
+    private long _missedUntil = long.MinValue;
 
     private enum MemberHealthProblem
     {
@@ -31,6 +39,7 @@ internal sealed class GroupStatusReporter(
         DeadLettersFull,
         DeadLettersUnreplicated,
         StoreFailing,
+        MessagesMissed,
     }
 
     public bool IsStoreFailing { get; set; }
@@ -66,6 +75,14 @@ internal sealed class GroupStatusReporter(
     {
         if (inFlight is { } count) _inFlightByMember[member] = count;
         else _inFlightByMember.Remove(member);
+    }
+
+    public void OnMessagesMissed(long count)
+    {
+        _missedCount = count + (context.Now < _missedUntil ? _missedCount : 0);
+        _missedUntil = context.Now + (MissedMessagesMinutes * TimeSpan.MillisecondsPerMinute);
+        // Report now, because the member may stop before the next periodic check.
+        Check(MemberHealthProblem.MessagesMissed, holds: true, 0);
     }
 
     public GroupStatus Snapshot()
@@ -127,6 +144,7 @@ internal sealed class GroupStatusReporter(
         Check(MemberHealthProblem.DeadLettersFull, deadLetters.IsFull, 0);
         Check(MemberHealthProblem.DeadLettersUnreplicated, deadLetters.UnreplicatedCount > 0, CheckIntervalMs);
         Check(MemberHealthProblem.StoreFailing, IsStoreFailing, 0);
+        Check(MemberHealthProblem.MessagesMissed, context.Now < _missedUntil, 0);
     }
 
     private void Check(MemberHealthProblem problem, bool holds, long afterMs)
@@ -179,6 +197,10 @@ internal sealed class GroupStatusReporter(
         MemberHealthProblem.DeadLettersUnreplicated =>
             $"{deadLetters.UnreplicatedCount} dead-lettered messages are too large or too many to be replicated. They "
             + "are kept only in the members' stores and in the log. Retry or discard them.",
+        MemberHealthProblem.MessagesMissed =>
+            $"This member's node may have missed {_missedCount} messages of unknown topics, the latest within the "
+            + $"last {MissedMessagesMinutes} minutes. The group cannot handle a message that no member has received. "
+            + "Compare the group's results with what was published, and give every node a store with enough retention.",
         _ => "This member takes no part, because its store cannot be written.",
     };
 
