@@ -12,9 +12,14 @@ namespace FloodActors.Together.Groups;
 /// </summary>
 internal sealed partial class GroupRunner
 {
-    private static readonly ConcurrentDictionary<(IActorRef Flood, string Group), GroupRunner?> Running = new();
+    /// <summary>
+    /// The creation task of each node's member of each group. An entry reserves the group from the start of the
+    /// creation. If the creation fails, its entry is removed first and its task is then cancelled.
+    /// </summary>
+    private static readonly ConcurrentDictionary<(IActorRef Flood, string Group), Task<GroupRunner>> Running = new();
 
     private readonly Lock _gate = new();
+    private readonly Task<GroupRunner> _creation;
     private readonly Flood _flood;
     private readonly GroupDefinition _definition;
     private readonly GroupHandler _handler;
@@ -36,9 +41,9 @@ internal sealed partial class GroupRunner
 
     private GroupRunner(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
-        PresenceService presence)
+        PresenceService presence, Task<GroupRunner> creation)
     {
-        (_flood, _definition, _handler, _presence) = (flood, definition, handler, presence);
+        (_flood, _definition, _handler, _presence, _creation) = (flood, definition, handler, presence, creation);
         _self = new Member((ulong)Random.Shared.NextInt64(1, long.MaxValue), presence.Present[0].Name);
         _member = new GroupMemberStateMachine(_self, definition, policy, timeouts, this, Environment.TickCount64);
         _log = Logging.GetLogger(
@@ -54,7 +59,7 @@ internal sealed partial class GroupRunner
         Telemetry = new GroupTelemetry(flood, definition, _self.Node);
     }
 
-    public static IEnumerable<GroupRunner> All => Running.Values.OfType<GroupRunner>();
+    public static IEnumerable<GroupRunner> All => Running.Values.Select(IfCreated).OfType<GroupRunner>();
 
     public Flood Flood => _flood;
 
@@ -70,7 +75,8 @@ internal sealed partial class GroupRunner
         }
     }
 
-    public static GroupRunner? Find(Flood flood, string groupId) => Running.GetValueOrDefault((flood.Actor, groupId));
+    public static GroupRunner? Find(Flood flood, string groupId) =>
+        IfCreated(Running.GetValueOrDefault((flood.Actor, groupId)));
 
     /// <summary>Starts a group member on this node. The task completes when the member has joined.</summary>
     public static async Task<GroupRunner> StartAsync(
@@ -78,21 +84,35 @@ internal sealed partial class GroupRunner
         CancellationToken cancellation, GroupTimeouts? timeouts = null)
     {
         cancellation.ThrowIfCancellationRequested();
+        timeouts ??= new GroupTimeouts { HeartbeatTimeoutMs = (long)flood.Settings.PeerTimeout.TotalMilliseconds };
         var key = (Flood: flood.Actor, Group: definition.Id);
-        while (!Running.TryAdd(key, null))
+        var creation = new TaskCompletionSource<GroupRunner>(TaskCreationOptions.RunContinuationsAsynchronously);
+        while (!Running.TryAdd(key, creation.Task))
         {
             if (handler.Actor is { } actor && await WaitForStoppingActorAsync(key, actor, cancellation)
                 .ConfigureAwait(false)) continue;
             throw new InvalidOperationException(
                 $"This node already has a member of '{definition.Id}': dispose of it first.");
         }
-        timeouts ??= new GroupTimeouts { HeartbeatTimeoutMs = (long)flood.Settings.PeerTimeout.TotalMilliseconds };
-        Task<GroupRunner> creating;
-        // Timers and loops would otherwise keep the caller's AsyncLocal values and trace for their whole life.
-        using (ExecutionContext.SuppressFlow())
-            creating = Task.Run(
-                () => CreateAsync(flood, definition, policy, timeouts, handler), CancellationToken.None);
-        var runner = await creating.ConfigureAwait(false);
+        GroupRunner runner;
+        try
+        {
+            Task<GroupRunner> creating;
+            // Timers and loops would otherwise keep the caller's AsyncLocal values and trace for their whole life.
+            using (ExecutionContext.SuppressFlow())
+                creating = Task.Run(
+                    () => CreateAsync(flood, definition, policy, timeouts, handler, creation.Task),
+                    CancellationToken.None);
+            // The caller's token does not end this wait, because a runner that is created later would have no owner.
+            runner = await creating.ConfigureAwait(false);
+        }
+        catch
+        {
+            Running.TryRemove(new(key, creation.Task));
+            creation.SetCanceled(CancellationToken.None);
+            throw;
+        }
+        creation.SetResult(runner);
         try
         {
             var ended = await Task.WhenAny(runner._joined.Task, runner._lifetime).WaitAsync(cancellation)
@@ -120,7 +140,7 @@ internal sealed partial class GroupRunner
         if (IsInsideHandler) return;
         await using (deadline.Register(() => Enter(member => member.CancelCalls(abandons))).ConfigureAwait(false))
             await _lifetime.ConfigureAwait(false);
-        Running.TryRemove(new((_flood.Actor, _definition.Id), this));
+        Unregister();
     }
 
     /// <inheritdoc cref="DeadLetterStore.FindCopyAsync"/>
@@ -163,42 +183,39 @@ internal sealed partial class GroupRunner
     private static async Task<bool> WaitForStoppingActorAsync(
         (IActorRef Flood, string Group) key, IActorRef successor, CancellationToken cancellation)
     {
-        GroupRunner? holder;
-        // The entry is null for the short time in which a member is being created.
-        while (Running.TryGetValue(key, out holder) && holder is null)
-            await Task.Delay(10, cancellation).ConfigureAwait(false);
-        if (holder is null) return true;
+        if (!Running.TryGetValue(key, out var creation)) return true;
+        // WhenAny does not throw if the other member's creation fails, which leaves the group free for this caller.
+        await Task.WhenAny(creation).WaitAsync(cancellation).ConfigureAwait(false);
+        if (IfCreated(creation) is not { } holder) return true;
         if (holder._handler.Actor is not { } actor || actor.Equals(successor)
             || !await ActorStopDetector.IsStoppingAsync(actor).WaitAsync(cancellation).ConfigureAwait(false))
             return false;
         await holder._lifetime.WaitAsync(cancellation).ConfigureAwait(false);
-        Running.TryRemove(new(key, holder));
+        holder.Unregister();
         return true;
     }
 
+    private static GroupRunner? IfCreated(Task<GroupRunner>? creation) =>
+        creation is { IsCompletedSuccessfully: true } ? creation.Result : null;
+
     private static async Task<GroupRunner> CreateAsync(
-        Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler)
+        Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
+        Task<GroupRunner> creation)
     {
-        GroupRunner? runner = null;
+        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        var runner = new GroupRunner(flood, definition, policy, timeouts, handler, presence, creation);
         try
         {
-            var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
-            runner = new GroupRunner(flood, definition, policy, timeouts, handler, presence);
             await runner.RecoverAsync().ConfigureAwait(false);
             await runner.SubscribeAsync().ConfigureAwait(false);
-            // Other callers may await the lifetime as soon as the runner is listed, and its end removes the entry.
-            var living = new Task<Task>(runner.LiveAsync);
-            runner._lifetime = living.Unwrap();
-            Running[(flood.Actor, definition.Id)] = runner;
-            living.RunSynchronously(TaskScheduler.Default);
-            return runner;
         }
         catch
         {
-            if (runner is not null) await runner.EndAsync().ConfigureAwait(false);
-            Running.TryRemove((flood.Actor, definition.Id), out _);
+            await runner.EndAsync().ConfigureAwait(false);
             throw;
         }
+        runner._lifetime = runner.LiveAsync();
+        return runner;
     }
 
     /// <summary>Leaves the group when an actor stops, without waiting for the replies that will not come.</summary>
@@ -223,9 +240,11 @@ internal sealed partial class GroupRunner
         await EndAsync().ConfigureAwait(false);
         await Task.WhenAll(loops).ConfigureAwait(false);
         // A member that has failed stays listed, so that health checks report it.
-        if (_finalStatus!.IsHealthy || _flood.Completion.IsCompleted)
-            Running.TryRemove(new((_flood.Actor, _definition.Id), this));
+        if (_finalStatus!.IsHealthy || _flood.Completion.IsCompleted) Unregister();
     }
+
+    /// <summary>Removes this runner's entry from <see cref="Running"/>, but never the entry of a successor.</summary>
+    private void Unregister() => Running.TryRemove(new((_flood.Actor, _definition.Id), _creation));
 
     private async Task EndAsync()
     {
