@@ -173,9 +173,7 @@ public static partial class FloodTogether
         Func<MessageContext<T>, object> wrap, CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(topic);
-        if (actor is not IInternalActorRef { IsLocal: true })
-            throw new ArgumentException(
-                $"{actor} is not a local actor: join the group on its own node.", nameof(actor));
+        LocalActorGuard.ThrowIfRemote(actor, "join the group on its own node");
         var definition = Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum);
         policy = policy with { CallsQueueInMailbox = true };
         var handler = new ActorHandler<T>(topic, options.OrderingKey, options.StartFrom, actor, policy, wrap);

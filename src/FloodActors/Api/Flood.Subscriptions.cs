@@ -100,13 +100,8 @@ public sealed partial class Flood
         new SubscriptionEnumerable<T>(
             subscribe, _shared.Subscribers?.Now ?? SubscriptionStartPoint.NodeStart, Settings.OnLag == LagPolicy.Wait);
 
-    internal static void ThrowIfRemote(IActorRef subscriber)
-    {
-        if (subscriber is IInternalActorRef { IsLocal: true }) return;
-        throw new ArgumentException(
-            $"{subscriber} is not an actor of this system: subscribe a local actor that forwards to it.",
-            nameof(subscriber));
-    }
+    internal static void ThrowIfRemote(IActorRef subscriber) =>
+        LocalActorGuard.ThrowIfRemote(subscriber, "subscribe a local actor that forwards to it");
 
     internal async Task<IAsyncDisposable> AddListener(
         SubscriberDeliverySink sink, bool wantsDrops, bool replay, string? topic = null, string? name = null)

@@ -83,6 +83,18 @@ public sealed class ActorConsumerTests : InFolder
         await Eventually.Holds(() => _handled.Count == 1, "the replacement handles the message");
     }
 
+    [Fact]
+    public async Task An_actor_of_another_system_cannot_join()
+    {
+        await using var node = new TogetherNode("one", Folder).Start();
+        await using var other = new TogetherNode("other", Folder).Start();
+        var remote = ((ExtendedActorSystem)node.System).Provider.ResolveActorRef($"{other.Address}/user/billing");
+
+        var error = await Assert.ThrowsAsync<ArgumentException>(
+            "actor", () => node.Orders.ConsumeAsync("billing", remote));
+        Assert.Contains("join the group on its own node", error.Message, StringComparison.Ordinal);
+    }
+
     private IActorRef Start(TogetherNode node) => node.System.ActorOf(
         Props.Create(() => new FlakyOrderConsumerActor(node.Flood.Settings.NodeName, _handled)));
 
