@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Akka.Event;
+using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Groups;
 
@@ -42,11 +43,13 @@ internal sealed class DeadLetterStore(
     private readonly string _keyHash = ConsumerGroupKeyFormat.Hash(definition.Topic, definition.Name);
     private long _valueBytes;
 
+    /// <summary>Decodes the message in a replicated dead letter. Its position is made up unless one is given.</summary>
     /// <exception cref="InvalidDataException">The value does not contain the message that it names.</exception>
-    public static FloodMessage Import(Flood flood, DeadLetterDto value)
+    public static FloodMessage Import(Flood flood, DeadLetterDto value, long? position = null)
     {
         var id = new MessageId(value.Origin, value.Number);
-        var message = flood.ImportMessage(value.Message, SyntheticPositions | (long)(PartitionSet.KeyHashOf(id) >> 3));
+        var message = flood.ImportMessage(
+            value.Message, position ?? (SyntheticPositions | (long)(PartitionSet.KeyHashOf(id) >> 3)));
         GroupMessageCodec.Require(
             message.Id == id && message is { Key: null, Topic: not null }, "the payload is another message");
         return message;
@@ -115,9 +118,16 @@ internal sealed class DeadLetterStore(
     public Task<FloodMessage?> ReadAsync(WorkItem item) =>
         ReadAsync(item.Id, item.IsDeadLetterRetry ? null : item.Position);
 
-    /// <summary>Reads a message from the node's dead-letter table; null if it is not there.</summary>
-    public async Task<SetAsideMessage?> FindCopyAsync(MessageId id) => _copyPositions.TryGetValue(id, out var position)
-        ? await flood.FindSetAsideAsync(definition.Name, position, definition.Topic).ConfigureAwait(false) : null;
+    /// <summary>
+    /// Reads a message from the node's dead-letter table, or from its replicated value if the row cannot be read.
+    /// Returns null if the message was never in the table, or if neither copy is usable.
+    /// </summary>
+    public async Task<SetAsideMessage?> FindCopyAsync(MessageId id)
+    {
+        if (!_copyPositions.TryGetValue(id, out var position)) return null;
+        return await flood.FindSetAsideAsync(definition.Name, position, definition.Topic).ConfigureAwait(false)
+            ?? await FindReplicatedAsync(id, position).ConfigureAwait(false);
+    }
 
     public void Copy(DeadLetterWriteRequest copy) => Post(async () =>
     {
@@ -195,6 +205,27 @@ internal sealed class DeadLetterStore(
         if ((await flood.StatsAsync().ConfigureAwait(false)).Store?.Failure is { } failure)
             throw new FloodStoreException($"Message {id} cannot be read while store writes are failing: {failure}");
         return null;
+    }
+
+    /// <summary>
+    /// Reads a replicated dead letter. The message gets the position of its table row, so that the next write replaces
+    /// the damaged row. This method does not repair the row, because that could undo an operator's discard.
+    /// </summary>
+    private async Task<SetAsideMessage?> FindReplicatedAsync(MessageId id, long position)
+    {
+        var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
+        try
+        {
+            var value = await flood.Topic(GroupMessageDto.Topic, new MetadataOnlyCodec("json")).LatestAsync(key)
+                .ConfigureAwait(false);
+            return value is not null && GroupValueDto.Parse(key, value.Message.Body.Span).DeadLetter is { } dead
+                ? new SetAsideMessage(Import(flood, dead, position), dead.Reason, dead.Attempts, dead.Since) : null;
+        }
+        catch (Exception e) when (e is InvalidDataException or UndecodablePayloadException)
+        {
+            // An invalid value is no usable copy. The node has already logged the damaged row.
+            return null;
+        }
     }
 
     private async Task WriteCopyAsync(SetAsideMessage copy)
