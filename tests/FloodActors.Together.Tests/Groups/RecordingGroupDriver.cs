@@ -25,6 +25,10 @@ public class RecordingGroupDriver : DispatchProxy
             .Select(call => call.Argument).OfType<T>(),
     ];
 
+    /// <summary>Returns the number of calls of a driver method so far.</summary>
+    internal static int CountOf(GroupContext context, string method) =>
+        ((RecordingGroupDriver)context.Driver)._calls.Count(call => call.Method == method);
+
     protected override object? Invoke(MethodInfo? targetMethod, object?[]? args)
     {
         _calls.Add((targetMethod!.Name, args?.FirstOrDefault()));
