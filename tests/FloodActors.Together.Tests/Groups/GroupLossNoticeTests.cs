@@ -18,8 +18,15 @@ public sealed class GroupLossNoticeTests : InFolder
         await using var consumer = await node.Orders.ConsumeAsync(group, _ => Task.CompletedTask);
         await using var producer = new TogetherNode("producer", Folder)
         {
-            Configure = settings => settings with { StorePath = "", Capacity = 10 },
+            Configure = settings => settings with { StorePath = "", Capacity = 10, PeerGrace = TimeSpan.Zero },
         }.Start();
+        // Messages that were dropped before a new node's first initial sync are history, and not a loss.
+        await node.Flood.ConnectAsync(producer.Address);
+        await Eventually.HoldsAsync(
+            async () => await node.Flood.PeersAsync() is [{ IsCaughtUp: true }], "the initial sync is complete");
+        await node.Flood.DisconnectAsync(producer.Address);
+        await Eventually.HoldsAsync(
+            async () => (await producer.Flood.PeersAsync()).Count == 0, "the producer has forgotten its peer");
         for (var number = 0; number < 50; number++) await producer.Orders.PublishAsync(new Order(number, ""));
 
         await node.Flood.ConnectAsync(producer.Address);
