@@ -11,6 +11,11 @@ public sealed class EphemeralKeyTests : InFolder
         await using var first = new TogetherNode("first", Folder).Start();
         await using var second = new TogetherNode("second", Folder, first).Start();
         await using var third = new TogetherNode("third", Folder, second).Start();
+        // A key whose writer has not been seen as reachable yet would get a much longer grace period.
+        var services = await Task.WhenAll(
+            new[] { first, second, third }.Select(node => PresenceService.OfAsync(node.Flood)));
+        await Eventually.Holds(
+            () => services.All(presence => presence.EphemeralKeys.ReachableNodes == 3), "all nodes see each other");
         await WriteEphemeral(second, "ann");
         await WriteEphemeral(second, "bob");
         await WriteEphemeral(second, "eve");

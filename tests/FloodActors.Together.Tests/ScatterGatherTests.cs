@@ -25,13 +25,15 @@ public sealed class ScatterGatherTests : InFolder
         Assert.Equal(["first", "last", "middle"], names.Answers.Values.Order());
         Assert.All(names.Answers, answer => Assert.Equal(answer.Key.Name, answer.Value));
 
+        // Both of the next queries wait for a timeout, so they run concurrently.
+        var unanswered = AskAsync(first, "nobody answers this", Eventually.DefaultTimeout);
         var some = await AskAsync(first, "trouble", TimeSpan.FromSeconds(3));
         Assert.Equal("Ann", Assert.Single(some.Answers).Value);
         Assert.Equal("broken", Assert.Single(some.Failed).Value);
         Assert.Equal("middle", Assert.Single(some.Silent).Name);
         Assert.False(some.AreAll);
 
-        Assert.Empty((await AskAsync(first, "nobody answers this", Eventually.DefaultTimeout)).Answers);
+        Assert.Empty((await unanswered).Answers);
         foreach (var node in new[] { first, middle, last })
             Assert.False(await node.Flood.Topic<JsonElement>("$flood.letters").ReadAsync().AnyAsync());
     }
