@@ -4,7 +4,8 @@
 
 FROM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 WORKDIR /repository
-COPY global.json Directory.Build.props Directory.Build.targets Directory.Packages.props Directory.Packages.Newest.props ./
+COPY global.json Directory.Build.props Directory.Build.targets ./
+COPY Directory.Packages.props Directory.Packages.Newest.props ./
 COPY LICENSE THIRD-PARTY-NOTICES.md ./
 COPY src/ src/
 # Compiled ahead of time (ReadyToRun), a node uses about a third less CPU during startup.
@@ -17,8 +18,8 @@ WORKDIR /app
 COPY --from=build /app ./
 COPY hocon/container.conf /etc/flood/node.conf
 
-# 4053 is for links with other nodes, 8080 for the dashboard, /metrics and /healthz. Anyone who reaches 8080 can read and
-# append messages, so publish it only where you trust everyone.
+# 4053 is for links with other nodes, 8080 for the dashboard, /metrics and /healthz. Anyone who reaches 8080 can read
+# and append messages, so publish it only where you trust everyone.
 EXPOSE 4053 8080
 
 # Mount a volume here and point FLOOD_STORE at a file in it. This is the only directory that the unprivileged user

@@ -1,7 +1,8 @@
 # Three nodes that list each other as peers. Each serves its dashboard on a port of this machine.
 #   docker compose -f deploy/compose.yaml up --build
 #   http://127.0.0.1:8081 (and 8082, 8083): a message sent from one dashboard appears on the others
-#   docker compose -f deploy/compose.yaml kill node-2      the others report it within 5 s; `up -d node-2` brings it back
+#   docker compose -f deploy/compose.yaml kill node-2
+#     the others report it within 5 s; `up -d node-2` brings it back
 name: flood
 
 x-node: &node
@@ -22,7 +23,12 @@ x-node: &node
     # A restarted node resumes from its store. `down --volumes` deletes the stores.
     FLOOD_STORE: /data/flood.db
   healthcheck:
-    test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /healthz HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n' >&3 && head -1 <&3 | grep -q ' 200 '"]
+    test:
+      - CMD
+      - bash
+      - -c
+      - "exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /healthz HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n' >&3
+        && head -1 <&3 | grep -q ' 200 '"
     interval: 5s
     timeout: 4s
     retries: 3

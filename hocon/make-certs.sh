@@ -19,7 +19,9 @@ for node in "$@"; do
   openssl req -newkey rsa:3072 -nodes -subj "/CN=$node" -keyout "$node.key" -out "$node.csr"
   # Nodes act as both TLS server and client. validate-certificate-hostname checks subjectAltName.
   openssl x509 -req -in "$node.csr" -CA ca/ca.pem -CAkey ca.key -CAcreateserial -days 825 -out "$node.pem" \
-    -extfile <(printf 'extendedKeyUsage=serverAuth,clientAuth\nsubjectAltName=DNS:%s,DNS:localhost,IP:127.0.0.1\n' "$node")
-  openssl pkcs12 -export -inkey "$node.key" -in "$node.pem" -certfile ca/ca.pem -passout "pass:$password" -out "$node.pfx"
+    -extfile <(printf 'extendedKeyUsage=serverAuth,clientAuth\nsubjectAltName=DNS:%s,DNS:localhost,IP:127.0.0.1\n' \
+      "$node")
+  openssl pkcs12 -export -inkey "$node.key" -in "$node.pem" -certfile ca/ca.pem -passout "pass:$password" \
+    -out "$node.pfx"
   rm "$node.csr" "$node.key"
 done

@@ -10,22 +10,26 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.flood_node }} has no connected peers."
-          description: "Messages appended on this node reach no other node. Check flood.peers or the discovery results, and the node's log for refused links."
+          description: "Messages appended on this node reach no other node. Check flood.peers or the discovery results,
+            and the node's log for refused links."
       - alert: FloodPeerFallsBehind
         expr: flood_peer_behind > 1000 and deriv(flood_peer_behind[5m]) > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.flood_peer }} is {{ printf \"%.0f\" $value }} messages behind {{ $labels.flood_node }} and the backlog is growing."
-          description: "The peer, or the network to it, is too slow for the traffic. Beyond flood.max-lag it skips messages."
+          summary: "{{ $labels.flood_peer }} is {{ printf \"%.0f\" $value }} messages behind {{ $labels.flood_node }}
+            and the backlog is growing."
+          description: "The peer, or the network to it, is too slow for the traffic. Beyond flood.max-lag it skips
+            messages."
       - alert: FloodLagged
         expr: increase(flood_messages_lagged_total[5m]) > 0
         labels:
           severity: critical
         annotations:
           summary: "A {{ $labels.reason }} of {{ $labels.flood_node }} skipped messages."
-          description: "The consumer fell more than flood.max-lag behind. Set flood.on-lag = wait to apply backpressure instead."
+          description: "The consumer fell more than flood.max-lag behind. Set flood.on-lag = wait to apply backpressure
+            instead."
       - alert: FloodMessagesLost
         expr: increase(flood_messages_dropped_total{reason!~"capacity|unreachable"}[5m]) > 0
         labels:
@@ -38,15 +42,19 @@ groups:
         labels:
           severity: info
         annotations:
-          summary: "A peer disconnected before {{ $labels.flood_node }} had sent it {{ printf \"%.0f\" $value }} messages."
-          description: "The peer receives the messages from other nodes when it reconnects. They are lost only if this link was the only route."
+          summary: "A peer disconnected before {{ $labels.flood_node }} had sent it {{ printf \"%.0f\" $value }}
+            messages."
+          description: "The peer receives the messages from other nodes when it reconnects. They are lost only if this
+            link was the only route."
       - alert: FloodAppendsRejected
         expr: increase(flood_appends_rejected_total[5m]) > 0
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.flood_node }} rejected appends: {{ $labels.reason }}."
-          description: "Busy: await AppendAsync, or raise flood.append-queue. KeysFull: raise the flood.keys limits. StoreFailed, NoStore: check the store. NotAllowed: the validator refused the message. Leaving, Failed: the node is stopping or has failed. Other reasons: the message itself is invalid."
+          description: "Busy: await AppendAsync, or raise flood.append-queue. KeysFull: raise the flood.keys limits.
+            StoreFailed, NoStore: check the store. NotAllowed: the validator refused the message. Leaving, Failed: the
+            node is stopping or has failed. Other reasons: the message itself is invalid."
       - alert: FloodStoreFails
         expr: flood_store_failing > 0
         for: 1m
@@ -54,7 +62,8 @@ groups:
           severity: critical
         annotations:
           summary: "Store writes are failing on {{ $labels.flood_node }}."
-          description: "See the node's log, /api/stats or the flood-live health check for the cause, such as a full disk. Messages are held in memory only or rejected (flood.store.on-failure)."
+          description: "See the node's log, /api/stats or the flood-live health check for the cause, such as a full
+            disk. Messages are held in memory only or rejected (flood.store.on-failure)."
       - alert: FloodStoreFallsBehind
         expr: flood_store_behind_seconds > 5
         for: 1m
@@ -62,7 +71,8 @@ groups:
           severity: warning
         annotations:
           summary: "The store of {{ $labels.flood_node }} is {{ $value | humanizeDuration }} behind."
-          description: "The disk is too slow for the traffic. A crash would lose the pending writes, and appends block once the backlog reaches flood.max-lag."
+          description: "The disk is too slow for the traffic. A crash would lose the pending writes, and appends block
+            once the backlog reaches flood.max-lag."
       - alert: FloodKeysNearlyFull
         expr: flood_keys_kept > 0.9 * flood_keys_limit
         for: 5m
@@ -70,28 +80,35 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.flood_node }} has {{ printf \"%.0f\" $value }} keys, more than 90% of its limit."
-          description: "At the limit new keys are refused. Raise flood.keys.max-count on all nodes, or remove unused keys."
+          description: "At the limit new keys are refused. Raise flood.keys.max-count on all nodes, or remove unused
+            keys."
       - alert: FloodSubscriberFailed
         expr: flood_subscriber_set_aside > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.flood_subscriber }} on {{ $labels.flood_node }} could not handle {{ printf \"%.0f\" $value }} messages."
-          description: "The messages are in the dead-letter queue. On the node's machine, `flood failed '{{ $labels.flood_subscriber }}'{{ if $labels.flood_topic }} --topic '{{ $labels.flood_topic }}'{{ end }} --store '{{ $labels.flood_node }}'` lists them with the reasons. Replace failed with retry to redeliver them."
+          summary: "{{ $labels.flood_subscriber }} on {{ $labels.flood_node }} could not handle
+            {{ printf \"%.0f\" $value }} messages."
+          description: "The messages are in the dead-letter queue. On the node's machine, `flood failed
+            '{{ $labels.flood_subscriber }}'{{ if $labels.flood_topic }} --topic '{{ $labels.flood_topic }}'{{ end }}
+            --store '{{ $labels.flood_node }}'` lists them with the reasons. Replace failed with retry to redeliver
+            them."
       - alert: FloodSubscriberStandsStill
         expr: flood_subscriber_running_seconds > 300
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.flood_subscriber }} on {{ $labels.flood_node }} has been processing the same message for {{ $value | humanizeDuration }}."
+          summary: "{{ $labels.flood_subscriber }} on {{ $labels.flood_node }} has been processing the same message for
+            {{ $value | humanizeDuration }}."
           description: "The handler is blocked or keeps failing. See the node's log for the cause."
       - alert: FloodSubscriberFallsBehind
         expr: flood_subscriber_age_seconds > 900
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.flood_subscriber }} on {{ $labels.flood_node }} has not handled a message that arrived {{ $value | humanizeDuration }} ago."
+          summary: "{{ $labels.flood_subscriber }} on {{ $labels.flood_node }} has not handled a message that arrived
+            {{ $value | humanizeDuration }} ago."
           description: "The subscriber is not running or is too slow for the traffic."
       - alert: FloodCallbacksFail
         expr: increase(flood_callback_failures_total[5m]) > 0
@@ -106,31 +123,39 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.flood_node }} evicted origins because its deduplication table is full."
-          description: "If messages of these origins arrive again, they are delivered again. Raise flood.seen.max-origins."
+          description: "If messages of these origins arrive again, they are delivered again. Raise
+            flood.seen.max-origins."
       - alert: FloodDeliverySlow
-        expr: histogram_quantile(0.99, sum by (le, flood_name, flood_node) (rate(flood_delivery_duration_seconds_bucket[5m]))) > 5
+        expr: histogram_quantile(0.99, sum by (le, flood_name, flood_node)
+          (rate(flood_delivery_duration_seconds_bucket[5m]))) > 5
         for: 5m
         labels:
           severity: warning
         annotations:
           summary: "The p99 delivery latency to {{ $labels.flood_node }} exceeds 5 s."
-          description: "Only messages with a topic or from nodes with flood.trace = on are measured. Clock skew between machines has the same effect."
+          description: "Only messages with a topic or from nodes with flood.trace = on are measured. Clock skew between
+            machines has the same effect."
       - alert: FloodSubscriberLostMessages
         # The series appears with the first loss, which increase() alone does not detect.
-        expr: increase(flood_subscriber_lost_total[15m]) > 0 or (flood_subscriber_lost_total unless last_over_time(flood_subscriber_lost_total[1h] offset 15m))
+        expr: increase(flood_subscriber_lost_total[15m]) > 0
+          or (flood_subscriber_lost_total unless last_over_time(flood_subscriber_lost_total[1h] offset 15m))
         labels:
           severity: critical
         annotations:
-          summary: "Retention on {{ $labels.flood_node }} deleted messages that {{ $labels.flood_subscriber }} had not handled."
-          description: "The consumer was stopped or too slow for longer than the store keeps messages. Check flood.store.keep-unhandled and the store's size limit."
+          summary: "Retention on {{ $labels.flood_node }} deleted messages that {{ $labels.flood_subscriber }} had not
+            handled."
+          description: "The consumer was stopped or too slow for longer than the store keeps messages. Check
+            flood.store.keep-unhandled and the store's size limit."
       - alert: FloodInvalidRecords
         # The series appears with the first invalid record.
-        expr: increase(flood_records_invalid_total[15m]) > 0 or (flood_records_invalid_total unless last_over_time(flood_records_invalid_total[1h] offset 15m))
+        expr: increase(flood_records_invalid_total[15m]) > 0
+          or (flood_records_invalid_total unless last_over_time(flood_records_invalid_total[1h] offset 15m))
         labels:
           severity: warning
         annotations:
           summary: "{{ $labels.flood_node }} skipped invalid records in the reserved topic {{ $labels.flood_topic }}."
-          description: "Only FloodActors may append to reserved topics. The node's log names the sender of the first invalid record."
+          description: "Only FloodActors may append to reserved topics. The node's log names the sender of the first
+            invalid record."
       - alert: FloodGroupUnhealthy
         expr: flood_group_problems > 0
         for: 1m
@@ -138,22 +163,26 @@ groups:
           severity: critical
         annotations:
           summary: "The work of {{ $labels.flood_group }} is stalled or at risk on {{ $labels.flood_node }}."
-          description: "`flood groups`, the dashboard and the flood-live health check name the cause, such as a hung handler or a lost quorum."
+          description: "`flood groups`, the dashboard and the flood-live health check name the cause, such as a hung
+            handler or a lost quorum."
       - alert: FloodGroupVoterMissing
         expr: flood_group_missing_voters > 0
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.flood_node }} cannot reach {{ printf \"%.0f\" $value }} voters of {{ $labels.flood_group }}."
-          description: "The group stops when it loses the majority of its voters. `flood groups` names the missing voters."
+          summary: "{{ $labels.flood_node }} cannot reach {{ printf \"%.0f\" $value }} voters of
+            {{ $labels.flood_group }}."
+          description: "The group stops when it loses the majority of its voters. `flood groups` names the missing
+            voters."
       - alert: FloodGroupFallsBehind
         expr: max by (flood_name, flood_group, flood_topic) (flood_group_lag > 1000 and deriv(flood_group_lag[5m]) > 0)
         for: 5m
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.flood_group }} has {{ printf \"%.0f\" $value }} unfinished messages and the lag is growing."
+          summary: "{{ $labels.flood_group }} has {{ printf \"%.0f\" $value }} unfinished messages and the lag is
+            growing."
           description: "The handlers are too slow for the traffic. Add members, or raise MaxConcurrency."
       - alert: FloodGroupDeadLetters
         expr: max by (flood_name, flood_group, flood_topic) (flood_group_dead_letters) > 0
@@ -162,11 +191,14 @@ groups:
           severity: warning
         annotations:
           summary: "{{ $labels.flood_group }} could not handle {{ printf \"%.0f\" $value }} messages."
-          description: "The messages are in the dead-letter queue. The dashboard lists them with the reasons, and retries or discards them."
+          description: "The messages are in the dead-letter queue. The dashboard lists them with the reasons, and
+            retries or discards them."
       - alert: FloodGroupIgnoresKeyedValues
         expr: increase(flood_group_ignored_keyed_values_total[5m]) > 0
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.flood_group }} ignores values that were appended to {{ $labels.flood_topic }} with a key."
-          description: "A keyed value is state, which a group does not handle. Publish without a key, and set OrderingKey."
+          summary: "{{ $labels.flood_group }} ignores values that were appended to {{ $labels.flood_topic }} with a
+            key."
+          description: "A keyed value is state, which a group does not handle. Publish without a key, and set
+            OrderingKey."

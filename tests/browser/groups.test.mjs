@@ -16,7 +16,8 @@ await withNodes(180, async () => {
   const url = (await once(output, "line"))[0] + "/flood/";
   output.on("line", line => handled.push(line));
   const browser = await browse(), page = await browser.newPage({ viewport: { width: 1440, height: 900 } });
-  const problems = [], screenshot = name => process.argv[2] && page.screenshot({ path: `${process.argv[2]}-${name}.png` });
+  const problems = [],
+    screenshot = name => process.argv[2] && page.screenshot({ path: `${process.argv[2]}-${name}.png` });
   page.on("console", message => { if (message.type() === "error") problems.push(message.text()); });
   page.on("pageerror", error => problems.push(error.message));
   await page.goto(url);

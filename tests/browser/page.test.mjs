@@ -129,7 +129,8 @@ await withNodes(180, async () => {
   // A newly opened dashboard shows the rate history.
   const second = await browser.newPage();
   await second.goto(url);
-  await second.waitForFunction(() => (document.querySelector("#rates path").getAttribute("d") || "").split("L").length > 5);
+  await second.waitForFunction(() =>
+    (document.querySelector("#rates path").getAttribute("d") || "").split("L").length > 5);
   await second.close();
 
   // Nothing is clipped, at any width.

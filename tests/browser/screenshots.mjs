@@ -21,8 +21,12 @@ await withNodes(240, async () => {
     await post(urls[0], { text: "Water at the upper lock is 40 cm above normal." });
     await post(urls[1], { text: "Thanks. We open the gates at 14:00.\nCall me if it rises before that." });
     for (let i = 0; i < 9; i++)
-      await post(urls[i % urls.length], { topic: "levels", key: names[i], json: { cm: 120 + 7 * i, trend: i % 3 - 1 } });
-    await post(urls[0], { topic: "forecasts", json: { issued: "06:00", hours: Array.from({ length: 24 }, (_, h) => ({ h, cm: 100 + h })) } });
+      await post(urls[i % urls.length],
+        { topic: "levels", key: names[i], json: { cm: 120 + 7 * i, trend: i % 3 - 1 } });
+    await post(urls[0], {
+      topic: "forecasts",
+      json: { issued: "06:00", hours: Array.from({ length: 24 }, (_, h) => ({ h, cm: 100 + h })) }
+    });
     await post(urls[1], { topic: "settings", key: "alarm-at", json: 180 });
     await post(urls[2 % urls.length], { text: "\u05E9\u05DC\u05D5\u05DD, the pump is on \u202Egnp.exe" });
   }
@@ -30,7 +34,8 @@ await withNodes(240, async () => {
   let sent = 0;
   if (rate > 0) setInterval(() => {
     for (let i = 0; i < perTick; i++)
-      others[sent % Math.min(4, others.length)].type(`measurement ${++sent}: ${(20 + 3 * Math.sin(sent / 9)).toFixed(2)}`);
+      others[sent % Math.min(4, others.length)]
+        .type(`measurement ${++sent}: ${(20 + 3 * Math.sin(sent / 9)).toFixed(2)}`);
   }, 50);
   await new Promise(done => setTimeout(done, rate > 0 ? 20_000 : 6_000));
   for (const width of [390, 1440, 1920]) {

@@ -4,7 +4,8 @@
 //   in   {"listen":true}  {"connect":PORT}  {"append":VALUE}  {"count":N,"as":"prefix"}  {"data":true}
 //   out  {"event":"listening","port"}  {"event":"connected","peer"}  {"event":"disconnected","peer","reason"}
 //        {"event":"message","peer","value"}  {"event":"appended","new"}  {"event":"data","data"}
-// Arguments: `net` (node's net and stream-to-pull-stream) or `pull-net`; `plain`: the pipeline of the original README, nothing more.
+// Arguments: `net` (node's net and stream-to-pull-stream) or `pull-net`; `plain`: the pipeline of the original README,
+// nothing more.
 
 const pull = require('pull-stream')
 const PJSON = require('pull-json-doubleline')
@@ -55,7 +56,8 @@ if (usePullNet) {
   }
 } else {
   listenNow = () => {
-    const server = net.createServer(stream => join(toPull.duplex(stream), stream.remoteAddress + ':' + stream.remotePort))
+    const server = net.createServer(stream =>
+      join(toPull.duplex(stream), stream.remoteAddress + ':' + stream.remotePort))
     server.listen(0, host, () => tell({ event: 'listening', port: server.address().port }))
   }
   connectTo = port => join(toPull.duplex(net.connect(port, host)), host + ':' + port)

@@ -4,7 +4,8 @@ let openQueue = null, openTotal = 0, listRequest = 0;
 /** Returns the button that opens a queue. An existing button is reused, so that an update does not cancel a click. */
 function deadLetterButton(parent, queue, text) {
   const key = JSON.stringify(queue);
-  const button = [...parent.querySelectorAll("button")].find(b => b.dataset.queue === key) || make("button", "", "small bad");
+  const button = [...parent.querySelectorAll("button")].find(b => b.dataset.queue === key)
+    || make("button", "", "small bad");
   button.dataset.queue = key;
   button.textContent = text;
   button.title = "Show the dead letters of " + visible(queue.group ?? queue.subscription);
@@ -27,7 +28,8 @@ async function callApi(route, options) {
   const data = isJson ? await response.json() : {};
   if (response.ok && isJson) return data;
   const isDenied = response.type === "opaqueredirect" || response.status === 401 || response.status === 403;
-  throw new Error(data.reason || (isDenied ? "Access denied: reload to sign in." : "The request failed (HTTP " + response.status + ")."));
+  throw new Error(data.reason
+    || (isDenied ? "Access denied: reload to sign in." : "The request failed (HTTP " + response.status + ")."));
 }
 
 function showDeadLetterResult(text, className) {
@@ -54,7 +56,8 @@ async function listDeadLetters() {
     if (request !== listRequest) return;
     openTotal = total;
     byId("dead-total").textContent = total === 0 ? "The queue is empty."
-      : count(total, "message") + (total > deadLetters.length ? "; the oldest " + deadLetters.length + " are shown." : ".");
+      : count(total, "message")
+        + (total > deadLetters.length ? "; the oldest " + deadLetters.length + " are shown." : ".");
     byId("retry-all").disabled = byId("discard-all").disabled = total === 0;
     byId("dead-list").replaceChildren(...deadLetters.map(deadLetterRow));
   } catch (error) {
@@ -71,7 +74,8 @@ function deadLetterRow({ id, message, reason, attempts, since }) {
     button.onclick = () => changeDeadLetters(name.toLowerCase(), id);
     actions.append(button);
   }
-  tr.append(body, make("td", visible(reason)), make("td", number(attempts), "number"), make("td", ago(since), "number"), actions);
+  tr.append(body, make("td", visible(reason)), make("td", number(attempts), "number"),
+    make("td", ago(since), "number"), actions);
   return tr;
 }
 
@@ -91,7 +95,8 @@ async function changeDeadLetters(action, id) {
 
 /** Reloads the open dialog when its queue's size has changed, for example after a successful retry. */
 function noteDeadLetterCount(queue, total) {
-  if (byId("dead").open && total !== openTotal && JSON.stringify(queue) === JSON.stringify(openQueue)) listDeadLetters();
+  if (byId("dead").open && total !== openTotal && JSON.stringify(queue) === JSON.stringify(openQueue))
+    listDeadLetters();
 }
 
 byId("retry-all").addEventListener("click", () => changeDeadLetters("retry"));

@@ -52,7 +52,8 @@ function groupCard(g) {
 
 function memberTable(members) {
   const table = make("table"), head = table.createTHead().insertRow(), body = table.createTBody();
-  head.append(make("th", "Member"), make("th", "State"), make("th", "Partitions", "number"), make("th", "In flight", "number"));
+  head.append(make("th", "Member"), make("th", "State"), make("th", "Partitions", "number"),
+    make("th", "In flight", "number"));
   for (const m of members) {
     body.insertRow().append(make("td", visible(m.node) + (m.self ? " (this node)" : "")), stateLabel("td", m.state),
       make("td", number(m.partitions), "number"), make("td", number(m.inFlight), "number"));

@@ -72,7 +72,9 @@ async function follow() {
   }
 }
 
-events.addEventListener("history", e => { for (const { at, ...stats } of JSON.parse(e.data).counts) addSample(at, stats); });
+events.addEventListener("history", e => {
+  for (const { at, ...stats } of JSON.parse(e.data).counts) addSample(at, stats);
+});
 events.addEventListener("status", e => {
   state = JSON.parse(e.data);
   if (state.answers) addSample(state.milliseconds, state.stats);

@@ -1,6 +1,9 @@
 // The message list. More messages are buffered than rendered, so a search also finds messages that scrolled away.
 const shownMessages = 200, maxBufferedMessages = 2000;
-const stream = { buffer: [], passedOver: 0, isPaused: false, isAtEnd: true, missed: 0, needsReset: false, changed: false, filtered: false };
+const stream = {
+  buffer: [], passedOver: 0, isPaused: false, isAtEnd: true, missed: 0, needsReset: false, changed: false,
+  filtered: false
+};
 const authors = new Map(), topics = new Map();
 
 function lineOf(data) {
@@ -9,7 +12,9 @@ function lineOf(data) {
     case "message": {
       if (data.removed) return { ...data, text: "removed" };
       const author = data.stream ? data.origin + "/" + data.stream : data.origin;
-      const route = data.peer === null ? "published on this node" : "received from " + data.peer + ", " + count(data.hops, "hop");
+      const route = data.peer === null
+        ? "published on this node"
+        : "received from " + data.peer + ", " + count(data.hops, "hop");
       const text = typeof data.payload === "string" ? data.payload : JSON.stringify(data.payload);
       return { ...data, author, route, text };
     }
@@ -61,13 +66,18 @@ function matchesFilters(line) {
   const search = byId("search").value.trim().toLowerCase(), author = byId("author").value, topic = byId("topic").value;
   if (line.notice) return !search && !author && !topic;
   return (!author || line.author === author) && (!topic || line.topic === topic)
-    && (!search || [line.text, line.author, line.topic, line.key].some(part => part && part.toLowerCase().includes(search)));
+    && (!search || [line.text, line.author, line.topic, line.key]
+      .some(part => part && part.toLowerCase().includes(search)));
 }
 
 function showMessages() {
-  byId("pause").textContent = stream.isPaused ? "Resume" + (stream.missed ? " (" + number(stream.missed) + " new)" : "") : "Pause";
+  byId("pause").textContent = stream.isPaused
+    ? "Resume" + (stream.missed ? " (" + number(stream.missed) + " new)" : "")
+    : "Pause";
   if (!stream.filtered && (stream.isPaused || !stream.changed)) return;
-  byId("passed-over").textContent = stream.passedOver > 0 ? count(stream.passedOver, "message") + " not shown (rate too high)" : "";
+  byId("passed-over").textContent = stream.passedOver > 0
+    ? count(stream.passedOver, "message") + " not shown (rate too high)"
+    : "";
   const list = byId("messages");
   const wanted = stream.buffer.filter(matchesFilters), lines = wanted.slice(-shownMessages);
   // Reuse the elements of rendered lines, to preserve expanded payloads and text selection.

@@ -13,12 +13,14 @@ function showPeers(data) {
   byId("join").textContent = data.join || "";
   // A loopback address is unreachable from other machines.
   if (/^(127\.|localhost:|\[::1\])/.test(data.address))
-    byId("where").textContent = "It listens on loopback only; set --hostname or akka.remote.dot-netty.tcp.hostname to accept other machines. To add a peer, run in another terminal:";
+    byId("where").textContent = "It listens on loopback only; set --hostname or "
+      + "akka.remote.dot-netty.tcp.hostname to accept other machines. To add a peer, run in another terminal:";
   byId("others").querySelector(".scroll").hidden = isAlone;
   showGraph(peers, data.name);
   byId("peers").replaceChildren(...peers.map(p => {
     const tr = make("tr"), since = p.since ? "since " + new Date(p.since).toLocaleString() : "";
-    const link = make("td", p.health === "away" ? "disconnected" : p.health === "slow" ? "lagging" : "connected", p.health === "away" ? "bad" : p.health);
+    const link = make("td", p.health === "away" ? "disconnected" : p.health === "slow" ? "lagging" : "connected",
+      p.health === "away" ? "bad" : p.health);
     link.title = (p.dialled ? "This node opened the link" : "The peer opened the link") + (since ? ", " + since : "");
     const name = make("td", visible(p.peer));
     name.title = p.address;
@@ -44,12 +46,16 @@ function showGraph(peers, name) {
     const x = width / 2 + (isLeft ? -60 : 60), y = middle + (inColumn - (many - 1) / 2) * row;
     const g = makeSvg("g", { class: p.health });
     g.append(
-      makeSvg("title", {}, visible(p.peer) + (p.health === "away" ? ", disconnected" : p.health === "slow" ? ", " + number(p.behind) + " behind" : "")),
+      makeSvg("title", {}, visible(p.peer)
+        + (p.health === "away" ? ", disconnected" : p.health === "slow" ? ", " + number(p.behind) + " behind" : "")),
       makeSvg("line", { x1: width / 2, y1: middle, x2: x, y2: y }), makeSvg("circle", { cx: x, cy: y, r: 5 }),
-      makeSvg("text", { x: x + (isLeft ? -12 : 12), y, "text-anchor": isLeft ? "end" : "start" }, short(visible(p.peer))));
+      makeSvg("text", { x: x + (isLeft ? -12 : 12), y, "text-anchor": isLeft ? "end" : "start" },
+        short(visible(p.peer))));
     return g;
   });
-  if (left > 0) parts.push(makeSvg("text", { x: width / 2, y: height - row / 2, "text-anchor": "middle" }, "and " + count(left, "more peer")));
+  if (left > 0)
+    parts.push(makeSvg("text", { x: width / 2, y: height - row / 2, "text-anchor": "middle" },
+      "and " + count(left, "more peer")));
   graph.replaceChildren(...parts, makeSvg("circle", { cx: width / 2, cy: middle, r: 8, class: "self" }));
   graph.setAttribute("aria-label", visible(name) + " and " + count(peers.length, "peer"));
 }
@@ -63,7 +69,8 @@ function showAuthors(data) {
   if (!before || now.at - before.at > 900) previousAuthorCounts = now;
   if (!before) return;
   const writing = [...now.of]
-    .map(([origin, messages]) => [origin, Math.max(0, messages - (before.of.get(origin) || 0)) * 1000 / (now.at - before.at)])
+    .map(([origin, messages]) =>
+      [origin, Math.max(0, messages - (before.of.get(origin) || 0)) * 1000 / (now.at - before.at)])
     .filter(([, rate]) => rate > 0).sort((a, b) => b[1] - a[1]).slice(0, maxShownOrigins);
   const top = Math.max(1, ...writing.map(([, rate]) => rate));
   byId("authors").replaceChildren(...writing.map(([origin, rate]) => {
@@ -76,7 +83,8 @@ function showAuthors(data) {
 }
 
 const statLabels = {
-  delivered: "received from peers", appended: "published on this node", forwarded: "sent to peers", duplicates: "duplicates",
+  delivered: "received from peers", appended: "published on this node", forwarded: "sent to peers",
+  duplicates: "duplicates",
   logCount: "messages in memory", logBytes: "bytes in memory", retainedBytes: "bytes retained for lagging peers",
   keys: "keys", keyBytes: "bytes of keys", seen: "deduplication entries", appendsWaiting: "queued appends",
   dropped: "evicted from memory", skipped: "skipped by lagging peers",

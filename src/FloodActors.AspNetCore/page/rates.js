@@ -33,7 +33,8 @@ function showRates() {
     for (let i = 1; i < samples.length; i++) {
       const [from, to] = [samples[i - 1], samples[i]];
       const passed = Math.max(0.001, (to.at - from.at) / 1000);
-      points.push([minutes * 60 - (now - to.at) / 1000, Math.max(0, (rate.read(to.stats) - rate.read(from.stats)) / passed)]);
+      points.push([minutes * 60 - (now - to.at) / 1000,
+        Math.max(0, (rate.read(to.stats) - rate.read(from.stats)) / passed)]);
     }
     const top = Math.max(1, ...points.map(([, v]) => v));
     rate.path.setAttribute("d",

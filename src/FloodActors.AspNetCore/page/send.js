@@ -2,9 +2,13 @@
 byId("append").addEventListener("submit", async e => {
   e.preventDefault();
   const text = byId("text"), topic = byId("to-topic").value.trim(), key = byId("to-key").value.trim(), body = {};
-  const showResult = (reason, isGood) => { byId("answer").className = isGood ? "soft" : "bad"; byId("answer").textContent = reason; };
+  const showResult = (reason, isGood) => {
+    byId("answer").className = isGood ? "soft" : "bad";
+    byId("answer").textContent = reason;
+  };
   if (byId("as-json").checked) {
-    try { body.json = JSON.parse(text.value); } catch (error) { showResult("Invalid JSON: " + error.message, false); return; }
+    try { body.json = JSON.parse(text.value); }
+    catch (error) { showResult("Invalid JSON: " + error.message, false); return; }
   } else body.text = text.value;
   if (topic) body.topic = topic;
   if (key) body.key = key;
@@ -15,7 +19,9 @@ byId("append").addEventListener("submit", async e => {
     });
     const isJson = (response.headers.get("content-type") || "").startsWith("application/json");
     const data = isJson ? await response.json() : { reason: await plainReason(response) };
-    showResult(!response.ok ? data.reason : data.new ? "Sent." : "Duplicate: a message with the same content already exists.", response.ok);
+    showResult(
+      !response.ok ? data.reason : data.new ? "Sent." : "Duplicate: a message with the same content already exists.",
+      response.ok);
     if (response.ok) text.value = "";
   } catch (error) { showResult("The node is not responding.", false); }
 });

@@ -25,7 +25,8 @@ const visible = text => text
   .replace(/\u007F/g, "\u2421");
 
 /** Formats JSON on a single line, with spaces at which it can wrap. */
-const oneLine = value => JSON.stringify(value, null, 1).replace(/([[{])\n */g, "$1").replace(/\n *([\]}])/g, "$1").replace(/\n */g, " ");
+const oneLine = value => JSON.stringify(value, null, 1)
+  .replace(/([[{])\n */g, "$1").replace(/\n *([\]}])/g, "$1").replace(/\n */g, " ");
 
 /** Renders a payload: text verbatim, and long JSON as an expandable one-line summary. */
 function payload(data) {

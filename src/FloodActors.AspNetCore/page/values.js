@@ -20,7 +20,8 @@ function showValues() {
   byId("values").hidden = values.of.size === 0;
   document.querySelector("main").classList.toggle("valued", values.of.size > 0);
   const compare = (a, b) => a < b ? -1 : a > b ? 1 : 0;
-  const sorted = [...(values.found || values.of).values()].sort((a, b) => compare(a.topic, b.topic) || compare(a.key, b.key));
+  const sorted = [...(values.found || values.of).values()]
+    .sort((a, b) => compare(a.topic, b.topic) || compare(a.key, b.key));
   const shown = new Map([...byId("latest").children].map(tr => [tr.value, tr]));
   byId("latest").replaceChildren(...sorted.map(value => {
     if (shown.has(value)) return shown.get(value);

@@ -5,4 +5,7 @@ function __flood_suggest
     set -l program (string replace -r '^~' -- $HOME (commandline -cpo)[1])
     $program "[suggest:"(string length -- "$line")"]" "$line" 2>/dev/null
 end
-complete -c flood -f -n 'string match -q -- "-*" (commandline -ct); or not contains -- (commandline -cpo)[-1] --config --file --store log' -a '(__flood_suggest)'
+complete -c flood -f \
+    -n 'string match -q -- "-*" (commandline -ct)
+        or not contains -- (commandline -cpo)[-1] --config --file --store log' \
+    -a '(__flood_suggest)'
