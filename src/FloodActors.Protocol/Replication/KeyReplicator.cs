@@ -115,7 +115,8 @@ internal sealed class KeyReplicator
         {
             counters.KeysFull++;
             _keys.CountLost();
-            _validation.Refuse(from, KeyMap.IdOf(value), RefusalCategory.KeysFull, _keys.DescribeQuota(value.Header.Span));
+            _validation.Refuse(from, KeyMap.IdOf(value), RefusalCategory.KeysFull,
+                _keys.DescribeQuota(value.Header.Span));
             return;
         }
         if (!change.IsOwn) stored.MarkKnown(from.Slot);

@@ -137,7 +137,8 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
         foreach (var message in snapshot.Keys)
         {
             var version = KeyedValues.VersionOf(message);
-            if (peer.Keys.TryGetValue(KeyedValues.NameOf(message), out var held) && held.Version.CompareTo(version) >= 0)
+            if (peer.Keys.TryGetValue(KeyedValues.NameOf(message), out var held)
+                && held.Version.CompareTo(version) >= 0)
                 continue;
             // The flush may have sent a newer value of the key instead. The peer's missing value is no violation if the
             // peer is allowed to lack this value or any later one.
