@@ -1,54 +1,68 @@
 #!/usr/bin/env bash
-# What an idle node program costs: one node (the hub) that so many others dial, nobody says anything, and the processor time of the hub is read from
-# /proc. Linux, with the program built before: dotnet build src/FloodActors.Host -c Release -m:1
+# Measures the CPU use of an idle node. Starts one CLI node (the hub) and LINKS other nodes that dial it, publishes no
+# messages, and reads the hub's CPU time from /proc. Linux only. Build the CLI first:
+#   dotnet build src/FloodActors.Host -c Release -m:1
 #
-#   bench/idle.sh [LINKS [SECONDS [SETTLE]]]     10 links, measured over 60 s, after 120 s for .NET to compile what it runs
+#   bench/idle.sh [LINKS [SECONDS [SETTLE]]]
 #
-# Prints a line for each thread name that ran or woke, and at the end the hub's share of one core. "ended" are threads that are no more, as .NET's
-# compiler has them: it compiles a method again after some dozens of calls, so much of an idle node's code comes late; SETTLE is for that. FLOOD_DLL is
-# another build of the program, FLOOD_ARGS are further arguments of every node (--config FILE), HUB_ARGS of the hub. WAIT=1 keeps the nodes until Enter
-# is pressed, for a look with perf or strace. HUB_DLL is another program for the hub: an application with a flood costs what it costs, built with
-#   dotnet build bench/IdleApplication -c Release [-p:FloodQuiet=true -o OUTPUT]
+#   LINKS       the number of nodes that dial the hub, 10 by default
+#   SECONDS     the duration of the measurement, 60 by default
+#   SETTLE      the warm-up in seconds, 120 by default. Tiered compilation recompiles a method only after dozens of
+#               calls, so the JIT compiles much of an idle node's code long after startup.
+#
+# Environment variables:
+#   FLOOD_DLL   another build of the CLI
+#   FLOOD_ARGS  additional arguments for every CLI node, such as --config FILE
+#   HUB_ARGS    additional arguments for the hub
+#   HUB_DLL     a program to run as the hub instead of the CLI. To measure an application that embeds a node, build:
+#                 dotnet build bench/IdleApplication -c Release [-p:FloodQuiet=true -o OUTPUT]
+#   WAIT=1      keeps the nodes running until Enter is pressed, so that you can attach perf or strace
+#
+# Prints a line for each thread name that used CPU time or woke up, then the hub's total as a share of one core. The
+# line "ended" is the CPU time of threads that exited during the measurement, such as the background JIT thread.
 set -euo pipefail
 links=${1:-10} seconds=${2:-60} settle=${3:-120}
 program=(dotnet "${FLOOD_DLL:-$(dirname "$0")/../src/FloodActors.Host/bin/Release/net10.0/FloodActors.Host.dll}")
 out=$(mktemp -d)
 mkfifo "$out/stdin"
-exec 3<>"$out/stdin" # A standard input on which nothing comes and which does not end, as in a terminal.
+exec 3<>"$out/stdin" # The nodes' stdin: like an idle terminal, it delivers no input and never reaches EOF.
 pids=()
-# By their ids: other nodes may run on this machine.
+# Kill by PID, not by name, because unrelated nodes may be running on this machine.
 trap 'kill "${pids[@]}" 2>/dev/null || true; wait 2>/dev/null || true; rm -rf "$out"' EXIT
 
-start() { # NAME ARGUMENTS...: its events go to the file of its name
+# start NAME [ARGUMENT...]: starts a CLI node in the background, and writes its events to $out/NAME.
+start() {
   local name=$1; shift
   "${program[@]}" run --json --name "$name" --port 0 "$@" ${FLOOD_ARGS:-} <&3 >"$out/$name" 2>"$out/$name.err" &
   pids+=($!)
 }
 
-until_seen() { # FILE PATTERN COUNT
+# until_seen FILE PATTERN COUNT: waits until COUNT lines of FILE match PATTERN. Exits after a minute.
+until_seen() {
   for ((i = 0; i < 600; i++)); do
     (($(grep -c "$2" "$1" || true) >= $3)) && return
     sleep 0.1
   done
-  echo "not $3 times '$2' within a minute:" >&2; cat "$1" "$1.err" >&2; exit 1
+  echo "Timed out after a minute waiting for $3 line(s) matching '$2':" >&2; cat "$1" "$1.err" >&2; exit 1
 }
 
-# Of each thread: id, name, ticks of processor time, switches to it after it waited.
+# Prints a line for each thread of the hub: id|name|CPU time in clock ticks|voluntary context switches (wake-ups).
 threads() {
   local task name rest switches
   for task in /proc/"$hub"/task/*; do
-    { IFS= read -r rest <"$task/stat"; switches=$(awk '/^voluntary/ { print $2 }' "$task/status"); } 2>/dev/null || continue # It ended just now.
+    { IFS= read -r rest <"$task/stat"; switches=$(awk '/^voluntary/ { print $2 }' "$task/status"); } 2>/dev/null \
+      || continue # The thread exited after the directory was listed.
     name=${rest#*(}; name=${name%)*}; rest=${rest##*) }
-    # utime and stime: the 14th and 15th field of the line, the 12th and 13th behind the name.
+    # utime and stime are fields 14 and 15 of the stat line, or 12 and 13 after the thread name.
     set -- $rest
     echo "${task##*/}|$name|$((${12} + ${13}))|$switches"
   done
 }
 
-# Of the process, with threads that have ended.
+# Prints the hub's total CPU time in clock ticks, including that of threads that have exited.
 process() {
   local rest
-  rest=$(<"/proc/$hub/stat") || { echo "the hub has ended:" >&2; tail "$out/hub" "$out/hub.err" >&2; exit 1; }
+  rest=$(<"/proc/$hub/stat") || { echo "The hub exited unexpectedly:" >&2; tail "$out/hub" "$out/hub.err" >&2; exit 1; }
   set -- ${rest##*) }
   echo $((${12} + ${13}))
 }
@@ -76,8 +90,11 @@ awk -F'|' -v all="$((after - before))" -v s="$seconds" -v hz="$(getconf CLK_TCK)
   END {
     for (name in n) all -= t[name]
     if (all > 0) { n["ended"] = 0; t["ended"] = all }
-    for (name in n) if (w[name] || t[name]) printf "%6.2f%% of a core %7.1f wakes/s %3d threads  %s\n", 100 * t[name] / hz / s, w[name] / s, n[name], name | "sort -rn"
+    for (name in n) if (w[name] || t[name])
+      printf "%6.2f%% of a core %7.1f wakes/s %3d threads  %s\n",
+        100 * t[name] / hz / s, w[name] / s, n[name], name | "sort -rn"
   }' "$out/before" "$out/after"
 awk -v t="$((after - before))" -v s="$seconds" -v hz="$(getconf CLK_TCK)" -v n="$links" \
-  'BEGIN { printf "a node with %d links, idle: %.2f%% of a core (%.0f ms in %d s)\n", n, 100 * t / hz / s, 1000 * t / hz, s }'
-if [ -n "${WAIT:-}" ]; then echo "hub is process $hub; Enter ends all"; read -r _; fi
+  'BEGIN { printf "a node with %d links, idle: %.2f%% of a core (%.0f ms in %d s)\n",
+    n, 100 * t / hz / s, 1000 * t / hz, s }'
+if [ -n "${WAIT:-}" ]; then echo "The hub's PID is $hub. Press Enter to stop all nodes."; read -r _; fi

@@ -1,7 +1,7 @@
 # Three flood nodes. Nodes need stable names that the others can dial, so this is a StatefulSet:
 # flood-0.flood, flood-1.flood, flood-2.flood. All pods have the same list of peers. A node that finds itself in the
 # list logs that once and ignores it.
-#   docker build -f deploy/Dockerfile -t REGISTRY/flood . && docker push REGISTRY/flood    (and name it below)
+#   docker build -f deploy/Dockerfile -t REGISTRY/flood . && docker push REGISTRY/flood    (then set `image` below)
 #   kubectl apply -f deploy/kubernetes/flood.yaml
 #   kubectl port-forward flood-0 8080    then http://127.0.0.1:8080 shows its dashboard
 apiVersion: v1
@@ -11,7 +11,7 @@ metadata:
   labels:
     app.kubernetes.io/name: flood
 spec:
-  # Headless: it only gives each pod a name in DNS.
+  # A headless service, which only gives each pod a DNS name.
   clusterIP: None
   # Nodes dial each other before they are ready.
   publishNotReadyAddresses: true
@@ -34,7 +34,7 @@ metadata:
 spec:
   serviceName: flood
   replicas: 3
-  # All at once: the order in which nodes start does not matter.
+  # Start all pods at once, because the startup order of nodes does not matter.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -55,7 +55,7 @@ spec:
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
-        # APP_UID of the images of .NET.
+        # The unprivileged user (APP_UID) of the .NET container images.
         runAsUser: 1654
         # Makes the volume writable for that user.
         fsGroup: 1654
@@ -78,7 +78,7 @@ spec:
                   fieldPath: metadata.name
             - name: FLOOD_NAME
               value: $(POD_NAME)
-            # The name that other nodes dial. The search path of the namespace completes it.
+            # The name that other nodes dial. The pod's DNS search path adds the namespace.
             - name: FLOOD_HOST
               value: $(POD_NAME).flood
             - name: FLOOD_PORT
@@ -115,7 +115,8 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 4
             failureThreshold: 3
-          # Holds a rollout until the new pod has synced. Otherwise it could replace every node that has the messages.
+          # Pauses a rollout until the new pod has finished its initial sync. Otherwise the rollout could replace every
+          # node that has the messages.
           readinessProbe:
             httpGet:
               path: /readyz

@@ -24,7 +24,7 @@ await withNodes(180, async () => {
   for (let i = 1; i <= 3; i++) await post(url, { topic: "orders", text: `order ${i}` });
   for (let i = 1; i <= 5; i++) await post(url, { topic: "chat", text: `remark ${i}` });
 
-  // A working group shows its member and partitions. A stalled group shows why, and a lag without other topics.
+  // A working group shows its member and partitions. A stalled group shows the cause, and its own topic's lag only.
   const card = name => page.locator(".group", { has: page.getByRole("heading", { name }) });
   await card("billing").getByRole("row", { name: "north (this node) active 256 0" }).waitFor();
   await card("billing").getByRole("button", { name: "3 dead letters" }).waitFor();

@@ -63,13 +63,13 @@ await withNodes(180, async () => {
   await send(first, "refused");
   await first.locator("#answer").getByText("proxy_set_header Host $http_host").waitFor();
 
-  // A dashboard above the limit shows the limit, and connects by itself once a place is free.
+  // A dashboard that exceeds MaxFollowers names that limit, and connects automatically when another one closes.
   const page = await open("/host/"), status = page.locator("#status");
   await status.getByText("FloodPageOptions.MaxFollowers").waitFor();
   await first.close();
   await status.getByText("no peers yet").waitFor();
 
-  // With the advised nginx setting, Send works.
+  // With the recommended nginx setting, Send works.
   await send(page, "sent before the restart");
   await page.getByRole("log").getByText("sent before the restart").waitFor();
 

@@ -4,8 +4,8 @@
 //   in   {"listen":true}  {"connect":PORT}  {"append":VALUE}  {"count":N,"as":"prefix"}  {"data":true}
 //   out  {"event":"listening","port"}  {"event":"connected","peer"}  {"event":"disconnected","peer","reason"}
 //        {"event":"message","peer","value"}  {"event":"appended","new"}  {"event":"data","data"}
-// Arguments: `net` (node's net and stream-to-pull-stream) or `pull-net`; `plain`: the pipeline of the original README,
-// nothing more.
+// Arguments: `net` (Node's net module with stream-to-pull-stream) or `pull-net` selects the transport. `plain` omits
+// the UTF-8 decoder, which leaves exactly the pipeline in the README of the original JavaScript module.
 
 const pull = require('pull-stream')
 const PJSON = require('pull-json-doubleline')

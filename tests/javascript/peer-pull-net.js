@@ -2,8 +2,8 @@
 
 // node peer-pull-net.js PORT [HOST]: like peer-net.js, but with pull-net instead of Node's own net.
 
-require('./pull-net-on-node-20') // before pull-net
-const connect = require('pull-net/client') // pull-net 1.0.2 has no index: require('pull-net') finds nothing
+require('./pull-net-on-node-20') // must be loaded before pull-net
+const connect = require('pull-net/client') // pull-net 1.0.2 has no index.js, so require('pull-net') fails
 const createServer = require('pull-net/server')
 const pull = require('pull-stream')
 const PJSON = require('pull-json-doubleline')
@@ -26,7 +26,7 @@ function join (remote, id) {
 const connected = error => { if (error && error !== true) console.error(error.message) }
 join(connect(Number(port), host, connected), host + ':' + port)
 
-let incoming = 0 // pull-net does not say who connects
+let incoming = 0 // pull-net does not expose the remote address
 const server = createServer(remote => join(remote, 'incoming-' + ++incoming))
 server.listen(0, '127.0.0.1', error => { if (error) console.error('cannot listen', error) })
 console.log('listening', server.address().port)

@@ -1,8 +1,8 @@
-// Consumer groups and singleton tasks. They are polled apart from the event stream, because the query can be slow.
+// Consumer groups and singleton tasks. Polled separately from the event stream, because the query can be slow.
 const maxShownGroups = 50, groupsIntervalMs = 1500;
 let groups = [], nextGroupsPoll = 0;
 
-/** Called for each status, so nothing is polled while the node is unreachable or the tab is hidden. */
+/** Called for each status event, so nothing is polled while the node is unreachable or the tab is hidden. */
 async function pollGroups() {
   if (performance.now() < nextGroupsPoll) return;
   nextGroupsPoll = Infinity;

@@ -25,7 +25,7 @@ byId("append").addEventListener("submit", async e => {
     if (response.ok) text.value = "";
   } catch (error) { showResult("The node is not responding.", false); }
 });
-/** A proxy answers with a whole HTML page, of which only the status is of use. */
+/** Returns the error text of a non-JSON response. For a proxy's HTML error page, reports only the status code. */
 async function plainReason(response) {
   const isText = (response.headers.get("content-type") || "").startsWith("text/plain");
   return (isText && await response.text()) || "The message was not accepted (HTTP " + response.status + ").";
