@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using FloodActors.Tests.Actors;
 using Xunit.Abstractions;
 
 namespace FloodActors.Cluster.Tests;
@@ -150,10 +151,12 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
     [Fact]
     public async Task Members_not_running_the_flood_are_not_chosen_as_neighbours_and_the_rest_stay_connected()
     {
+        // Once its patience ends, a node dials a member that has not yet said whether it runs the flood.
         static ClusterFloodSettings Rings(ClusterFloodSettings settings) =>
-            settings with { CompleteUpTo = 2, Cycles = 2, Patience = TimeSpan.FromMilliseconds(500) };
+            settings with { CompleteUpTo = 2, Cycles = 2, Patience = TimeSpan.FromMinutes(10) };
         var nodes = Enumerable.Range(0, 9)
-            .Select(i => ClusterNode.Start($"n{i}", cluster: Rings, flood: i < 3 ? "prices" : "other")).ToList();
+            .Select(i => ClusterNode.Start($"n{i}", SteadyScheduler.Hocon, null, Rings, i < 3 ? "prices" : "other"))
+            .ToList();
         foreach (var node in nodes) node.Cluster.Join(nodes[0].Address);
         await Eventually.Holds(() => nodes.All(n => n.CountUp == nodes.Count), "all members are up");
         var floods = nodes[..3];

@@ -194,7 +194,10 @@ public sealed class GuideTests
         });
         await app.StartAsync();
         using var client = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };
-        Assert.Equal(HttpStatusCode.OK, (await client.GetAsync(new Uri("/live", UriKind.Relative))).StatusCode);
+        // The check reports a node as unhealthy if it does not answer within 3 s, which a stalled machine can cause.
+        await Eventually.HoldsAsync(
+            async () => (await client.GetAsync(new Uri("/live", UriKind.Relative))).StatusCode == HttpStatusCode.OK,
+            "the node is live");
         Assert.Equal(
             HttpStatusCode.ServiceUnavailable, (await client.GetAsync(new Uri("/ready", UriKind.Relative))).StatusCode);
         await app.StopAsync();

@@ -115,7 +115,9 @@ public sealed class HostingTests
     [InlineData(true), InlineData(false)]
     public async Task Hardened_flood_in_a_cluster_fails_startup(bool withCluster)
     {
-        using var host = Build(Clustered, akka => _ = withCluster ? akka.WithClusteredFlood(o => o.Hardened = true)
+        // The node never joins a cluster, so its coordinated shutdown waits until a phase times out.
+        const string Hocon = Clustered + "\nakka.coordinated-shutdown.default-phase-timeout = 100ms";
+        using var host = Build(Hocon, akka => _ = withCluster ? akka.WithClusteredFlood(o => o.Hardened = true)
             : akka.WithFlood(o => o.Hardened = true));
         var thrown = await Assert.ThrowsAnyAsync<Exception>(() => host.StartAsync());
         Assert.Contains("A system in a cluster cannot be hardened", thrown.ToString(), StringComparison.Ordinal);

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Reflection;
 using Akka.Actor;
 using FloodActors.Tests;
 
@@ -61,17 +62,22 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
         await using var node = new RestartableNode("a", _folder);
         node.Start();
         var (attempts, call) = (0, new TaskCompletionSource());
-        var billing = await node.Flood.Listen(
-            "billing", _ => ++attempts < 4 ? throw new IOException("not now") : call.Task); // lengthens the backoff
-        await node.Append("one");
-        await Eventually.Holds(() => attempts == 4, "the last call has begun");
-        await Task.Run(async () =>
+        // The backoff is 1 ms after the failure and a day after the cancellation, so the test disposes during it.
+        var backoff = new RetryBackoff
         {
-            call.SetCanceled(); // returns once the subscription has observed the cancellation
-            await billing.DisposeAsync(); // on the same thread, because it must start before the backoff ends
-        });
+            Initial = TimeSpan.FromMilliseconds(1), Multiplier = 1e9, Max = TimeSpan.FromDays(1),
+        };
+        var options = new SubscriberOptions();
+        typeof(SubscriberOptions).GetProperty("Backoff", BindingFlags.Instance | BindingFlags.NonPublic)!
+            .SetValue(options, backoff);
+        var billing = await node.Flood.ListenAsync(
+            "billing", _ => ++attempts < 2 ? throw new IOException("not now") : call.Task, options);
+        await node.Append("one");
+        await Eventually.Holds(() => attempts == 2, "the last call has begun");
+        await Task.Run(call.SetCanceled); // returns once the subscription has observed the cancellation
+        await billing.DisposeAsync();
 
-        Assert.Equal((4, 3), (attempts, (await node.Flood.StatsAsync()).CallbackFailures));
+        Assert.Equal((2, 1), (attempts, (await node.Flood.StatsAsync()).CallbackFailures));
         await node.Flood.Listen("billing", Handle);
         await Eventually.Holds(() => _handled.Contains("one"), "the message is redelivered");
     }

@@ -17,16 +17,18 @@ public sealed class FloodNetworkTests(ITestOutputHelper output) : LongTimeoutTes
         Assert.InRange(topology.Diameter, 4, 6);
         await using var network = await FloodNetwork.InOneSystemAsync(Sys, topology);
         const int Messages = 20;
-        var shortest = 0.0;
+        // Compare whole numbers: if every message takes a shortest path, two means could differ by rounding alone.
+        var shortest = 0;
         for (var i = 0; i < Messages; i++)
         {
             await network[i * 5].Flood.AppendAsync($"message {i}");
-            await network.AwaitMessagesAsync(i + 1);
-            shortest += topology.Distances(i * 5).Sum() / (double)(topology.Nodes - 1);
+            await network.AwaitMessagesAsync(i + 1, within: TimeSpan.FromMinutes(2));
+            shortest += topology.Distances(i * 5).Sum();
         }
-        shortest /= Messages;
-        var hops = network.Nodes.SelectMany(node => node.Received).Average(message => message.Hops);
-        output.WriteLine($"mean distance {shortest:F2}, mean hops {hops:F2}");
+        var received = network.Nodes.SelectMany(node => node.Received).ToList();
+        var hops = received.Sum(message => message.Hops);
+        output.WriteLine($"total distance {shortest}, total hops {hops}");
+        Assert.Equal(Messages * (topology.Nodes - 1), received.Count);
         Assert.InRange(hops, shortest, 2 * shortest);
     }
 

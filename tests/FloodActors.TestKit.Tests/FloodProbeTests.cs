@@ -1,9 +1,10 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
+using FloodActors.Tests.Actors;
 
 namespace FloodActors.TestKit.Tests;
 
-public sealed class FloodProbeTests : LongTimeoutTestKit
+public sealed class FloodProbeTests() : LongTimeoutTestKit(SteadyScheduler.Hocon)
 {
     private static readonly FloodSettings Quick = new() { PeerTimeout = TimeSpan.FromSeconds(1),
         PingInterval = TimeSpan.FromMilliseconds(200) };
@@ -126,14 +127,18 @@ public sealed class FloodProbeTests : LongTimeoutTestKit
     [Fact]
     public async Task Test_probes_that_stop_responding_or_crash_are_disconnected_after_peer_timeout()
     {
+        var clock = SteadyScheduler.Of(Sys);
+        clock.Pause();
         var flood = Start(settings =>
             settings with { PeerTimeout = Quick.PeerTimeout, PingInterval = Quick.PingInterval });
         var silent = FloodProbe.Create(this, "silent", Quick);
         var vanished = FloodProbe.Create(this, "vanished", Quick);
         await silent.ConnectAsync(flood);
         await vanished.ConnectAsync(flood);
+        Assert.Equal(2, (await flood.StatsAsync()).Peers);
         silent.StaySilent();
         vanished.Vanish();
+        clock.Resume();
         await AwaitConditionAsync(async () => (await flood.StatsAsync()).Peers == 0);
     }
 

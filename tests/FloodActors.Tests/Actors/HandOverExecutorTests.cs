@@ -5,10 +5,18 @@ using FloodActors.Actors;
 
 namespace FloodActors.Tests.Actors;
 
-public sealed class HandOverExecutorTests
+/// <summary>These tests run alone, because every node in the process uses the executor's starvation monitor.</summary>
+[CollectionDefinition(nameof(StarvationMonitorTestCollection), DisableParallelization = true)]
+public sealed class StarvationMonitorTestCollection;
+
+[Collection(nameof(StarvationMonitorTestCollection))]
+public sealed class HandOverExecutorTests : IDisposable
 {
     private readonly LifoSlotActorExecutor _node = new("node", mayBlock: false);
     private readonly LifoSlotActorExecutor _listeners = new("listeners", mayBlock: true);
+    private readonly StarvationMonitorPause _monitorPause = new();
+
+    public void Dispose() => _monitorPause.Dispose();
 
     [Fact]
     public async Task Most_recently_scheduled_work_runs_next_on_the_same_thread()
@@ -17,9 +25,11 @@ public sealed class HandOverExecutorTests
         var second = 0;
         await Threads(done => _node.Execute(new DelegateRunnable(() =>
         {
+            _monitorPause.Begin();
             first = Environment.CurrentManagedThreadId;
             _node.Execute(new DelegateRunnable(() =>
             {
+                _monitorPause.End();
                 second = Environment.CurrentManagedThreadId;
                 done();
             }));
@@ -55,6 +65,7 @@ public sealed class HandOverExecutorTests
         await Threads(
             done => _node.Execute(new DelegateRunnable(() =>
             {
+                _monitorPause.Begin();
                 first = Environment.CurrentManagedThreadId;
                 _node.Execute(new DelegateRunnable(() => Note("in", done)));
                 _node.Execute(new DelegateRunnable(() => Note("out", done)));
@@ -65,6 +76,7 @@ public sealed class HandOverExecutorTests
         void Note(string name, Action done)
         {
             order.Add((name, Environment.CurrentManagedThreadId));
+            if (order.Count == 2) _monitorPause.End();
             done();
         }
     }
@@ -111,8 +123,10 @@ public sealed class HandOverExecutorTests
         await Threads(
             done => _node.Execute(new DelegateRunnable(() =>
             {
+                _monitorPause.Begin();
                 _listeners.Execute(new DelegateRunnable(() =>
                 {
+                    _monitorPause.End();
                     order.Add("listener");
                     // The node's work must run while this listener blocks.
                     _node.Execute(new DelegateRunnable(release.Set));

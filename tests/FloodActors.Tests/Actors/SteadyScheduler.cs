@@ -6,20 +6,66 @@ using Akka.Event;
 namespace FloodActors.Tests.Actors;
 
 /// <summary>
-/// An Akka scheduler whose monotonic clock, which nodes use for timeouts, is the <see cref="SteadyClock"/>.
+/// An Akka scheduler whose monotonic clock, which nodes use for timeouts, is the <see cref="SteadyClock"/>. A test can
+/// pause and advance the monotonic clock and the wall clock of one actor system. Timers still fire in real time, so a
+/// node notices the change at its next tick.
 /// </summary>
 public sealed class SteadyScheduler(Config config, ILoggingAdapter log) : SchedulerBase(config, log), IDisposable
 {
-    public const string Hocon =
-        "akka.scheduler.implementation = \"FloodActors.Tests.Actors.SteadyScheduler, FloodActors.Tests\"";
-
     private readonly IScheduler _timers = new HashedWheelTimerScheduler(config, log);
+    private readonly Lock _gate = new();
+    private (TimeSpan Monotonic, DateTimeOffset Wall)? _pausedAt;
+    private TimeSpan _monotonicOffset;
+    private TimeSpan _wallOffset;
 
-    public override TimeSpan MonotonicClock => SteadyClock.Elapsed;
+    public static string Hocon { get; } =
+        $"akka.scheduler.implementation = \"{typeof(SteadyScheduler).AssemblyQualifiedName}\"";
 
-    public override TimeSpan HighResMonotonicClock => SteadyClock.Elapsed;
+    public override TimeSpan MonotonicClock
+    {
+        get
+        {
+            lock (_gate) return (_pausedAt?.Monotonic ?? SteadyClock.Elapsed) + _monotonicOffset;
+        }
+    }
 
-    protected override DateTimeOffset TimeNow => _timers.Now;
+    public override TimeSpan HighResMonotonicClock => MonotonicClock;
+
+    protected override DateTimeOffset TimeNow
+    {
+        get
+        {
+            lock (_gate) return (_pausedAt?.Wall ?? _timers.Now) + _wallOffset;
+        }
+    }
+
+    public static SteadyScheduler Of(ActorSystem system) => (SteadyScheduler)system.Scheduler;
+
+    /// <summary>Stops both clocks, so that no timeout or TTL of a node expires until the test allows it.</summary>
+    public void Pause()
+    {
+        lock (_gate) _pausedAt ??= (SteadyClock.Elapsed, _timers.Now);
+    }
+
+    /// <summary>Restarts both clocks from the times at which they stand.</summary>
+    public void Resume()
+    {
+        lock (_gate)
+        {
+            var (monotonic, wall) = _pausedAt ?? throw new InvalidOperationException("The clocks are not paused.");
+            _monotonicOffset -= SteadyClock.Elapsed - monotonic;
+            _wallOffset -= _timers.Now - wall;
+            _pausedAt = null;
+        }
+    }
+
+    /// <summary>
+    /// Moves both clocks forward. A link does not count a jump of half its peer timeout or more as silence of its peer.
+    /// </summary>
+    public void Advance(TimeSpan by)
+    {
+        lock (_gate) (_monotonicOffset, _wallOffset) = (_monotonicOffset + by, _wallOffset + by);
+    }
 
     public void Dispose() => ((IDisposable)_timers).Dispose();
 

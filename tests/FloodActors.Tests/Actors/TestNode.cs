@@ -26,6 +26,8 @@ internal sealed class TestNode : IAsyncDisposable
 
     public ConcurrentQueue<FloodEvent> Events { get; }
 
+    public SteadyScheduler Clock => SteadyScheduler.Of(System);
+
     public string Address
     {
         get

@@ -30,25 +30,29 @@ public sealed class LeavingTests
         await using var local = new LocalOnlyActorSystem();
         var flood = Flood.Get(local.System);
         using var stop = new CancellationTokenSource();
-        var load = Task.Factory.StartNew(
-            () =>
+        var load = Task.Run(async () =>
+        {
+            // Awaiting every thousandth append keeps callbacks flowing without a backlog that delays each subscription.
+            for (var i = 1; !stop.IsCancellationRequested; i++)
             {
-                for (var i = 0; !stop.IsCancellationRequested; i++) flood.Append($"m{i}");
-            },
-            TaskCreationOptions.LongRunning);
+                if (i % 1000 == 0) await flood.AppendAsync($"m{i}");
+                else flood.Append($"m{i}");
+            }
+        });
         var late = 0;
         for (var round = 0; round < 100; round++)
         {
-            var (calls, disposed) = (0, false);
+            var called = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+            var disposed = false;
             var subscription = await flood.Listen(new FloodCallbacks
             {
                 OnEvent = _ =>
                 {
-                    Interlocked.Increment(ref calls);
+                    called.TrySetResult();
                     if (Volatile.Read(ref disposed)) Interlocked.Increment(ref late);
                 },
             });
-            await Eventually.Holds(() => Volatile.Read(ref calls) > 0, "the callback has run");
+            await called.Task.Soon();
             await subscription.DisposeAsync();
             Volatile.Write(ref disposed, true);
         }

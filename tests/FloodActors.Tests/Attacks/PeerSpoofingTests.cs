@@ -257,6 +257,7 @@ public sealed class PeerSpoofingTests
         await one.Receives<Refused>(refused => refused.Cause == LinkEnd.TooManyPeers && refused.Reason.Contains(
             "flood.max-pending-links", StringComparison.Ordinal));
 
+        node.Clock.Resume();
         Assert.Equal(new Connected("honest"), await node.Flood.ConnectAsync(honest.Address).Soon());
         // The caller keeps redialling and is admitted when a pending link times out.
         _ = caller.Flood.ConnectAsync(node.Address);
@@ -278,7 +279,7 @@ public sealed class PeerSpoofingTests
             await Eventually.Holds(
                 () => node.Events.OfType<PeerConnected>().Any(e => e.Peer == name), $"{name} is connected");
         }
-        await Eventually.Holds(() => node.Events.OfType<PeerDisconnected>().Count() == 2, "both peers are gone");
+        await Eventually.HoldsAsync(() => node.Flood.Inspect(n => n.Links.Count == 0), "both peers are gone");
         await OpenPendingLinks(hostile, node, 4);
         Assert.Equal(["first", "second"], (await node.Flood.PeersAsync()).Select(peer => peer.Id).Order());
         Assert.DoesNotContain(node.Events, e => e is PeerForgotten);
@@ -331,9 +332,10 @@ public sealed class PeerSpoofingTests
     }
 
     /// <summary>Starts handshakes with the node and never completes them.</summary>
+    /// <summary>Pauses the node's clock, so that no handshake times out, and starts unfinished handshakes.</summary>
     private static async Task OpenPendingLinks(HostilePeer hostile, TestNode node, int count)
     {
-        // Start them together, so that the first does not time out while the others are being opened.
+        node.Clock.Pause();
         await Task.WhenAll(Enumerable.Range(0, count).Select(i => hostile.Open(node, $"pending-{i}").WaitForWelcome()));
         Assert.Equal(count, await node.Flood.Inspect(n => n.Links.Count(link => link.IsPending)));
     }

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 
@@ -11,6 +12,9 @@ internal static class RetainedMemory
 {
     private const int ObjectHeader = 16;
     private const int ArrayHeader = 24;
+
+    // A walk asks for the size of every field of every object, and each answer takes a reflection call.
+    private static readonly ConcurrentDictionary<Type, int> Sizes = new();
 
     /// <summary>Returns the bytes reachable from <c>root</c>.</summary>
     public static long By(object root) => Walk(root, new HashSet<object>(ReferenceEqualityComparer.Instance));
@@ -83,7 +87,8 @@ internal static class RetainedMemory
     private static long Padded(long size) => (size + 7) / 8 * 8;
 
     private static int SizeOf(Type type) => type.IsValueType
-        ? (int)typeof(Unsafe).GetMethod(nameof(Unsafe.SizeOf))!.MakeGenericMethod(type).Invoke(null, null)!
+        ? Sizes.GetOrAdd(type, static valueType =>
+            (int)typeof(Unsafe).GetMethod(nameof(Unsafe.SizeOf))!.MakeGenericMethod(valueType).Invoke(null, null)!)
         : IntPtr.Size;
 
     private static bool RuntimeHelpersHasReferences(Type type) =>

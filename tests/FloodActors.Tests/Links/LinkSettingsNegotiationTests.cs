@@ -37,17 +37,10 @@ public sealed class LinkSettingsNegotiationTests
         await using var a = TestNode.Start("a", configure: WithTimeouts(timeoutA, pingA));
         await using var b = TestNode.Start("b", configure: WithTimeouts(timeoutB, pingB));
         await Link(a, b);
-        // Wait for three seconds, measured by the peer timeout of a third, silent link.
-        await using var c = TestNode.Start(
-            "c",
-            configure: WithTimeouts(3, 1));
-        await using var hostile = HostilePeer.Start();
-        var clock = hostile.Open(c, "clock");
-        await clock.WaitForWelcome();
-        clock.Send(new Ping(clock.Session, default));
+        var linkedAt = SteadyClock.Elapsed;
         await Eventually.Holds(
-            () => c.Events.OfType<PeerDisconnected>().Any(e => e.Cause == LinkEnd.Timeout),
-            "three seconds have passed");
+            () => SteadyClock.Elapsed - linkedAt >= TimeSpan.FromSeconds(3),
+            "the link has been idle for longer than the shorter peer timeout, by the nodes' clock");
         Assert.Single(a.Events.OfType<PeerConnected>());
         Assert.DoesNotContain(a.Events.Concat(b.Events), e => e is PeerDisconnected);
         await AssertDelivered(a, b, await Exchange(a, b, 10, 10));
@@ -89,6 +82,7 @@ public sealed class LinkSettingsNegotiationTests
             () =>
             {
                 link.Send(new Ping(link.Session, default));
+                node.Clock.Advance(node.Flood.Settings.PeerTimeout); // every tick then retransmits the frame
                 return node.Events.OfType<PeerDisconnected>().Any();
             },
             "the link ends");
@@ -127,8 +121,11 @@ public sealed class LinkSettingsNegotiationTests
 
     private static async Task AssertDelivered(TestNode a, TestNode b, (List<string> A, List<string> B) texts)
     {
+        // Count the events, because TestNode.Received would decode every text at every poll.
         await Eventually.Holds(
-            () => a.Received.Count >= texts.B.Count && b.Received.Count >= texts.A.Count, "all messages arrive");
+            () => a.Events.OfType<MessageReceived>().Count() >= texts.B.Count
+                && b.Events.OfType<MessageReceived>().Count() >= texts.A.Count,
+            "all messages arrive");
         Assert.Equal(texts.B, a.Received);
         Assert.Equal(texts.A, b.Received);
         Assert.DoesNotContain(a.Events.Concat(b.Events), e => e is PeerDisconnected or PeerLagged);

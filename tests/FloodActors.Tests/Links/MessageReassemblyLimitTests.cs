@@ -1,3 +1,4 @@
+using FloodActors.Links;
 using FloodActors.Peers;
 using FloodActors.Tests.Core;
 using FloodActors.Tests.Wire;
@@ -18,15 +19,19 @@ public sealed class MessageReassemblyLimitTests
     {
         await using var node = TestNode.Start("node", configure: s => s with
         {
-            // The reassembly timeout grows with the ratio of message size to flow-control window. A window as large as
-            // the message keeps the timeout short.
+            // The reassembly timeout grows by one peer timeout for each flow-control window that the message spans.
             ReassemblyBytes = Budget, Window = Large, PeerTimeout = TimeSpan.FromSeconds(2),
             PingInterval = TimeSpan.FromMilliseconds(250), ResendTimeout = TimeSpan.FromMilliseconds(250),
         });
-        await using var honest = TestNode.Start("honest");
+        await using var honest = TestNode.Start("honest", configure: s => s with
+        {
+            PeerTimeout = Eventually.DefaultTimeout, ResendTimeout = TimeSpan.FromMilliseconds(250),
+        });
         await using var hostile = HostilePeer.Start();
         using var heartbeat = new BackgroundPingSender();
         await node.Flood.ConnectAsync(honest.Address);
+        await honest.Flood.WhenConnected().Soon();
+        node.Clock.Pause();
         var before = GC.GetTotalMemory(forceFullCollection: true);
 
         List<HostilePeerConnection> stalledLinks = [];
@@ -52,6 +57,16 @@ public sealed class MessageReassemblyLimitTests
         var bytes = new byte[Large];
         new Random(1).NextBytes(bytes);
         Assert.IsType<Appended>(await honest.Flood.AppendAsync(bytes));
+        // The sender must keep its link through more refusals and more time than it allows for an undeliverable frame.
+        for (var round = 0; round <= LossRecovery.MaxSends; round++)
+        {
+            var refusals = await node.Flood.Inspect(n => n.Reassembly.Refusals);
+            honest.Clock.Advance(honest.Flood.Settings.PeerTimeout);
+            await Eventually.HoldsAsync(
+                () => node.Flood.Inspect(n => n.Reassembly.Refusals > refusals), "the honest message is refused again");
+        }
+        Assert.DoesNotContain(node.Events.Concat(honest.Events), e => e is PeerDisconnected);
+        node.Clock.Advance((LinkReceiver.UnfinishedTimeouts + 1) * node.Flood.Settings.PeerTimeout);
         await Eventually.HoldsAsync(
             async () =>
             {
@@ -68,6 +83,7 @@ public sealed class MessageReassemblyLimitTests
         Assert.DoesNotContain(node.Events, e => e is PeerDisconnected { Peer: "honest" });
 
         await hostile.DisposeAsync();
+        node.Clock.Resume();
         await Eventually.HoldsAsync(
             () => node.Flood.Inspect(n => n.Links.Count == 1 && n.Reassembly.Reserved == 0),
             "the closed links have released their reassembly buffers");

@@ -27,6 +27,7 @@ public class HashCollisionAttackTests
 
     private static readonly HyperionPayloadSerializer Objects = new(Listed, 64);
     private static readonly PermittedTypes Permitted = new(Listed);
+    private static readonly int BucketCount = new HashSet<int>(Many).EnsureCapacity(0);
 
     /// <summary>Longs that all hash to zero, because a long's hash code is the XOR of its two halves.</summary>
     private static IEnumerable<long> Colliding => Enumerable.Range(0, Many).Select(i => ((long)i << 32) | (uint)i);
@@ -44,7 +45,7 @@ public class HashCollisionAttackTests
         ["a set inside an object"] = () => new ModelWithObjectMember(Colliding.ToHashSet()),
         ["many sets of few keys"] = () => Colliding.Chunk(1000).Select(keys => keys.ToHashSet()).ToList(),
         ["numbers apart by the number of buckets"] = () =>
-            Enumerable.Range(0, Many).Select(i => i * new HashSet<int>(Many).EnsureCapacity(0)).ToHashSet(),
+            Enumerable.Range(0, Many).Select(i => i * BucketCount).ToHashSet(),
     };
 
     public static TheoryData<string> Names => [.. Attacks.Keys];

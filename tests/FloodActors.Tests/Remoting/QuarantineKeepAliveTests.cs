@@ -84,8 +84,13 @@ public sealed class QuarantineKeepAliveTests
         await using var hub = TestNode.Start("hub", $"{network.Connect()}\n{settings}");
         await using var leaf = TestNode.Start("leaf", $"{network.Connect()}\n{FloodRemoting.Config()}");
         using var events = Inbox.Create(hub.System);
-        foreach (var type in (Type[])[typeof(AssociatedEvent), typeof(DisassociatedEvent)])
-            hub.System.EventStream.Subscribe(events.Receiver, type);
+        // One subscription from the start misses no event, however late this test reads it.
+        Type[] types =
+        [
+            typeof(AssociatedEvent), typeof(DisassociatedEvent), typeof(AssociationErrorEvent),
+            typeof(QuarantinedEvent),
+        ];
+        foreach (var type in types) hub.System.EventStream.Subscribe(events.Receiver, type);
         leaf.System.ActorSelection($"akka.tcp://flood@{hub.Address}/user/nobody").Tell("hello");
         Assert.IsType<AssociatedEvent>(events.Receive(Eventually.DefaultTimeout));
         network.Cut();
@@ -93,10 +98,8 @@ public sealed class QuarantineKeepAliveTests
         network.Heal();
 
         // Akka now either stops the hub's writer to the leaf (expected) or quarantines the leaf (a failure).
-        using var outcome = Inbox.Create(hub.System);
-        hub.System.EventStream.Subscribe(outcome.Receiver, typeof(AssociationErrorEvent));
-        hub.System.EventStream.Subscribe(outcome.Receiver, typeof(QuarantinedEvent));
-        Assert.IsType<AssociationErrorEvent>(outcome.Receive(Eventually.DefaultTimeout));
+        Assert.IsType<AssociationErrorEvent>(
+            events.ReceiveWhere(e => e is AssociationErrorEvent or QuarantinedEvent, Eventually.DefaultTimeout));
         Assert.Equal(new Connected("hub"), await leaf.Flood.ConnectAsync(hub.Address).Soon());
     }
 

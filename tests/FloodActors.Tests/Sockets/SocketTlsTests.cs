@@ -1,11 +1,14 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Reflection;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Remote.Transport;
 using Akka.Remote.Transport.DotNetty;
+using DotNetty.Handlers.Tls;
+using DotNetty.Transport.Channels;
 using FloodActors.Remoting.Sockets;
 
 namespace FloodActors.Tests.Sockets;
@@ -59,8 +62,7 @@ public class SocketTlsTests : IDisposable
         await using var here = await StandaloneTestTransport.Start(tcp: tls);
         await ((SocketTransport)here.Transport).Preconnect(there.Address);
         var inbound = await there.Next();
-        // The last handshake message is still in flight, and this side cannot observe its arrival.
-        await Task.Delay(500);
+        await Eventually.Holds(() => IsAuthenticated(inbound.Handle), "the last handshake message has arrived");
         await here.Transport.Shutdown();
         await inbound.Ended();
         Assert.Equal("", string.Join("\n", there.Warnings));
@@ -109,25 +111,43 @@ public class SocketTlsTests : IDisposable
     {
         await using var here = await StandaloneTestTransport.Start(
             tcp: $"connection-timeout = 500ms, {Tls("here", "suppress-validation = on")}");
-        using var port = new TcpListener(IPAddress.Loopback, 0);
-        port.Start();
-        var address = new Address("ssl.tcp", "wire", "127.0.0.1", ((IPEndPoint)port.LocalEndpoint).Port);
-        await Fails(here, address, "accepted the connection and sent nothing for 0.5 s");
-        using (var silent = await port.AcceptSocketAsync())
-        {
-            var bytes = new byte[4096];
-            while (await silent.ReceiveAsync(bytes).WaitAsync(Eventually.DefaultTimeout) > 0)
+        await Eventually.HoldsAsync(
+            async () =>
             {
-            }
-        }
+                using var silentPort = Listen(out var silentAddress);
+                var error = await Assert.ThrowsAsync<InvalidAssociationException>(
+                    () => here.Transport.Associate(silentAddress));
+                // The timeout also covers the TCP connect. If a stall used it up there, TLS was not reached.
+                if (error.Message.Contains("does not answer within 0.5 s", StringComparison.Ordinal)) return false;
+                Assert.Null(error.InnerException);
+                Assert.Contains(
+                    "accepted the connection and sent nothing for 0.5 s", error.Message, StringComparison.Ordinal);
+                using var silent = await silentPort.AcceptSocketAsync();
+                var bytes = new byte[4096];
+                while (await silent.ReceiveAsync(bytes).WaitAsync(Eventually.DefaultTimeout) > 0)
+                {
+                }
+                return true;
+            },
+            "a dial times out in the TLS handshake");
         Assert.Equal(0, ((SocketTransport)here.Transport).Connections);
 
+        using var port = Listen(out var address);
         await using var patient = await StandaloneTestTransport.Start(tcp: Tls("here", "suppress-validation = on"));
         var dial = Fails(patient, address, "TLS handshake failed for ssl.tcp://wire@127.0.0.1");
-        using (var web = await port.AcceptSocketAsync())
-            await web.SendAsync("HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray());
+        // Keep the socket open: closing it with the ClientHello unread could reset the dial before TLS begins.
+        using var web = await port.AcceptSocketAsync();
+        await web.SendAsync("HTTP/1.1 400 Bad Request\r\n\r\n"u8.ToArray());
         await dial;
         Assert.Equal(0, ((SocketTransport)patient.Transport).Connections);
+
+        static TcpListener Listen(out Address address)
+        {
+            var listener = new TcpListener(IPAddress.Loopback, 0);
+            listener.Start();
+            address = new Address("ssl.tcp", "wire", "127.0.0.1", ((IPEndPoint)listener.LocalEndpoint).Port);
+            return listener;
+        }
     }
 
     [Fact]
@@ -221,6 +241,19 @@ public class SocketTlsTests : IDisposable
         await Eventually.Holds(() => !here.Warnings.IsEmpty, "a warning is logged");
         Assert.Contains("akka.remote.dot-netty.tcp.ssl has no effect", Assert.Single(here.Warnings));
         Assert.Empty(there.Warnings);
+    }
+
+    /// <summary>
+    /// True if DotNetty has completed the TLS handshake of a connection. Akka neither exposes nor logs that moment.
+    /// </summary>
+    private static bool IsAuthenticated(AssociationHandle handle)
+    {
+        var tls = ((IChannel)Field(handle, "_channel")).Pipeline.Get<TlsHandler>();
+        return $"{Field(tls, "state")}".Contains("Authenticated", StringComparison.Ordinal);
+
+        static object Field(object owner, string name) =>
+            owner.GetType().GetField(name, BindingFlags.Instance | BindingFlags.NonPublic)?.GetValue(owner)
+            ?? throw new MissingFieldException(owner.GetType().Name, name);
     }
 
     private static async Task Fails(StandaloneTestTransport here, Address there, string why)

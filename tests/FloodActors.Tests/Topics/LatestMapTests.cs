@@ -146,7 +146,13 @@ public sealed class LatestMapTests
         flags.Changed += changes.Enqueue;
         var written = first.Flood.Topic("flags", FloodCodec.Text);
         var brief = new AppendOptions { Key = "beta", Lifetime = TimeSpan.FromMilliseconds(300) };
+        // The reader pauses first, so that its clock cannot be ahead of the writer's.
+        second.Clock.Pause();
+        first.Clock.Pause();
         await written.AppendAsync("on", brief).OrThrow();
+        await Eventually.Holds(() => !changes.IsEmpty, "the value has arrived");
+        first.Clock.Resume();
+        second.Clock.Resume();
 
         await Eventually.Holds(() => changes.Count == 2, "the value was added and has expired");
         Assert.Equal([false, true], changes.Select(change => change.IsRemoval));
