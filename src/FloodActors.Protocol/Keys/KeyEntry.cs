@@ -4,8 +4,8 @@ namespace FloodActors.Keys;
 internal sealed class KeyEntry(byte[] name)
 {
     /// <summary>
-    /// How often a local value may be reissued with a higher version, to supersede values that this node wrote before a
-    /// restart.
+    /// How often a local value may be rewritten with a higher version, to supersede values that this node wrote before
+    /// a restart.
     /// <para>The limit assumes that values from at most this many earlier runs still circulate.</para>
     /// </summary>
     internal const int MaxRewrites = 5;
@@ -64,7 +64,7 @@ internal sealed class KeyEntry(byte[] name)
     }
 
     /// <summary>
-    /// How often the value was reissued with a higher version, to supersede a value that this node wrote before a
+    /// How often the value was rewritten with a higher version, to supersede a value that this node wrote before a
     /// restart.
     /// </summary>
     public byte Rewrites { get; set; }

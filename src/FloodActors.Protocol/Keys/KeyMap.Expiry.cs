@@ -6,10 +6,8 @@ namespace FloodActors.Keys;
 internal sealed partial class KeyMap
 {
     /// <summary>
-    /// The minimum remaining TTL with which a value refutes a provisional tombstone, unless this node has measured it.
-    /// <para>
-    /// Transit time does not count against the TTL, so a smaller difference does not show that the estimate was wrong.
-    /// </para>
+    /// The minimum remaining TTL that proves another node's expiry premature, when the remaining TTL is an estimate or
+    /// comes from a peer. Transit time does not count against the TTL, and explains a smaller difference.
     /// </summary>
     internal const long MinRemainingToRefuteMs = 1000;
 
@@ -24,7 +22,7 @@ internal sealed partial class KeyMap
     /// <summary>Expires a value immediately if it is still the key's current value. Returns true on success.</summary>
     public bool Expire(string topic, string key, in MessageId value) =>
         _table.Find(topic, key) is { IsRemoved: false } entry
-            && ExpiryTombstones.IsSameWrite(value, entry.Message.Id) && _expiries.Expire(entry);
+            && ValueReissues.IsSameWrite(value, entry.Message.Id) && _expiries.Expire(entry);
 
     /// <summary>
     /// Replaces the next expired value with a tombstone. Returns its entry, or null if no value has expired.
@@ -33,10 +31,11 @@ internal sealed partial class KeyMap
     {
         if (_expiries.NextExpired(at) is not { } entry) return null;
         var (version, author) = entry.HasEstimatedAge
-            ? (entry.Version, ExpiryTombstones.NextAuthorOf(entry.Message.Author))
+            ? (entry.Version, ExpiryTombstones.ProvisionalAuthorOf(entry.Message.Author))
             : (entry.Version + 1, ExpiryTombstones.FinalAuthorOf(entry.Message.Author));
         if (version >= MessageHeader.MaxVersion) return null;
-        // Count the value as lost, so that a disconnected peer that cannot refute the tombstone sends the value again.
+        // A peer that cannot reissue values assumes that this node still has the value. It sends its values again when
+        // it reconnects and sees that the number of lost values has changed.
         if (entry.HasEstimatedAge) CountLost();
         entry.HasEstimatedAge = false;
         var tombstone = Message(
@@ -46,33 +45,51 @@ internal sealed partial class KeyMap
     }
 
     /// <summary>
-    /// Reissues a local value if a newer record is its premature provisional tombstone, or is another node's reissue of
-    /// it. Only the id changes; the value keeps its deadline and its source. Returns false for any other record.
+    /// Returns true if a newer record must not replace the entry's value, but causes a reissue of that value. The
+    /// record is then either a premature provisional tombstone, or another node's reissue of the same value.
     /// </summary>
-    public bool TryReissue(KeyEntry entry, in ReceivedRecord newer, long now)
+    public bool NeedsReissue(KeyEntry entry, in ReceivedRecord newer, long now) =>
+        ExpiresValues && ValueReissues.IsSameWrite(entry.Message.Id, IdOf(newer))
+            && _expiries.RemainingMs(entry, now) is { } remaining
+            && (!IsRemoval(newer) || !entry.HasEstimatedAge || remaining >= MinRemainingToRefuteMs);
+
+    /// <summary>
+    /// Reissues the entry's value in response to a record for which <see cref="NeedsReissue"/> is true. The value keeps
+    /// its deadline and its source. Returns false if the key quota has no room for the longer header.
+    /// </summary>
+    public bool TryReissue(KeyEntry entry, in ReceivedRecord newer)
     {
-        var version = MessageHeader.VersionOf(newer.Header.Span, out var removes);
-        if (!ExpiresValues || _expiries.RemainingMs(entry, now) is not { } remaining
-            || !ExpiryTombstones.IsSameWrite(entry.Message.Id, IdOf(newer))
-            || (removes && entry.HasEstimatedAge && remaining < MinRemainingToRefuteMs))
-            return false;
-        var author = entry.Message.Author with { Incarnation = newer.Author.Incarnation };
-        var (setAt, rewrites) = (entry.SetAt, entry.Rewrites);
-        var reissued = entry.Message.WithAuthor(removes ? ExpiryTombstones.NextAuthorOf(author) : author);
-        if (_table.Store(entry, reissued, version) is null) return false;
+        var (value, setAt, rewrites) = (entry.Message, entry.SetAt, entry.Rewrites);
+        var author = value.Author with { Incarnation = newer.Author.Incarnation };
+        var reissued = value.WithAuthor(
+            IsRemoval(newer) ? ValueReissues.AuthorAfter(author) : author,
+            ValueReissues.HeaderFor(value.Header, value.Id));
+        if (_table.Store(entry, reissued, entry.Version) is null) return false;
         (entry.SetAt, entry.Rewrites) = (setAt, rewrites);
         return true;
     }
 
     /// <summary>
-    /// Returns true if a received value shows that the local provisional tombstone of that value was premature.
+    /// Translates a value from a peer that cannot reissue values, and so always uses the original id. Returns null if
+    /// the value needs no translation.
+    /// <para>
+    /// If this node has a reissue of the value, the result has the reissue's id. If this node has a provisional
+    /// tombstone that the value proves premature, the result is the reissue that the peer could not make.
+    /// </para>
     /// </summary>
-    public static bool Refutes(in ReceivedRecord value, KeyEntry tombstone)
+    /// <param name="value">The received value, which is older than the entry.</param>
+    /// <param name="entry">The key's entry.</param>
+    public static ReceivedRecord? FromLegacy(in ReceivedRecord value, KeyEntry entry)
     {
+        if (IsRemoval(value) || !ValueReissues.IsSameWrite(IdOf(value), entry.Message.Id)) return null;
+        if (!entry.IsRemoved) return value with { Author = entry.Message.Author };
         var header = value.Header.Span;
-        return tombstone.IsRemoved && !ExpiryTombstones.IsExpiry(header)
-            && ExpiryTombstones.IsSameWrite(IdOf(value), tombstone.Message.Id)
-            && MessageHeader.LifetimeOf(header) - ElapsedTimeToLive.Of(header).Ms >= MinRemainingToRefuteMs;
+        if (MessageHeader.LifetimeOf(header) - ElapsedTimeToLive.Of(header).Ms < MinRemainingToRefuteMs) return null;
+        return value with
+        {
+            Author = ValueReissues.AuthorAfter(entry.Message.Author),
+            Header = ValueReissues.HeaderFor(header, IdOf(value)),
+        };
     }
 
     /// <summary>
@@ -114,5 +131,11 @@ internal sealed partial class KeyMap
         if (age.IsEstimate) return !entry.HasEstimatedAge;
         if (entry.HasEstimatedAge) _expiries.Track(entry, now, age);
         return false;
+    }
+
+    private static bool IsRemoval(in ReceivedRecord record)
+    {
+        _ = MessageHeader.VersionOf(record.Header.Span, out var removes);
+        return removes;
     }
 }

@@ -295,14 +295,14 @@ internal sealed partial class KeyMap(
         in EvictedTombstone tombstone, in ReceivedRecord received, MonotonicAndWallTime at)
     {
         var value = received.Header.Span;
-        var isProvisional = ExpiryTombstones.IsSameWrite(
+        var isProvisional = ValueReissues.IsSameWrite(
             IdOf(received), new MessageId(tombstone.Author.Incarnation, (ulong)tombstone.Version));
         var subject = TopicCodecAndKey.Of(
             MessageHeader.TextOf(MessageHeader.TopicOf(value))!, MessageHeader.TextOf(MessageHeader.CodecOf(value))!);
         var key = MessageHeader.TextOf(MessageHeader.KeyOf(value))!;
         // Give an expiry tombstone a TTL, because the TTL tells the value's author not to override it. The original TTL
         // was not recorded, so use the TTL of the received value.
-        subject = isProvisional || ExpiryTombstones.IsDerived(tombstone.Author)
+        subject = isProvisional || ExpiryTombstones.IsShortened(tombstone.Author)
             ? subject.WithKey(key, TimeSpan.FromMilliseconds(Math.Max(1, MessageHeader.LifetimeOf(value))))
             : subject.WithKey(key, removes: true);
         var header = MessageHeader.CreateTombstone(MessageHeader.Create(default, subject), tombstone.Version);
@@ -333,7 +333,7 @@ internal sealed partial class KeyMap(
     }
 
     /// <summary>
-    /// Reissues a local value with a higher version, so that it supersedes a value that this node wrote before a
+    /// Rewrites a local value with a higher version, so that it supersedes a value that this node wrote before a
     /// restart. The older value can have the higher version if the clock was set back.
     /// <para>The number of rewrites is limited, in case two running nodes have the same name.</para>
     /// </summary>

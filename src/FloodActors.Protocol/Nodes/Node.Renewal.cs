@@ -12,7 +12,7 @@ internal sealed partial class Node
     public MessageId? Renew(string topic, string key, in MessageId value, MonotonicAndWallTime at)
     {
         if (!Begin(at) || State.Keys.LatestOf(topic, key) is not { } current
-            || !ExpiryTombstones.IsSameWrite(value, current.Id) || !current.IsOwn)
+            || !ValueReissues.IsSameWrite(value, current.Id) || !current.IsOwn)
             return null;
         var request = new AppendRequest(current.Kind, current.Encoded, default, null) { Header = [.. current.Header!] };
         MessageHeader.Stamp(request.Header, at.WallTicks);

@@ -39,7 +39,7 @@ internal sealed class KeyReplicator
         keys.TombstoneEvicted = OnForgotten;
     }
 
-    /// <summary>Called for each newer value from a peer, and for each local value that had to be reissued.</summary>
+    /// <summary>Called for each newer value from a peer, and for each value that is rewritten or reissued.</summary>
     public Action<FloodMessage>? Received { get; set; }
 
     /// <summary>
@@ -82,9 +82,8 @@ internal sealed class KeyReplicator
         var comparison = _keys.Compare(value, at, out var entry);
         switch (comparison)
         {
-            // The peer cannot reissue the value, so this node does it on the peer's behalf.
-            case KeyComparison.Older when NeedsLegacyTombstones(from) && KeyMap.Refutes(value, entry!):
-                Receive(from, value with { Author = ExpiryTombstones.NextAuthorOf(entry!.Message.Author) }, at);
+            case KeyComparison.Older when CannotReissue(from) && KeyMap.FromLegacy(value, entry!) is { } translated:
+                Receive(from, translated, at);
                 return;
             case KeyComparison.Same or KeyComparison.Older:
                 counters.KeysStale++;
@@ -95,8 +94,8 @@ internal sealed class KeyReplicator
             case KeyComparison.Ignored:
                 counters.KeysStale++;
                 return;
-            case KeyComparison.Newer when entry is not null && _keys.TryReissue(entry, value, at.Now):
-                OnReissued(from, entry, value, at.Now);
+            case KeyComparison.Newer when entry is not null && _keys.NeedsReissue(entry, value, at.Now):
+                Reissue(from, entry, value, at.Now);
                 return;
             case KeyComparison.Forged:
                 counters.InvalidFromPeer++;
@@ -113,10 +112,7 @@ internal sealed class KeyReplicator
         var change = _keys.Merge(value, entry, from.Id, at);
         if (change.Entry is not { } stored)
         {
-            counters.KeysFull++;
-            _keys.CountLost();
-            _validation.Refuse(from, KeyMap.IdOf(value), RefusalCategory.KeysFull,
-                _keys.DescribeQuota(value.Header.Span));
+            RefuseForQuota(from, value);
             return;
         }
         if (!change.IsOwn) stored.MarkKnown(from.Slot);
@@ -194,9 +190,7 @@ internal sealed class KeyReplicator
         {
             if (!builder.CheckSendable(entry.Message)) continue;
             var message = _keys.ToSend(entry, _call.Now);
-            if (NeedsLegacyTombstones(builder.Peer) && ExpiryTombstones.IsProvisional(message))
-                message = message.WithAuthor(ExpiryTombstones.LegacyAuthorOf(message.Author));
-            builder.Add(new LinkRecord(message));
+            builder.Add(new LinkRecord(CannotReissue(builder.Peer) ? ValueReissues.ToLegacy(message) : message));
             builder.Peer.Cursor.InFlight.Add(entry);
             _call.Counters.KeysForwarded++;
             _call.Counters.ForwardedBytes += entry.Message.Encoded.Length;
@@ -228,10 +222,10 @@ internal sealed class KeyReplicator
     }
 
     /// <summary>
-    /// Returns true if the peer expires values but cannot refute a provisional tombstone, which would therefore remove
-    /// its copy. The <c>KeyIds</c> feature indicates TTL support, because both came in the same release.
+    /// Returns true if the peer has TTL support but cannot reissue values. The <c>KeyIds</c> feature indicates TTL
+    /// support, because both came in the same release.
     /// </summary>
-    private static bool NeedsLegacyTombstones(Peer peer) =>
+    private static bool CannotReissue(Peer peer) =>
         peer.Capabilities.Has(LinkFeatures.KeyIds) && !peer.Capabilities.Has(LinkFeatures.Reissues);
 
     private void ReportOverruled(FloodMessage winner, int days)
@@ -267,9 +261,21 @@ internal sealed class KeyReplicator
         }
     }
 
-    /// <summary>Distributes a value that was reissued in response to a peer's record.</summary>
-    private void OnReissued(Peer from, KeyEntry entry, in ReceivedRecord received, long now)
+    private void RefuseForQuota(Peer from, in ReceivedRecord value)
     {
+        _call.Counters.KeysFull++;
+        _keys.CountLost();
+        _validation.Refuse(from, KeyMap.IdOf(value), RefusalCategory.KeysFull, _keys.DescribeQuota(value.Header.Span));
+    }
+
+    /// <summary>Reissues a value in response to a peer's record, and distributes the result.</summary>
+    private void Reissue(Peer from, KeyEntry entry, in ReceivedRecord received, long now)
+    {
+        if (!_keys.TryReissue(entry, received))
+        {
+            RefuseForQuota(from, received);
+            return;
+        }
         var isFromPeer = entry.Message.Id == KeyMap.IdOf(received);
         if (isFromPeer) entry.MarkKnown(from.Slot);
         _call.Counters.KeysTaken++;

@@ -27,7 +27,7 @@ public sealed class ExpiryTombstoneTests
             from author in (Origin[])[Remote, Remote with { Incarnation = 98UL << 40 }]
             from derived in (Origin[])
             [
-                ExpiryTombstones.FinalAuthorOf(author), ExpiryTombstones.NextAuthorOf(author),
+                ExpiryTombstones.FinalAuthorOf(author), ExpiryTombstones.ProvisionalAuthorOf(author),
                 ExpiryTombstones.LegacyAuthorOf(author),
             ]
             select derived.Incarnation;

@@ -14,6 +14,9 @@ public sealed class KeyExpiryReplicationTests
     private static readonly TimeSpan Hour = TimeSpan.FromHours(1);
     private static readonly RecoveredState EmptyStore = new(1, default, Next: 0);
 
+    private static readonly ProtocolCapabilities WithoutReissues =
+        ProtocolCapabilities.Own with { Features = ProtocolCapabilities.Own.Features & ~LinkFeatures.Reissues };
+
     private ulong _nodes;
 
     [Fact]
@@ -194,12 +197,55 @@ public sealed class KeyExpiryReplicationTests
         if (isEvicted)
             for (var i = 0; restarted.State.Keys.EntryOf("t", "session") is not null; i++)
                 Set(restarted, $"cart{i}", null);
-        var own = ProtocolCapabilities.Own;
 
-        Synchronize(restarted, earlier, own with { Features = own.Features & ~LinkFeatures.Reissues });
+        Synchronize(restarted, earlier, WithoutReissues);
+        Assert.Equal("x", Value(restarted, "session"));
+        Synchronize(Restart(restarted, downtime: Minute), earlier, WithoutReissues);
 
         Assert.Equal(id, earlier.State.Keys.LatestOf("t", "session")?.Id);
+    }
+
+    [Fact]
+    public void Peer_that_cannot_reissue_gets_the_original_id_of_a_value_that_was_reissued_twice()
+    {
+        var (author, restarted, relay, earlier) = (Node(), Node(stored: EmptyStore), Node(), Node());
+        var id = SetFor(author, "session", Hour);
+        Synchronize(author, restarted);
+        for (var i = 0; i < 2; i++) Synchronize(restarted = Restart(restarted, downtime: 2 * Hour), author);
+        Synchronize(restarted, relay);
+        Assert.Equal(id.High + 4, relay.State.Keys.LatestOf("t", "session")?.Id.High);
+
+        Synchronize(relay, earlier, WithoutReissues);
+
+        Assert.Equal(id, earlier.State.Keys.LatestOf("t", "session")?.Id);
+    }
+
+    [Fact]
+    public void Peer_that_cannot_reissue_corrects_the_estimated_age_of_a_reissued_value()
+    {
+        var (earlier, restarted) = (Node(), Node(stored: EmptyStore));
+        SetFor(earlier, "session", Hour);
+        Synchronize(earlier, restarted);
+        Synchronize(restarted = Restart(restarted, downtime: 2 * Hour), earlier, WithoutReissues);
+
+        Synchronize(restarted = Restart(restarted, downtime: 55 * Minute), earlier, WithoutReissues);
+        restarted.Advance(10 * Minute);
+
         Assert.Equal("x", Value(restarted, "session"));
+    }
+
+    [Fact]
+    public void Node_whose_quota_has_no_room_for_a_reissue_keeps_the_value_and_counts_the_refusal()
+    {
+        var stopped = Node(stored: EmptyStore);
+        SetFor(stopped, "session", Hour);
+        var full = new NodeStateHarness(s => s with { KeysMaxBytes = stopped.State.Keys.Bytes }, ++_nodes << 40);
+        Synchronize(stopped, full);
+
+        Synchronize(Restart(stopped, downtime: 2 * Hour), full);
+
+        Assert.Equal("x", Value(full, "session"));
+        Assert.NotEqual(0, full.State.Counters.KeysFull);
     }
 
     [Fact]

@@ -237,11 +237,11 @@ public sealed class FloodMessage
             : this;
 
     /// <summary>Returns a copy of a keyed value with another author, and the id that follows from it.</summary>
-    internal FloodMessage WithAuthor(Origin author) =>
+    internal FloodMessage WithAuthor(Origin author, byte[]? header) =>
         new(new MessageId(author.Incarnation, Id.Low), Encoded, _source with { Author = author }, Position,
             ReceivedTicks)
         {
-            Header = Header, PublishedAtMs = PublishedAtMs,
+            Header = header,
         };
 
     /// <inheritdoc/>

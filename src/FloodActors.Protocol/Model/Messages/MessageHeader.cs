@@ -6,8 +6,8 @@ namespace FloodActors;
 
 /// <summary>
 /// The optional header of a message: when it was appended, the trace it belongs to (<c>flood.trace = on</c>
-/// at its origin), and its <see cref="TopicCodecAndKey"/>. Relays change only the age, and forward other fields
-/// whatever they contain. At most <see cref="MaxLength"/> bytes of fields:
+/// at its origin), and its <see cref="TopicCodecAndKey"/>. Relays change only fields 10 and 11, and forward other
+/// fields whatever they contain. At most <see cref="MaxLength"/> bytes of fields:
 /// <code>
 ///   tag     1 byte: see below; others are ignored, and of two with the same tag the first counts
 ///   length  1 byte
@@ -23,6 +23,8 @@ namespace FloodActors;
 ///             9 lifetime 8, only with a key: big-endian milliseconds until the value expires; see KeyExpiryQueue
 ///            10 age      9, only with a lifetime: big-endian milliseconds (8), and 1 for an estimate; see
 ///                        ElapsedTimeToLive
+///            11 original 8, only with a lifetime: big-endian incarnation that wrote a reissued value; see
+///                        ValueReissues
 /// </code>
 /// Time, trace, state, blanks and age are not part of the message's identity; the subject is.
 /// </summary>
@@ -46,6 +48,7 @@ internal static class MessageHeader
     internal const byte PaddingTag = 8;
     internal const byte LifetimeTag = 9;
     internal const byte AgeTag = 10;
+    internal const byte OriginalAuthorTag = 11;
     internal const int VersionLength = 9;
     internal const int LifetimeLength = 8;
 
