@@ -169,6 +169,7 @@ internal sealed class LogIngest(
     {
         byte[] slab = [];
         var used = 0;
+        byte[] previousHeader = [];
         for (var n = 0; n < indexes.Length; n++)
         {
             ref var entry = ref run.Entries[indexes[n]];
@@ -190,7 +191,10 @@ internal sealed class LogIngest(
                 body = new ReadOnlyMemory<byte>(slab, used, body.Length);
                 used += body.Length;
             }
-            var header = entry.Header.IsEmpty ? null : entry.Header.ToArray();
+            // Messages that were appended together usually have equal headers, and share one copy.
+            var header = entry.Header.IsEmpty ? null
+                : entry.Header.Span.SequenceEqual(previousHeader) ? previousHeader
+                : previousHeader = entry.Header.ToArray();
             var route = routes.Of(entry.Author.Incarnation);
             var metadata = new LogEntryMetadata
             {

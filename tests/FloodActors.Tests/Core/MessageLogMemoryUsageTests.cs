@@ -1,6 +1,5 @@
 using FloodActors.Nodes;
 
-
 namespace FloodActors.Tests.Core;
 
 /// <summary>Verifies the memory figures for the log in docs/reference/limits.md.</summary>
@@ -22,6 +21,23 @@ public sealed class MessageLogMemoryUsageTests
         }
         var log = node.State.Log;
         Assert.InRange(RetainedMemory.By(log) - log.DataBytes, 0, log.Count * (150 + (peers / 2)));
+    }
+
+    [Fact]
+    public void Consecutive_messages_with_equal_headers_share_one_copy()
+    {
+        var node = new NodeStateHarness();
+        string[] topics = ["orders", "orders", "offers", "offers"];
+        var records = topics.Select((topic, i) =>
+            KeyValueTestHelpers.Entry(MessageHeader.Create(default, TopicCodecAndKey.Of(topic, "text")), "x") with
+            {
+                Id = new MessageId(1, (ulong)i),
+            });
+
+        node.State.Receive(node.Connect("peer"), NodeStateHarness.Batch([.. records]), node.Time);
+
+        Assert.Equal(topics, node.State.Log.Data.Select(message => message.Topic));
+        Assert.Equal(2, node.State.Log.Data.Select(message => message.Header).Distinct().Count());
     }
 
     [Fact]
