@@ -17,25 +17,24 @@ script=$(realpath "$0")
 cd "$(dirname "$script")/.." || exit
 
 page=docs/benchmarks.md
-all_sections=(throughput steady ready-to-run latency burst groups backlog poller transport store-cost store
-  growth signalr fusioncache mediator)
+all_sections=(throughput steady ready-to-run latency burst groups backlog transport store-cost store growth
+  signalr fusioncache mediator)
 
 # Prints a section's command: the project in bench/, followed by its arguments.
 command_of() {
   local fleet="--runs $runs --brief"
   local peers="zenoh nats redis pubsub"
   local saturated="--sizes 100 --warm-up 10 --seconds 2 $fleet"
-  local ping_pong="--warm-up 4 --seconds 1.5 $fleet"
   case $1 in
     throughput) echo "FloodActors.Benchmarks processes --systems flood-star flood-complete $peers $saturated" ;;
-    steady) echo "FloodActors.Benchmarks scale --systems flood bare-actor-system empty-process zenoh nats pubsub" \
-      "--rates 240 --warm-up 4 --seconds 5 $fleet" ;;
+    steady) echo "FloodActors.Benchmarks scale --systems flood flood-dotnet-sockets bare-actor-system empty-process" \
+      "zenoh nats pubsub --rates 240 --warm-up 10 --seconds 5 $fleet" ;;
     ready-to-run) echo "FloodActors.Benchmarks startup --systems flood bare-actor-system nats $fleet" ;;
-    latency) echo "FloodActors.Benchmarks latency --systems flood $peers akka akka-sockets $ping_pong" ;;
+    latency) echo "FloodActors.Benchmarks latency --systems flood flood-dotnet-sockets $peers akka akka-sockets" \
+      "--warm-up 4 --seconds 1.5 $fleet" ;;
     burst) echo "FloodActors.Benchmarks burst $fleet" ;;
     groups) echo "SharedWork compare --runs $runs" ;;
     backlog) echo "SharedWork backlog --runs $runs" ;;
-    poller) echo "FloodActors.Benchmarks latency --systems flood flood-dotnet-sockets $ping_pong" ;;
     transport) echo "FloodActors.Benchmarks processes --systems akka akka-sockets --nodes 2" \
       "--sizes 200 10000 --warm-up 5 --seconds 2 $fleet" ;;
     store-cost) echo "FloodActors.Benchmarks processes --systems flood-star --store $saturated" ;;
@@ -78,8 +77,7 @@ run_program() {
 }
 
 measure() {
-  local section=$1 status=0 load project arguments folder
-  load=$(cut -d' ' -f1 /proc/loadavg)
+  local section=$1 status=0 project arguments folder
   : >"$work/section"
   read -r project arguments < <(command_of "$section")
   folder=bench/$project/bin/Release/net10.0
@@ -90,8 +88,7 @@ measure() {
   fi
   # shellcheck disable=SC2086 # The arguments are a list of words.
   run_program "$folder/$project.dll" $arguments || status=1
-  echo "Measured on $(date -u +%F) on commit $commit with \`bench/all.sh $runs $section\`. Runs for each case: $runs." \
-    "Load average before: $load." >>"$work/section"
+  echo "Measured on commit $commit. Runs for each case: $runs." >>"$work/section"
   return "$status"
 }
 

@@ -16,6 +16,9 @@ internal static class MultiProcessScenarios
     private const int Victims = 3;
     private static readonly TimeSpan s_settle = TimeSpan.FromSeconds(1);
 
+    /// <summary>A FloodActors node adds a timestamp to each message for 30 seconds after it starts.</summary>
+    private static readonly TimeSpan s_floodStartupPeriod = TimeSpan.FromSeconds(31);
+
     /// <summary>
     /// Measures the CPU time until every node has received a message from every other node, then the CPU time and
     /// latency of the first seconds of traffic.
@@ -51,11 +54,10 @@ internal static class MultiProcessScenarios
         var steady = new List<MeasurementWindowResult>();
         foreach (var rate in options.Rates)
             steady.Add(await Settled(window with { Phase = "moderate load", Rate = rate }));
-        // Measure the idle cost last. An idle node calls its methods rarely, so the tiered JIT compiles them late. That
-        // compilation would inflate the idle baseline, which is subtracted from the other measurements, so this warm-up
-        // is twice as long.
+        // Measure the idle cost last, after its own warm-up. JIT compilation would inflate this baseline, which is
+        // subtracted from the other measurements.
         await fleet.Load(LoadProfile.None);
-        await fleet.WarmUp(2 * options.WarmUp);
+        await fleet.WarmUp(options.WarmUp);
         var idle = await Settled(window with { Phase = "idle" });
         foreach (var one in steady) add(one with { Idle = idle });
         add(idle);
@@ -80,10 +82,11 @@ internal static class MultiProcessScenarios
         MeasurementWindowResult window, Action<MeasurementWindowResult> add)
     {
         await fleet.Start(setup with { HasOnePublisher = true });
+        var startupPeriod = Task.Delay(setup.Contestant.IsFlood ? s_floodStartupPeriod : TimeSpan.Zero);
         await fleet.Probe();
         var ahead = Math.Clamp(MaxLeadBytes / setup.Size, 16, MaxLeadMessages);
         await fleet.Load(new LoadProfile(double.PositiveInfinity, ahead));
-        await fleet.WarmUp(options.WarmUp);
+        await Task.WhenAll(fleet.WarmUp(options.WarmUp), startupPeriod);
         add(await fleet.Finish(await fleet.Watch(window with { Phase = "throughput" }, options.Seconds)));
     }
 

@@ -48,6 +48,9 @@ internal sealed record BenchmarkedSystemVariant(
     /// <summary>Whether each node persists its messages on disk.</summary>
     public bool HasStore { get; init; }
 
+    /// <summary>Whether the nodes are FloodActors nodes.</summary>
+    public bool IsFlood => Kind is Flood or Records;
+
     /// <summary>Whether this system exchanges no messages and serves only as a baseline for start-up cost.</summary>
     public bool IsBaseline => Kind is EmptyProcess or BareActorSystem;
 
@@ -67,8 +70,7 @@ internal sealed record BenchmarkedSystemVariant(
     public static IEnumerable<BenchmarkedSystemVariant> Of(IEnumerable<string> names, bool withStore) =>
         from name in names
         let one = All.First(one => one.Name == name)
-        from hasStore in withStore && one.Kind is Flood or Records
-            ? new[] { false, true } : [false]
+        from hasStore in withStore && one.IsFlood ? new[] { false, true } : [false]
         select hasStore ? one with { Name = $"{name}, store", HasStore = true } : one;
 
     /// <summary>
