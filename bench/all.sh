@@ -85,6 +85,8 @@ measure() {
     folder=$work/ready-to-run
     dotnet publish "bench/$project" -c Release -v q --disable-build-servers -o "$folder" \
       -p:PublishReadyToRun=true -p:BuildProjectReferences=false -p:RunAnalyzers=false >&2 || return
+    # The CLI's JIT settings: no dynamic PGO, and recompilation after 1,000 calls. The variable is hexadecimal.
+    local -x DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=3E8
   fi
   # shellcheck disable=SC2086 # The arguments are a list of words.
   run_program "$folder/$project.dll" $arguments || status=1
