@@ -93,6 +93,16 @@ public sealed class LossNoticeRegressionTests
     public void Random_schedule_that_depends_on_exact_timing_keeps_the_guarantees(ulong seed) =>
         Run(RandomSchedule.Create(seed));
 
+    [Fact]
+    public void Version_vector_that_covers_only_unnumbered_history_does_not_make_later_messages_look_missed()
+    {
+        // Node 2 starts with an empty store. It receives old and new messages without numbers from node 1, whose first
+        // version vector covers only the old ones.
+        var options = RandomSchedule.Create(80000004860, Weather.Rough);
+        Assert.Contains(options.Faults, fault => fault is LostDiskFault { Node: 2 });
+        Run(options);
+    }
+
     private static TimeSpan S(double seconds) => TimeSpan.FromSeconds(seconds);
 
     /// <summary>Returns the nodes on which a subscriber received a loss notice.</summary>

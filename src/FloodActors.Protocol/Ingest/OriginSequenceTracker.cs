@@ -92,8 +92,10 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// </summary>
     public long SkipWithoutLoss(long count)
     {
+        _hasAbandonedNumbers |= AssumedFilled + Unnumbered < count;
+        // The lowest numbers belong to the history that arrived unnumbered, which Unnumbered does not count.
+        count -= Math.Clamp(_historyCount - Highest, 0, count);
         var matched = Math.Min(count, AssumedFilled + Unnumbered);
-        _hasAbandonedNumbers |= matched < count;
         if (HasHoles || AssumedFilled > 0) return matched;
         Unnumbered -= matched;
         return 0;
