@@ -153,6 +153,16 @@ public sealed class DurableSubscriptionTests
     }
 
     [Fact]
+    public void Subscription_that_stops_in_the_batch_with_a_lag_notice_receives_the_notice_again_when_it_resumes()
+    {
+        // Retention deletes a message while the node restarts. The subscription pauses before its offset has passed
+        // the gap, and resumes while the node is still running.
+        var options = RandomSchedule.Create(81000017080, Weather.Rough);
+        Assert.Contains(options.Subscribers, spec => spec is { Node: 2, Topic: "t1", Replay: true });
+        Simulator.Run(options).Verify();
+    }
+
+    [Fact]
     public void Subscription_receives_a_tombstone_even_if_its_node_crashed_just_after_the_value()
     {
         var options = WithStores(Topology.Line(2), 0, 0) with

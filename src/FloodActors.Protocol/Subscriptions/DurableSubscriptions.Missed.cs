@@ -44,8 +44,10 @@ internal sealed partial class DurableSubscriptions
     /// <param name="positions">
     /// The number of missing messages: those of the subscriber's topic if known, otherwise all.
     /// </param>
-    public void OnGap(Subscriber subscriber, long positions)
+    /// <param name="end">The position after the gap.</param>
+    public void OnGap(Subscriber subscriber, long positions, long end)
     {
+        subscriber.ReportedGaps = (UncommittedMissed(subscriber), end);
         // Report the whole gap as missed if the store cannot say how many of its messages belonged to the subscriber's
         // topic.
         if (!(subscriber.Next < subscriber.Topic?.Backlog.From) || subscriber.IsNew || subscriber.Next < _lostBefore
@@ -72,6 +74,10 @@ internal sealed partial class DurableSubscriptions
         ReportMissed(subscriber, gap);
     }
 
+    /// <summary>Returns the number of reported missed messages that the committed offset has not passed.</summary>
+    private long UncommittedMissed(Subscriber subscriber) =>
+        _offsets[subscriber.Key].Position < subscriber.ReportedGaps.End ? subscriber.ReportedGaps.Count : 0;
+
     private void AttributeGap(Subscriber subscriber)
     {
         var count = Math.Min(subscriber.Gap, subscriber.Missed);
@@ -83,6 +89,7 @@ internal sealed partial class DurableSubscriptions
     {
         if (count == 0) return;
         subscriber.Skipped += count;
+        subscriber.ReportedGaps = (subscriber.ReportedGaps.Count + count, subscriber.ReportedGaps.End);
         _call.Counters.SubscriberSkipped += count;
         Raise(new SubscriberMissed(subscriber.Name!, subscriber.Key.Topic, count));
     }

@@ -161,9 +161,9 @@ internal sealed partial class DurableSubscriptions
         _busy.Remove(subscriber);
         _withGaps.Remove(subscriber);
         _active.Remove(subscriber.Key);
-        // Remember the missed messages that the subscriber has not been told of, and report them when it subscribes
-        // again.
-        var missed = subscriber.Missed + subscriber.Skipped;
+        // Remember the missed messages that the offset has not passed, and report them when the subscriber returns. It
+        // may have stopped before it handled the notice in its last batch.
+        var missed = subscriber.Missed + Math.Max(subscriber.Skipped, UncommittedMissed(subscriber));
         if (missed > 0) _missed[subscriber.Key] = missed;
     }
 

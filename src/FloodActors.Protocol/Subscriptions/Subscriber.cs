@@ -161,6 +161,12 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     public long Skipped { get; set; }
 
     /// <summary>
+    /// For a durable subscription, the number of messages that were recently reported as deleted from the store, and
+    /// the position after the last of them. The report is final only once the committed offset reaches that position.
+    /// </summary>
+    public (long Count, long End) ReportedGaps { get; set; }
+
+    /// <summary>
     /// The number of messages that the node itself never received, to be reported to the subscriber in the next
     /// <see cref="MessagesMissed"/> event; 0 if none.
     /// </summary>

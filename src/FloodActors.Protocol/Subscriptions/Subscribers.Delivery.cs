@@ -171,7 +171,7 @@ internal sealed partial class Subscribers
             {
                 var gap = CountFor(subscriber, subscriber.Next, page.From);
                 if (subscriber.Name is null) Skip(subscriber, gap);
-                else Durable.OnGap(subscriber, gap);
+                else Durable.OnGap(subscriber, gap, page.From);
                 subscriber.Next = page.From;
                 return false;
             }
