@@ -56,6 +56,10 @@ public sealed class KeyChurnTests
         Assert.All(world.Alive, node => Assert.Equal(history[^1].Id, Assert.Single(node.Node.State.Keys.Latest()).Id));
     }
 
+    [Fact]
+    public void Expiry_that_a_write_replaces_within_the_same_step_counts_as_a_conflated_update() =>
+        Simulator.Run(RandomSchedule.Create(82000096950, Weather.Rough)).Verify();
+
     [Theory]
     [InlineData(12), InlineData(40)]
     public void Early_key_expiries_reach_a_high_latency_peer_while_key_churn_evicts_tombstones(int maxKeys)

@@ -16,6 +16,9 @@ internal sealed partial class KeyMap
     /// <summary>False only when simulating nodes without TTL support.</summary>
     public bool ExpiresValues { get; set; } = true;
 
+    /// <summary>Called with the tombstone of each value that this node expires. Used by the simulator.</summary>
+    public Action<FloodMessage>? Expired { get; set; }
+
     /// <inheritdoc cref="KeyExpiryQueue.NextAt"/>
     public long NextExpiryAt => ExpiresValues ? _expiries.NextAt : long.MaxValue;
 
@@ -41,7 +44,9 @@ internal sealed partial class KeyMap
         var tombstone = Message(
             PayloadKind.Bytes, default, author, bringsOrigin: false, from: null, hops: 0, at,
             MessageHeader.CreateTombstone(entry.Message.Header, version), version);
-        return _table.Store(entry, tombstone, version);
+        var stored = _table.Store(entry, tombstone, version);
+        if (stored is not null) Expired?.Invoke(tombstone);
+        return stored;
     }
 
     /// <summary>

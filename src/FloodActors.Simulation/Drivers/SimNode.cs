@@ -55,6 +55,7 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
         Node.State.Events.Observer = e => World.Oracle.Reporting.OnEvent(this, e);
         IsOldRelease = setup.Capabilities != ProtocolCapabilities.Own;
         Node.State.Keys.ExpiresValues = !IsOldRelease;
+        Node.State.Keys.Expired = tombstone => World.Oracle.Expiry.OnExpired(this, tombstone);
         Node.State.Keys.RecordsEvictedTombstones = !IsOldRelease;
         _tick = () =>
         {

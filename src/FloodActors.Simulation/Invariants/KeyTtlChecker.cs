@@ -41,10 +41,19 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
         _revokedWrites.Add(WriteOf(value));
     }
 
-    /// <summary>
-    /// Scans a node's keys. Records the values that the node has expired by itself, because no callback reports them,
-    /// and checks that no other value has outlived its TTL.
-    /// </summary>
+    /// <summary>Records a value that a node has expired by itself.</summary>
+    public void OnExpired(SimNode node, FloodMessage tombstone)
+    {
+        if (ExpiryTombstones.IsProvisional(tombstone) && World.Options.Disks.Count == 0)
+        {
+            Break(
+                Guarantee.Everywhere,
+                $"{node.Name} removed {KeyedValues.NameOf(tombstone)} provisionally without any store");
+        }
+        Oracle.Keys.OnStored(node, tombstone);
+    }
+
+    /// <summary>Checks that none of a node's values has outlived its TTL.</summary>
     public void AfterStep(SimNode node)
     {
         if (!HasLifetimes || !node.HasStarted) return;
@@ -53,10 +62,7 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
             && World.Time - last.Micros < CheckIntervalMicros) return;
         _lastChecked[node] = (changes, World.Time);
         foreach (var entry in node.Node.State.Keys)
-        {
             if (!entry.IsRemoved) CheckNotOverdue(node, entry);
-            else if (KeyedValues.IsExpiry(entry.Message)) RecordIfNew(node, entry.Message);
-        }
     }
 
     /// <summary>
@@ -106,16 +112,6 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
     /// </summary>
     private bool IsRewriteOfRevoked(SimNode node, FloodMessage value) =>
         !HasClockFaults && !node.Record.KeysSet.Contains(value.Id) && _revokedWrites.Contains(WriteOf(value));
-
-    private void RecordIfNew(SimNode node, FloodMessage tombstone)
-    {
-        var name = KeyedValues.NameOf(tombstone);
-        if (node.Record.Keys.TryGetValue(name, out var held) && held.Version == KeyedValues.VersionOf(tombstone))
-            return;
-        if (ExpiryTombstones.IsProvisional(tombstone) && World.Options.Disks.Count == 0)
-            Break(Guarantee.Everywhere, $"{node.Name} removed {name} provisionally without any store");
-        Oracle.Keys.OnStored(node, tombstone);
-    }
 
     /// <summary>Checks that a value outlives its TTL by no more than the time that it spent in transit.</summary>
     private void CheckNotOverdue(SimNode node, KeyEntry entry)
