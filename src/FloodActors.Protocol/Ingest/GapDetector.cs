@@ -115,6 +115,9 @@ internal sealed partial class GapDetector(
             if (publishedAtMs < 0) Find(origin)?.CountHistory();
             return;
         }
+        // Without its number, this node cannot see a hole before the message. A peer can, if it gets a numbered copy
+        // over another route, so pass the sender's warning on.
+        if (orderedBy.Gaps.InboundMayHaveGaps) AnnounceGap();
         progress = Find(origin) ?? Add(origin);
         (progress.IsUnderstated, progress.NextVectorIsExact) = (true, false);
         if (_hasRunBefore || publishedAtMs >= 0) progress.Unnumbered++;
