@@ -17,6 +17,7 @@ internal sealed class StoreWorker(IMessageStore store, IActorRef flood, ILogging
     private readonly Queue<PendingRangeRead> _pendingReads = [];
     private readonly StoreHealthWarnings _warnings = new(store.Name, text => log.Warning("{0}", text));
     private bool _isReading;
+    private volatile bool _isClosing;
 
     public void Write(WriteBatch writeBatch) => ThreadPool.UnsafeQueueUserWorkItem(
         _ =>
@@ -57,6 +58,7 @@ internal sealed class StoreWorker(IMessageStore store, IActorRef flood, ILogging
     /// <param name="missing">The number of messages not yet in the store.</param>
     public void Close(WriteBatch? last, long missing)
     {
+        _isClosing = true;
         lock (_pendingReads) _pendingReads.Clear();
         if (!_writes.Wait(CloseTimeout))
         {
@@ -96,6 +98,11 @@ internal sealed class StoreWorker(IMessageStore store, IActorRef flood, ILogging
             try
             {
                 page = store.Read(range);
+            }
+            catch (ObjectDisposedException) when (_isClosing)
+            {
+                // The node stopped after this read was dequeued, so nothing waits for the result.
+                continue;
             }
             catch (Exception e)
             {
