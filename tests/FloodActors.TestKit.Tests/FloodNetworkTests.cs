@@ -56,7 +56,12 @@ public sealed class FloodNetworkTests(ITestOutputHelper output) : LongTimeoutTes
     {
         await using var network = await FloodNetwork.InOneSystemAsync(Sys, Topology.Line(3), link: false);
         var prices = network[0].Flood.Topic<int>("prices");
-        foreach (var price in (int[])[1, 2, 3]) await prices.AppendAsync(price, key: "EUR/USD");
+        for (var price = 1; price <= 3; price++)
+        {
+            await prices.AppendAsync(price, key: "EUR/USD");
+            // Wait for the node's own subscriber, which would skip a value that the next one replaces.
+            await AwaitConditionAsync(() => network[0].Messages.Count == price, TimeSpan.FromSeconds(30));
+        }
         await network.LinkAsync(0, 1);
         await network.LinkAsync(1, 2);
 

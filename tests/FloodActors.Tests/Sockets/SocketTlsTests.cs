@@ -63,9 +63,11 @@ public class SocketTlsTests : IDisposable
         await ((SocketTransport)here.Transport).Preconnect(there.Address);
         var inbound = await there.Next();
         await Eventually.Holds(() => IsAuthenticated(inbound.Handle), "the last handshake message has arrived");
+        // DotNetty still logs an error if the connection closes just after that, and signals no later step.
+        await Task.Delay(500);
         await here.Transport.Shutdown();
         await inbound.Ended();
-        Assert.Equal("", string.Join("\n", there.Warnings));
+        Assert.True(there.Warnings.IsEmpty, string.Join("\n", there.Warnings));
     }
 
     [Fact]
