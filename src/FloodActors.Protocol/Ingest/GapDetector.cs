@@ -119,6 +119,7 @@ internal sealed partial class GapDetector(
         // over another route, so pass the sender's warning on.
         if (orderedBy.Gaps.InboundMayHaveGaps) AnnounceGap();
         progress = Find(origin) ?? Add(origin);
+        if (progress.TryMatchReported(publishedAtMs)) return;
         (progress.IsUnderstated, progress.NextVectorIsExact) = (true, false);
         if (_hasRunBefore || publishedAtMs >= 0) progress.Unnumbered++;
         else progress.OnUnnumberedHistory();

@@ -15,6 +15,7 @@ internal sealed class OriginSequenceTracker(ulong origin)
     private List<MissingSequenceRange>? _holes; // in ascending order
     private long _filledAt;
     private long _historyCount;
+    private (long Count, long PublishedUpToMs) _reported; // the messages that were reported as missed
     private bool _hasAbandonedNumbers; // some numbers up to the highest are neither received nor awaited
 
     public ulong Origin { get; } = origin;
@@ -84,6 +85,17 @@ internal sealed class OriginSequenceTracker(ulong origin)
         if (!HasHoles && !_hasAbandonedNumbers) _historyCount = Math.Max(_historyCount, Highest);
         CountHistory();
         DropHistory();
+    }
+
+    /// <summary>
+    /// Returns true if a new message without a number is old enough to be one that was already reported as missed, and
+    /// counts it as such. The message must then not cancel another hole.
+    /// </summary>
+    public bool TryMatchReported(long publishedAtMs)
+    {
+        if (_reported.Count == 0 || publishedAtMs > _reported.PublishedUpToMs) return false;
+        _reported.Count--;
+        return true;
     }
 
     /// <summary>
@@ -170,6 +182,7 @@ internal sealed class OriginSequenceTracker(ulong origin)
             _holes.RemoveAt(0);
             if (_holes.Count == 0) _holes = null;
         }
+        if (missed != default) _reported = (_reported.Count + missed.SinceStart + missed.BeforeStart, PublishedAtMs);
         return missed;
     }
 
