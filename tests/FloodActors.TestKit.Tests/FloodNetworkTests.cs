@@ -60,7 +60,7 @@ public sealed class FloodNetworkTests(ITestOutputHelper output) : LongTimeoutTes
         {
             await prices.AppendAsync(price, key: "EUR/USD");
             // Wait for the node's own subscriber, which would skip a value that the next one replaces.
-            await AwaitConditionAsync(() => network[0].Messages.Count == price, TimeSpan.FromSeconds(30));
+            await AwaitConditionAsync(() => Task.FromResult(network[0].Messages.Count == price));
         }
         await network.LinkAsync(0, 1);
         await network.LinkAsync(1, 2);
