@@ -67,6 +67,14 @@ public sealed class RegionsTests
     }
 
     [Fact]
+    public void Distant_relay_is_pruned_although_its_copies_often_arrive_before_those_of_the_nearby_parent()
+    {
+        var options = RandomSchedule.Create(84000091699, Weather.Good);
+        Assert.Equal((6, 3), (options.Topology.Nodes, options.Regions));
+        Assert.Equal(2 * 50, Simulator.Run(options).Verify().SecondHalf!.Crossings);
+    }
+
+    [Fact]
     public void Key_updates_from_distant_nodes_of_an_older_release_cause_no_extra_cross_region_messages()
     {
         var options = RandomSchedule.BetweenRegions(4900073507);

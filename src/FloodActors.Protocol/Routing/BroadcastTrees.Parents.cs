@@ -54,10 +54,10 @@ internal sealed partial class BroadcastTrees
                 Graft(from, metadata.Route);
                 origin.ReplaceOldest(from, call.Now);
                 surplus = carrier;
-                // Tell the replaced peer immediately to send only ids, or its copy of the next message would again
-                // arrive first.
-                carrier.Outbox.MustAnnounce = true;
             }
+            // Send the prune immediately to a replaced peer, or to a distant peer with an equally short path. Its copy
+            // of the next message may arrive first, which would cancel an unsent prune.
+            surplus.Outbox.MustAnnounce |= surplus == carrier || (surplus.Rtt.IsFar && hops == first);
         }
         else if (IsDirect(from, metadata))
         {
