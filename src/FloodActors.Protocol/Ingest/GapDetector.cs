@@ -115,9 +115,9 @@ internal sealed partial class GapDetector(
             if (publishedAtMs < 0) Find(origin)?.CountHistory();
             return;
         }
-        // Without its number, this node cannot see a hole before the message. A peer can, if it gets a numbered copy
-        // over another route, so pass the sender's warning on.
-        if (orderedBy.Gaps.InboundMayHaveGaps) AnnounceGap();
+        // This message has no number, so this node cannot detect a gap before it. A peer that gets a numbered copy can,
+        // but only after a gap warning, so forward the sender's warning. An earlier release never ends a warning.
+        if (orderedBy.Gaps.InboundMayHaveGaps && orderedBy.Capabilities.Has(LinkFeatures.Progress)) AnnounceGap();
         progress = Find(origin) ?? Add(origin);
         if (progress.TryMatchReported(publishedAtMs)) return;
         (progress.IsUnderstated, progress.NextVectorIsExact) = (true, false);
