@@ -17,6 +17,7 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
     private readonly HashSet<KeyedValueIdentity> _revoked = [];
     private readonly HashSet<(string Name, ulong Author, long? AppendedAt)> _revokedWrites = [];
     private readonly HashSet<KeyedValueIdentity> _estimated = [];
+    private readonly HashSet<(SimNode Node, MessageId Value)> _measured = [];
     private bool? _mayMisjudgeDowntime;
     private bool? _hasLifetimes;
     private bool? _hasClockFaults;
@@ -62,7 +63,12 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
             && World.Time - last.Micros < CheckIntervalMicros) return;
         _lastChecked[node] = (changes, World.Time);
         foreach (var entry in node.Node.State.Keys)
-            if (!entry.IsRemoved) CheckNotOverdue(node, entry);
+        {
+            if (entry.IsRemoved) continue;
+            if (entry.HasEstimatedAge) _measured.Remove((node, entry.Message.Id));
+            else if (!node.IsOldRelease) _measured.Add((node, entry.Message.Id));
+            CheckNotOverdue(node, entry);
+        }
     }
 
     /// <summary>
@@ -79,6 +85,8 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
                 Break(Guarantee.Everywhere, $"{node.Name} wrote the revoked value of {name} again");
             return;
         }
+        if (ExpiryTombstones.IsProvisional(message) && HasMeasuredValueOf(node, message))
+            Break(Guarantee.Everywhere, $"{node.Name} removed {name} provisionally, although it had measured its age");
         // A value may expire early in two cases: an application revoked it, or a wrong clock expired it provisionally.
         var mayBeEarly = _revoked.Contains(id) || (MayMisjudgeDowntime && ExpiryTombstones.IsProvisional(message));
         if (!mayBeEarly && _firstStored.TryGetValue(id, out var first)
@@ -101,6 +109,12 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
             entry => !entry.IsRemoved && entry.Message.Lifetime < World.Options.Limit) is { } left
             ? $"{node.Name} still has {KeyedValues.NameOf(left.Message)}" : null;
     }
+
+    /// <summary>Whether a provisional tombstone replaces a value whose deadline the node had measured.</summary>
+    private bool HasMeasuredValueOf(SimNode node, FloodMessage tombstone) =>
+        node.Record.Keys.TryGetValue(KeyedValues.NameOf(tombstone), out var held)
+            && new MessageId(held.Version.Item2, (ulong)held.Version.Item1) is var value
+            && _measured.Contains((node, value)) && ValueReissues.IsSameWrite(value, tombstone.Id);
 
     private static (string, ulong, long?) WriteOf(FloodMessage value) =>
         (KeyedValues.NameOf(value), value.Author.Incarnation, MessageHeader.AppendedAt(value.Header));
