@@ -105,7 +105,8 @@ internal sealed class OriginSequenceTracker(ulong origin)
     public long SkipWithoutLoss(long count)
     {
         _hasAbandonedNumbers |= AssumedFilled + Unnumbered < count;
-        // The lowest numbers belong to the history that arrived unnumbered, which Unnumbered does not count.
+        // Unnumbered messages from before this node started account for the lowest skipped numbers. Unnumbered excludes
+        // those messages, so subtract them first.
         count -= Math.Clamp(_historyCount - Highest, 0, count);
         var matched = Math.Min(count, AssumedFilled + Unnumbered);
         if (HasHoles || AssumedFilled > 0) return matched;

@@ -75,8 +75,8 @@ internal sealed partial class KeyMap
     }
 
     /// <summary>
-    /// Translates a value from a peer that cannot reissue values, and so always uses the original id. Returns null if
-    /// the value needs no translation.
+    /// Maps a value from a peer that cannot reissue values, and so knows only the id of the first write, to this node's
+    /// id for that write. Returns null if no mapping applies.
     /// <para>
     /// If this node has a reissue of the value, the result has the reissue's id. If this node has a provisional
     /// tombstone that the value proves premature, the result is the reissue that the peer could not make.

@@ -4,7 +4,8 @@ namespace FloodActors.Keys;
 
 /// <summary>
 /// Defines how a value is reissued to refute a premature provisional tombstone, as SWIM refutes a suspicion. The
-/// reissued value keeps its version, and has the tombstone's incarnation plus one.
+/// reissued value keeps its version, and has the tombstone's incarnation plus one. An incarnation is the random id of
+/// one run of the author's process, and breaks ties between equal versions.
 /// </summary>
 /// <remarks>
 /// The order is: value, provisional tombstone, reissued value, final tombstone (see <see cref="ExpiryTombstones"/>). A

@@ -55,8 +55,8 @@ internal sealed partial class BroadcastTrees
                 origin.ReplaceOldest(from, call.Now);
                 surplus = carrier;
             }
-            // Send the prune immediately to a replaced peer, or to a distant peer with an equally short path. Its copy
-            // of the next message may arrive first, which would cancel an unsent prune.
+            // Send the prune immediately to a replaced peer, or to a distant peer with an equally short path. Otherwise
+            // that peer's copy of the next message may arrive first and cancel the unsent prune.
             surplus.Outbox.MustAnnounce |= surplus == carrier || (surplus.Rtt.IsFar && hops == first);
         }
         else if (IsDirect(from, metadata))

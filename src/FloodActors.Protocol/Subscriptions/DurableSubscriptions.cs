@@ -161,8 +161,8 @@ internal sealed partial class DurableSubscriptions
         _busy.Remove(subscriber);
         _withGaps.Remove(subscriber);
         _active.Remove(subscriber.Key);
-        // Remember the missed messages that the offset has not passed, and report them when the subscriber returns. It
-        // may have stopped before it handled the notice in its last batch.
+        // Keep the number of missed messages until the committed offset has passed the gap, because the subscriber may
+        // have stopped before it handled SubscriberLagged.
         var missed = subscriber.Missed + Math.Max(subscriber.Skipped, UncommittedMissed(subscriber));
         if (missed > 0) _missed[subscriber.Key] = missed;
     }

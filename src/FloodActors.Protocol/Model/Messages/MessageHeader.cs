@@ -6,8 +6,8 @@ namespace FloodActors;
 
 /// <summary>
 /// The optional header of a message: when it was appended, the trace it belongs to (<c>flood.trace = on</c>
-/// at its origin), and its <see cref="TopicCodecAndKey"/>. Relays change only fields 10 and 11, and forward other
-/// fields whatever they contain. At most <see cref="MaxLength"/> bytes of fields:
+/// at its origin), and its <see cref="TopicCodecAndKey"/>. Relays change only the age and the original incarnation,
+/// and forward other fields whatever they contain. At most <see cref="MaxLength"/> bytes of fields:
 /// <code>
 ///   tag     1 byte: see below; others are ignored, and of two with the same tag the first counts
 ///   length  1 byte
@@ -26,7 +26,7 @@ namespace FloodActors;
 ///            11 original 8, only with a lifetime: big-endian incarnation that wrote a reissued value; see
 ///                        ValueReissues
 /// </code>
-/// Time, trace, state, blanks and age are not part of the message's identity; the subject is.
+/// Time, trace, state, blanks, age and original incarnation are not part of the message's identity; the subject is.
 /// </summary>
 internal static class MessageHeader
 {
