@@ -14,6 +14,15 @@ namespace FloodActors.Simulation.Tests;
 /// </summary>
 public sealed class FaultFreeDelayRegressionTests
 {
+    [Fact]
+    public void Node_that_restarts_during_a_handshake_links_without_waiting_for_the_redial_backoff()
+    {
+        // A repeated hello of node 0 reaches the next incarnation of node 2, after node 0 has given that dial up.
+        var options = RandomSchedule.Create(86000097735, Weather.Good);
+        Assert.Contains(options.Faults, fault => fault is LeaveFault { Node: 2, Restarts: true });
+        Simulator.Run(options).Verify();
+    }
+
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
     [Fact]

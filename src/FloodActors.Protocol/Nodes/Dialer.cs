@@ -189,6 +189,20 @@ internal sealed class Dialer(NodeContext node)
             if (target.IsReachedBy(link)) target.SuppressWarningUntil = node.At.Now + node.Settings.PeerGraceMs;
     }
 
+    /// <summary>
+    /// Handles a request for a link from an address that is waiting to be redialled because its node left.
+    /// <para>
+    /// A repeated hello of the ended dial may have reached the restarted node. If this node's dials win ties, that node
+    /// then holds its own link back for a dial that no longer exists, so the address is redialled without the backoff.
+    /// </para>
+    /// </summary>
+    public void OnHello(FloodAddress address, ulong incarnation)
+    {
+        if (node.Self.Incarnation < incarnation
+            && _targets.Find(one => one.HasLeft && one.Address.Equals(address)) is { } target
+            && LinkTo(target) is null) Dial(target);
+    }
+
     /// <summary>Decides whether and when to redial after a dialled link has ended.</summary>
     public void OnGone(DialledAddress target, Link link)
     {

@@ -55,6 +55,7 @@ internal sealed class LinkLifecycle(
         }
         if (mustWait) return false;
         node.Links.Accept(hello, sender, address!, node.At.Now);
+        dialer.OnHello(address!, hello.Node.Incarnation);
         return true;
     }
 

@@ -32,6 +32,9 @@ internal sealed class DialledAddress(FloodAddress address, string? id)
     /// <summary>The most recently dialled link, until its driver has stopped.</summary>
     public Link? Current => _dialled is { Phase: not LinkPhase.Gone } ? _dialled : null;
 
+    /// <summary>True if the last dialled link ended because the peer left, and no new dial has begun.</summary>
+    public bool HasLeft => _dialled is { Phase: LinkPhase.Gone, End.Cause: LinkEnd.Leaving };
+
     /// <summary>The number of failed or short-lived links since the last stable link.</summary>
     public int Attempts { get; set; }
 
