@@ -10,6 +10,9 @@ internal readonly record struct ExpectedKeyState((long, ulong) Version, bool IsR
     /// </summary>
     public long? ExpiredTicks { get; private init; }
 
+    /// <summary>The id of the message that carries the value: the author's incarnation and the key's version.</summary>
+    public MessageId Id => new(Version.Item2, (ulong)Version.Item1);
+
     public static ExpectedKeyState Of(FloodMessage message) =>
         new(KeyedValues.VersionOf(message), message.IsRemoval, message.AccountedSize + KeyTable.Overhead)
         {

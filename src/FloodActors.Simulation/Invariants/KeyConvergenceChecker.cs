@@ -61,7 +61,7 @@ internal sealed class KeyConvergenceChecker(SimWorld world, Oracle oracle) : Inv
         if (isKnown && version.CompareTo(held.Version) <= 0)
             Break(Guarantee.InOrder, $"{node.Name} replaces {held.Version} of {name} by {version}");
         var isReissue = isKnown && !held.IsRemoval && !message.IsRemoval && !node.IsOldRelease
-            && ValueReissues.IsSameWrite(new MessageId(held.Version.Item2, (ulong)held.Version.Item1), message.Id);
+            && ValueReissues.IsSameWrite(held.Id, message.Id);
         if (!KeyedValues.IsExpiry(message) && Model.IsRefused(node, message.Body.Span, message.Key))
             Break(Guarantee.NothingSilent, $"{node.Name} accepted {version} of {name}, which its validator refuses");
         Oracle.Promptness.CheckDelay(node, message);

@@ -113,8 +113,7 @@ internal sealed class KeyTtlChecker(SimWorld world, Oracle oracle) : InvariantCh
     /// <summary>Whether a provisional tombstone replaces a value whose deadline the node had measured.</summary>
     private bool HasMeasuredValueOf(SimNode node, FloodMessage tombstone) =>
         node.Record.Keys.TryGetValue(KeyedValues.NameOf(tombstone), out var held)
-            && new MessageId(held.Version.Item2, (ulong)held.Version.Item1) is var value
-            && _measured.Contains((node, value)) && ValueReissues.IsSameWrite(value, tombstone.Id);
+            && _measured.Contains((node, held.Id)) && ValueReissues.IsSameWrite(held.Id, tombstone.Id);
 
     private static (string, ulong, long?) WriteOf(FloodMessage value) =>
         (KeyedValues.NameOf(value), value.Author.Incarnation, MessageHeader.AppendedAt(value.Header));
