@@ -138,9 +138,5 @@ internal sealed partial class KeyMap
         return false;
     }
 
-    private static bool IsRemoval(in ReceivedRecord record)
-    {
-        _ = MessageHeader.VersionOf(record.Header.Span, out var removes);
-        return removes;
-    }
+    private static bool IsRemoval(in ReceivedRecord record) => MessageHeader.IsRemoval(record.Header.Span);
 }

@@ -127,15 +127,7 @@ public sealed class FloodMessage
             ? TimeSpan.FromMilliseconds(milliseconds) : null;
 
     /// <summary>True if the message is a tombstone, which removes its key and has no payload.</summary>
-    public bool IsRemoval
-    {
-        get
-        {
-            if (!HasKey) return false;
-            _ = MessageHeader.VersionOf(Header, out var removes);
-            return removes;
-        }
-    }
+    public bool IsRemoval => HasKey && MessageHeader.IsRemoval(Header);
 
     internal bool HasTopic => Header is not null && !MessageHeader.TopicOf(Header).IsEmpty;
 

@@ -166,6 +166,13 @@ internal static class MessageHeader
         return BinaryPrimitives.ReadInt64BigEndian(version);
     }
 
+    /// <summary>Whether the header belongs to a tombstone. Only for valid headers with a key.</summary>
+    public static bool IsRemoval(ReadOnlySpan<byte> header)
+    {
+        _ = VersionOf(header, out var removes);
+        return removes;
+    }
+
     /// <summary>Writes the version into a header that <see cref="Create"/> made for a subject with a key.</summary>
     public static void SetVersion(byte[] header, long version)
     {
