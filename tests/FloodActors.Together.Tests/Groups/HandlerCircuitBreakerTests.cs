@@ -3,7 +3,10 @@ using static FloodActors.Together.Tests.RecordingGroupDriver;
 
 namespace FloodActors.Together.Tests;
 
-/// <summary>Tests when a member whose handler fails goes on standby, and when it returns.</summary>
+/// <summary>
+/// Tests when handler failures put a consumer group member on standby, and when the standby ends. A member on standby
+/// leaves its work to the other members.
+/// </summary>
 public sealed class HandlerCircuitBreakerTests
 {
     private readonly GroupContext _context = NewContext();
@@ -76,7 +79,7 @@ public sealed class HandlerCircuitBreakerTests
             Assert.True(IsOnStandbyAfter(0));
             Assert.True(IsOnStandbyAfter((periods * StandbyMs) - 1));
             Assert.False(IsOnStandbyAfter(1));
-            Assert.False(IsOnStandbyAfter(0)); // the old failures no longer count
+            Assert.False(IsOnStandbyAfter(0)); // Failures from before the standby do not start another standby.
         }
     }
 

@@ -6,28 +6,28 @@ using FloodActors.Together.Presence;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Persists a member's dead letters, one operation at a time. Each is written to the node's local dead-letter table,
-/// which <c>flood failed</c> and <c>flood retry</c> use, and replicated as a keyed value. The class also polls that
-/// table for retries and discards that an operator has requested.
+/// Persists the dead-lettered messages of a consumer group member, one operation at a time. Each message is written to
+/// the node's local dead-letter table, which <c>flood failed</c> and <c>flood retry</c> use, and replicated as a keyed
+/// value. The class also polls the table for retries and discards that an operator has requested.
 /// </summary>
 internal sealed class DeadLetterStore(
     Flood flood, GroupDefinition definition, GroupHandler handler, ILoggingAdapter log,
     Action<Action<GroupMemberStateMachine>> enter)
 {
     /// <summary>
-    /// Limits on the replicated dead letters of all groups together. They leave room for presence, votes and
-    /// checkpoints, which share the same quota of 10,000 keys and 16 MiB.
+    /// Limits on the replicated dead letters of all groups together. The limits leave capacity for presence, votes and
+    /// checkpoints, which share one quota of 10,000 keys and 16 MiB with the dead letters.
     /// </summary>
     private const int MaxValues = 8_000;
 
     private const long MaxValueBytes = 12 << 20;
     private const int MaxMessageBytes = 1 << 20;
 
-    /// <summary>The bytes that a keyed value costs in the node's key quota besides its body, rounded up.</summary>
+    /// <summary>The bytes that the key quota counts for each value in addition to the body, rounded up.</summary>
     private const int ValueOverhead = 600;
 
     /// <summary>
-    /// The first of the made-up log positions, which are given to dead letters that were never in this node's log.
+    /// The first synthetic log position. A dead letter that was never in this node's log gets such a position.
     /// </summary>
     private const long SyntheticPositions = 1L << 62;
 
@@ -43,8 +43,11 @@ internal sealed class DeadLetterStore(
     private readonly string _keyHash = ConsumerGroupKeyFormat.Hash(definition.Topic, definition.Name);
     private long _valueBytes;
 
-    /// <summary>Decodes the message in a replicated dead letter. Its position is made up unless one is given.</summary>
-    /// <exception cref="InvalidDataException">The value does not contain the message that it names.</exception>
+    /// <summary>
+    /// Decodes the message in a replicated dead letter. The message gets a synthetic log position if
+    /// <paramref name="position"/> is null.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The payload is not the message with the dead letter's id.</exception>
     public static FloodMessage Import(Flood flood, DeadLetterDto value, long? position = null)
     {
         var id = new MessageId(value.Origin, value.Number);
@@ -61,7 +64,7 @@ internal sealed class DeadLetterStore(
             .ConfigureAwait(false))
         {
             // Skip keyed values, which a group never handles. A durable subscription with the same name may have left
-            // them.
+            // keyed values in the table.
             if (message.Position < 0) continue;
             _copyPositions[message.Id] = message.Position;
             member.RestoreDeadLetterCopy(
@@ -114,12 +117,15 @@ internal sealed class DeadLetterStore(
             SetSize(key, value.IsRemoval ? null : value.Body.Length + ValueOverhead);
     }
 
-    /// <summary>Reads a message that the state machine does not hold in memory; null if it is gone.</summary>
+    /// <summary>
+    /// Reads a message that the state machine does not hold in memory. Returns null if neither the log nor the
+    /// dead-letter table has the message.
+    /// </summary>
     public Task<FloodMessage?> ReadAsync(WorkItem item) =>
         ReadAsync(item.Id, item.IsDeadLetterRetry ? null : item.Position);
 
     /// <summary>
-    /// Reads a message from the node's dead-letter table, or from its replicated value if the row cannot be read.
+    /// Reads a message from the node's dead-letter table, or from the replicated value if the row cannot be read.
     /// Returns null if the message was never in the table, or if neither copy is usable.
     /// </summary>
     public async Task<SetAsideMessage?> FindCopyAsync(MessageId id)
@@ -133,7 +139,7 @@ internal sealed class DeadLetterStore(
     {
         try
         {
-            // Prefer an existing copy of the message, because its position identifies the table row to update.
+            // Prefer an existing copy of the message, because the copy's position identifies the table row to update.
             var message = (await FindCopyAsync(copy.Id).ConfigureAwait(false))?.Message ?? copy.Payload as FloodMessage
                 ?? await ReadAsync(copy.Id, copy.Position).ConfigureAwait(false);
             if (message is null)
@@ -157,8 +163,8 @@ internal sealed class DeadLetterStore(
         ? flood.RemoveSetAsideAsync(definition.Name, position, definition.Topic) : Task.CompletedTask);
 
     /// <summary>
-    /// Writes a dead letter as a keyed value, if it fits the limits. There is no callback. The state machine sees
-    /// success when the value arrives, and reports a problem if it never does.
+    /// Writes a dead letter as a keyed value, unless the value would exceed the size or count limits. There is no
+    /// callback: the state machine sees success when the value arrives, and reports a problem if no value arrives.
     /// </summary>
     public void Replicate(MessageId id) => Post(async () =>
     {
@@ -201,7 +207,7 @@ internal sealed class DeadLetterStore(
                 if (message.Id == id) return message;
         }
         if (await FindCopyAsync(id).ConfigureAwait(false) is { } copy) return copy.Message;
-        // While writes are failing, a missing message may still be on its way to the store.
+        // While writes are failing, a missing message may still be waiting to be written to the store.
         if ((await flood.StatsAsync().ConfigureAwait(false)).Store?.Failure is { } failure)
             throw new FloodStoreException($"Message {id} cannot be read while store writes are failing: {failure}");
         return null;
@@ -209,7 +215,7 @@ internal sealed class DeadLetterStore(
 
     /// <summary>
     /// Reads a replicated dead letter. The message gets the position of its table row, so that the next write replaces
-    /// the damaged row. This method does not repair the row, because that could undo an operator's discard.
+    /// the damaged row. This method does not repair the row, because a repair could undo an operator's discard.
     /// </summary>
     private async Task<SetAsideMessage?> FindReplicatedAsync(MessageId id, long position)
     {
