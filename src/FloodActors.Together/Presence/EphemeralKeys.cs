@@ -23,37 +23,19 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
 
     private const long RetryIntervalMs = 15_000;
 
-    /// <summary>
-    /// How long to wait before expiring the values of a node that became unreachable, because links flap while nodes
-    /// start.
-    /// </summary>
-    private const int LostGraceMs = 1000;
-
-    /// <summary>
-    /// How long to wait before expiring the ephemeral values of a node that was never seen as reachable. A new node's
-    /// values may arrive before the advertisement that shows how it is connected.
-    /// </summary>
-    private const long UnknownGraceMs = 7500;
-
     private const int RenewalBatch = 256;
 
     private readonly ConcurrentDictionary<(string Topic, string Key), OwnedEphemeralValue> _owned = [];
     private readonly ConcurrentDictionary<(string Topic, string Codec), Task> _subscriptions = [];
 
-    // Only the maintenance loop uses the fields below. Their collections identify nodes by incarnation, a random id for
-    // one run of a node's process.
+    // Only the maintenance loop changes the fields below.
     private readonly PartitionMajorityTracker _majority = new();
-    private readonly HashSet<ulong> _lost = [];
-    private HashSet<ulong> _reachable = [];
-    private HashSet<ulong> _advertised = [];
-    private Dictionary<ulong, long> _expireAt = [];
-    private bool _needsScan;
-    private long _scannedAt = long.MinValue / 2;
+    private readonly OrphanExpirySchedule _expiry = new();
 
     /// <summary>
     /// The number of nodes that run the presence service and were reachable when the maintenance loop last ran.
     /// </summary>
-    public int ReachableNodes => _reachable.Count;
+    public int ReachableNodes => _expiry.ReachableNodes;
 
     private static long Now => Environment.TickCount64;
 
@@ -98,7 +80,7 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
         BackgroundWork.Start(flood, "restore an ephemeral key", async () =>
         {
             owned.IsExpired = true;
-            await Task.Delay(LostGraceMs).ConfigureAwait(false);
+            await Task.Delay(OrphanExpirySchedule.LostGraceMs).ConfigureAwait(false);
             if (!owned.IsExpired || _owned.GetValueOrDefault(name) != owned) return;
             owned.IsExpired = await owned.AppendAsync().ConfigureAwait(false) is Rejected;
         });
@@ -117,7 +99,7 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
                     if (owned.IsExpired) Restore(name, owned);
                 retryAt = Now + RetryIntervalMs;
             }
-            var delay = _expireAt.Values.Append(retryAt).Append(_majority.DueAt ?? retryAt).Min() - Now;
+            var delay = Math.Min(retryAt, Math.Min(_expiry.DueAt ?? retryAt, _majority.DueAt ?? retryAt)) - Now;
             await Task.WhenAny(change, flood.Completion, Task.Delay((int)Math.Clamp(delay, 100, RetryIntervalMs)))
                 .ConfigureAwait(false);
         }
@@ -136,34 +118,16 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
     private async Task ExpireOrphansAsync()
     {
         var (advertised, reachable) = presence.Incarnations();
-        _lost.UnionWith(_reachable.Except(reachable));
-        // Scan the keys for orphaned values when a new node appears, even if only in an advertisement. That node may
-        // have written ephemeral values and died before it was seen as reachable.
-        _needsScan |= !reachable.IsSubsetOf(_reachable) || !advertised.IsSubsetOf(_advertised);
-        (_advertised, _reachable) = (advertised, reachable);
-        // A scan for orphaned values reads all keys, so it runs immediately only after a node has become unreachable,
-        // and otherwise at a limited rate.
-        var (now, deadlines) = (Now, _expireAt);
-        var isDue = deadlines.Values.Any(at => at <= now) || (_needsScan && now - _scannedAt > UnknownGraceMs);
-        if (_lost.Count == 0 && !isDue) return;
-        (_needsScan, _scannedAt) = (false, now);
+        if (!_expiry.TryStartScan(advertised, reachable, Now)) return;
         var data = await flood.DataAsync().ConfigureAwait(false);
         var orphans = data.Latest
             .Where(value => value.Lifetime == Lifetime && !reachable.Contains(PresenceService.WriterOf(value.Id)))
             .ToLookup(value => PresenceService.WriterOf(value.Id));
-        _expireAt = orphans.ToDictionary(
-            values => values.Key,
-            values => deadlines.GetValueOrDefault(
-                values.Key, now + (_lost.Contains(values.Key) ? LostGraceMs : UnknownGraceMs)));
-        _lost.Clear();
-        foreach (var values in orphans.Where(values => _expireAt[values.Key] <= now))
+        foreach (var writer in _expiry.OnScanned(orphans.Select(values => values.Key)))
         {
-            foreach (var value in values)
+            foreach (var value in orphans[writer])
                 await MetadataOf(value.Topic!, value.Codec!).ExpireAsync(value.Key!, value.Id).ConfigureAwait(false);
-            // Clear the node's expiry deadline, so that values from it that arrive later get a new grace period: the
-            // node may be reachable again by then.
-            _expireAt.Remove(values.Key);
-            _needsScan = true;
+            _expiry.OnExpired(writer);
         }
     }
 
