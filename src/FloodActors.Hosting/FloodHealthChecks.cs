@@ -51,7 +51,7 @@ internal static class FloodHealthChecks
         return warning is not null
             ? HealthCheckResult.Degraded(warning, data: Data(stats))
             : HealthCheckResult.Healthy(
-                $"{Counted(stats.LogCount, "message")}, {Counted(stats.Peers, "peer")}", Data(stats));
+                $"{Plural.Count(stats.LogCount, "message")}, {Plural.Count(stats.Peers, "peer")}", Data(stats));
     }
 
     private static async Task<HealthCheckResult> IsReady(
@@ -66,10 +66,11 @@ internal static class FloodHealthChecks
                 $"appends are rejected, because store writes are failing: {full}", data: Data(stats));
         }
         if (settings.AloneAfter > TimeSpan.Zero && stats.IsCaughtUp)
-            return HealthCheckResult.Healthy($"{Counted(stats.Peers, "peer")}; no peers are required", Data(stats));
+            return HealthCheckResult.Healthy(
+                $"{Plural.Count(stats.Peers, "peer")}; no peers are required", Data(stats));
         if (stats.Peers >= options.ReadyPeers)
             return stats.Peers == 0 || stats.IsCaughtUp
-                ? HealthCheckResult.Healthy(Counted(stats.Peers, "peer"), Data(stats))
+                ? HealthCheckResult.Healthy(Plural.Count(stats.Peers, "peer"), Data(stats))
                 : HealthCheckResult.Degraded(
                     "the initial sync with the peers has not finished", data: Data(stats));
         switch (options)
@@ -95,7 +96,7 @@ internal static class FloodHealthChecks
                 break;
         }
         return HealthCheckResult.Degraded(
-            $"isolated: {Counted(stats.Peers, "peer")}; required: {options.ReadyPeers}", data: Data(stats));
+            $"isolated: {Plural.Count(stats.Peers, "peer")}; required: {options.ReadyPeers}", data: Data(stats));
     }
 
     /// <summary>
@@ -154,8 +155,6 @@ internal static class FloodHealthChecks
         var end = await flood.Completion.ConfigureAwait(false);
         return (null, $"the flood '{options.Name}' has ended: {end.Reason}");
     }
-
-    private static string Counted(long count, string noun) => count == 1 ? $"1 {noun}" : $"{count} {noun}s";
 
     private static Dictionary<string, object> Data(FloodStats stats)
     {

@@ -80,8 +80,11 @@ internal static class DemoCommand
         var flood = Markup.Escape(LaunchCommandDetector.Command);
         var rate = result.Delivered / Math.Max(result.Seconds, 0.001);
         console.MarkupLine(result.Passed
-            ? $"[green]Each of {options.Nodes} processes has each of {options.Messages:n0} messages exactly once.[/]"
-            : $"[red]{result.Lost:n0} messages lost, {result.Repeated:n0} repeated.[/]");
+            ? $"[green]Each of {options.Nodes} processes has "
+                + Plural.Form(options.Messages, "the message", $"each of {options.Messages:n0} messages")
+                + " exactly once.[/]"
+            : $"[red]{result.Lost:n0} {Plural.Form(result.Lost, "message", "messages")} lost, "
+                + $"{result.Repeated:n0} repeated.[/]");
         console.MarkupLine(
             $"{result.Delivered:n0} deliveries in {result.Seconds:n2} s, {rate:n0} a second. "
             + $"{result.Transmissions:n0} transmissions; at most {result.MaxTransmissions:n0} are allowed.");

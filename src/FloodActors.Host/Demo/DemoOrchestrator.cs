@@ -21,12 +21,13 @@ internal sealed class DemoOrchestrator(DemoOptions options, Action<string> repor
             _children.Add(new DemoChildProcessHandle(i, options, () => _progress.Release()));
         var addresses = await All((child, _) => child.ReadReply("listening", starting.Token));
 
-        reportStep($"linking them: {options.Topology.ToString().ToLowerInvariant()}, {links.Count} links");
+        reportStep(
+            $"linking them: {options.Topology.ToString().ToLowerInvariant()}, {Plural.Count(links.Count, "link")}");
         foreach (var (from, to) in links) await _children[from].Send($"connect {addresses[to][0]}");
         var degrees = _children.Select((_, i) => links.Count(link => link.A == i || link.B == i)).ToArray();
         await All((child, i) => Request(child, $"ready {degrees[i]}", "ready", starting.Token));
 
-        reportStep($"flooding {options.Messages} messages of {options.Size} bytes");
+        reportStep($"flooding {Plural.Count(options.Messages, "message")} of {Plural.Count(options.Size, "byte")}");
         var clock = Stopwatch.StartNew();
         await Flood();
         var seconds = clock.Elapsed.TotalSeconds;

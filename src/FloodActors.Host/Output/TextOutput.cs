@@ -62,7 +62,7 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
             ? $"* store {path} is empty"
             : $"* store {path} has {Messages(store.Messages)}"
                 + (store.Oldest is { } oldest ? $" since {HumanFormat.Time(oldest, DateTimeOffset.Now)}" : "")
-                + (stats.Keys > 0 ? $" and {(stats.Keys == 1 ? "1 key" : $"{stats.Keys} keys")}" : ""));
+                + (stats.Keys > 0 ? $" and {Plural.Count(stats.Keys, "key")}" : ""));
     }
 
     public void StoredMessage(FloodMessage message) => Message(message, message.Received);
@@ -131,7 +131,7 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
                 break;
             case PeerForgotten { Missed: > 0 } forgotten:
                 Line(
-                    "yellow", $"* {forgotten.Peer} did not reconnect: {forgotten.Missed} messages were not sent to it");
+                    "yellow", $"* {forgotten.Peer} did not reconnect: {MessagesWere(forgotten.Missed)} not sent to it");
                 break;
             case MessageRefused refused:
                 Line("yellow", $"* {Messages(refused.Count)} from {refused.Peer} rejected: {refused.Reason}");
@@ -157,7 +157,7 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
                 break;
             case SubscriberLagged lagged:
                 _skips ??= new SkippedMessageReporter(
-                    count => Line("yellow", $"* this output is too slow: {count} messages were not shown"),
+                    count => Line("yellow", $"* this output is too slow: {MessagesWere(count)} not shown"),
                     () => Task.Delay(SkipReportInterval));
                 _skips.Add(lagged.Skipped);
                 break;
@@ -225,8 +225,9 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
                 : $" ({hint})";
     }
 
-    private static string Messages(long count) =>
-        count == 1 ? "1 message" : string.Create(CultureInfo.InvariantCulture, $"{count} messages");
+    private static string Messages(long count) => Plural.Count(count, "message");
+
+    private static string MessagesWere(long count) => $"{Messages(count)} {Plural.Form(count, "was", "were")}";
 
     /// <param name="message">The message to print.</param>
     /// <param name="time">The time to show. If null, the append time is shown for old messages.</param>

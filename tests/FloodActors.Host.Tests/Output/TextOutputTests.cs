@@ -69,6 +69,11 @@ public sealed class TextOutputTests
         Assert.Equal([1L, 5L], reports);
     }
 
+    [Theory, InlineData(1, "1 message was"), InlineData(2, "2 messages were")]
+    public void Status_line_agrees_with_the_number_of_messages(long count, string expected) => Assert.Equal(
+        $"* gone did not reconnect: {expected} not sent to it",
+        Written(output => output.OnEvent(new PeerForgotten("gone", count))).Trim());
+
     private static string Written(Action<TextOutput> write)
     {
         using var stream = new MemoryStream();

@@ -36,7 +36,7 @@ internal static class DeadLetterCommands
         {
             var count = discards ? file.Discard(name, topic, message) : file.Retry(name, topic, message);
             if (count == 0) throw HostException.Failed(await DescribeEmptyResult(file, name, topic));
-            var what = count == 1 ? "1 message" : $"{count} messages";
+            var what = Plural.Count(count, "message");
             Console.Out.WriteLine(
                 discards ? $"{what} discarded." : $"{what} will be retried now, or when {name} next starts.");
             return ExitCodes.Done;

@@ -53,7 +53,7 @@ internal static class NodesCommand
             var about = node.TryGetProperty("about", out var details) ? $"  {details.GetRawText()}" : "";
             Console.Out.WriteLine(TerminalSanitizer.Of(
                 $"{Text(node, "name").PadRight(names)}  {Text(node, "address").PadRight(addresses)}  {since}, "
-                + $"{links} {(links == 1 ? "link" : "links")}{about}"));
+                + $"{Plural.Count(links, "link")}{about}"));
         }
     }
 

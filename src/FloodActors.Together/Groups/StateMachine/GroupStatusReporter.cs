@@ -187,7 +187,8 @@ internal sealed class GroupStatusReporter(
             $"{calls.AbandonedCount} handler calls ignore their cancellation and still run after their time-out. "
             + "Pass the cancellation token to everything that the handler awaits.",
         MemberHealthProblem.Unreadable =>
-            $"This member cannot decode {context.Queues.UnreadableCount} messages. Check the topic's codec and type.",
+            $"This member cannot decode {Plural.Count(context.Queues.UnreadableCount, "message")}. Check the topic's "
+            + "codec and type.",
         MemberHealthProblem.WindowExhausted =>
             $"No further messages are read, because {context.Queues.Count} messages wait behind blocked ordering "
                 + "keys or members.",
@@ -198,9 +199,10 @@ internal sealed class GroupStatusReporter(
             $"{deadLetters.UnreplicatedCount} dead-lettered messages are too large or too many to be replicated. They "
             + "are kept only in the members' stores and in the log. Retry or discard them.",
         MemberHealthProblem.MessagesMissed =>
-            $"This member's node may have missed {_missedCount} messages of unknown topics, the latest within the "
-            + $"last {MissedMessagesMinutes} minutes. The group cannot handle a message that no member has received. "
-            + "Compare the group's results with what was published, and give every node a store with enough retention.",
+            $"This member's node may have missed {Plural.Count(_missedCount, "message")} of unknown topics, the "
+            + $"latest within the last {MissedMessagesMinutes} minutes. The group cannot handle a message that no "
+            + "member has received. Compare the group's results with what was published, and give every node a store "
+            + "with enough retention.",
         _ => "This member takes no part, because its store cannot be written.",
     };
 

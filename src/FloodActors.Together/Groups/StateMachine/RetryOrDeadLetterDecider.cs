@@ -170,7 +170,7 @@ internal sealed class RetryOrDeadLetterDecider(
         _deadLetteredSinceSuccess++;
         context.Report(
             GroupDiagnosticEventKind.DeadLettered,
-            $"Message {item.Id} is dead-lettered after {count} attempts: {reason}", error);
+            $"Message {item.Id} is dead-lettered after {Plural.Count(count, "attempt")}: {reason}", error);
         progress.DeadLetter(item.Id, reason, Math.Max(count, 1));
         return true;
     }
