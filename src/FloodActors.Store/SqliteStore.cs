@@ -1,3 +1,4 @@
+using FloodActors.Ingest;
 using FloodActors.Storage;
 using Microsoft.Data.Sqlite;
 
@@ -62,7 +63,9 @@ internal sealed class SqliteStore : IMessageStore
 
     public string Name => _path;
 
-    public RecoveredState Load() => WithReader((connection, messages) =>
+    public RecoveredState Load() => GapDetector.CountUnloaded(LoadTables(), Read);
+
+    private RecoveredState LoadTables() => WithReader((connection, messages) =>
     {
         if (_setup.ReadOnly && connection.HasMoved())
             throw new StoreIOException($"{_path} was deleted or replaced while it was read: open it again.");

@@ -91,6 +91,7 @@ public sealed class LossNoticeRegressionTests
     [InlineData(77700026882)] // numbered duplicates of only the first few unnumbered messages arrive
     [InlineData(77900074390)] // a restarted relay sends a stored message before an earlier one that it has recovered
     [InlineData(83000037810)] // the message after a loss is unnumbered on the relays, and numbered further on
+    [InlineData(87000013844)] // a store deletes a message just after its node has restarted with a lower capacity
     [InlineData(84000041812)] // a message that was reported as missed arrives unnumbered while another hole is open
     public void Random_schedule_that_depends_on_exact_timing_keeps_the_guarantees(ulong seed) =>
         Run(RandomSchedule.Create(seed));

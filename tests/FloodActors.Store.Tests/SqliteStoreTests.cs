@@ -248,6 +248,44 @@ public sealed class SqliteStoreTests : StoreTestBase
     }
 
     [Fact]
+    public void Load_counts_the_unloaded_messages_that_follow_the_version_vector_snapshot()
+    {
+        var messages = new SampleData(12).Messages(0, 300);
+        using var disk = Open();
+        disk.Write(new WriteBatch { Messages = messages, Progress = SnapshotAt(50) });
+
+        var loaded = disk.Load();
+
+        Assert.Equal(100, loaded.Recent.Count);
+        Assert.Equal(
+            messages[50..200].CountBy(message => message.Author.Incarnation)
+                .ToDictionary(pair => pair.Key, pair => (long)pair.Value),
+            loaded.UnloadedSinceProgress);
+    }
+
+    [Fact]
+    public void Load_discards_the_version_vector_snapshot_if_the_messages_after_it_are_damaged()
+    {
+        var messages = new SampleData(13).Messages(0, 2 * MessageGroupWriter.MaxCount);
+        using var disk = Open();
+        disk.Write(new WriteBatch { Messages = messages, Progress = SnapshotAt(0) });
+        using var tool = new SqliteStoreConnection(File, Microsoft.Data.Sqlite.SqliteOpenMode.ReadWrite);
+        tool.Run("UPDATE messages SET records = x'01' WHERE first = 0");
+
+        var loaded = disk.Load();
+
+        MessageEqualityAssert.Messages(messages[^100..], loaded.Recent);
+        Assert.Equal(0, loaded.Progress?.Length);
+    }
+
+    private static byte[] SnapshotAt(long position)
+    {
+        var snapshot = new byte[32];
+        System.Buffers.Binary.BinaryPrimitives.WriteInt64BigEndian(snapshot, position);
+        return snapshot;
+    }
+
+    [Fact]
     public void Reads_are_not_blocked_by_a_write_transaction()
     {
         var messages = new SampleData(10).Messages(0, 20);

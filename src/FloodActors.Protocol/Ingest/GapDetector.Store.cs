@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using FloodActors.Storage;
 using FloodActors.Wire;
 
@@ -27,7 +28,6 @@ internal sealed partial class GapDetector
     private long _irregularChanges = 1;
     private long _savedChanges;
     private (long Changes, long Position, long At) _saving;
-    private bool _isCounting; // stored messages that follow the restored snapshot are still being read
     private bool _isSaveUrgent;
     private bool _hasRunBefore;
     private bool _wasInterrupted; // the last run was warned of gaps, but stopped before the version vector arrived
@@ -43,7 +43,7 @@ internal sealed partial class GapDetector
     /// <param name="now">The monotonic time of the write, in milliseconds.</param>
     public byte[]? TakeSnapshot(long now)
     {
-        if (_isCounting || (_irregularChanges == _savedChanges && _sinceSnapshot.IsRecoverable(now))) return null;
+        if (_irregularChanges == _savedChanges && _sinceSnapshot.IsRecoverable(now)) return null;
         _saving = (_irregularChanges, log.Next, now);
         var isInterrupted = (_wasInterrupted && !_hasHadVector)
             || peers.All.Exists(peer => peer.Gaps.InboundMayHaveGaps);
@@ -72,10 +72,41 @@ internal sealed partial class GapDetector
     }
 
     /// <summary>
+    /// Fills in <see cref="RecoveredState.UnloadedSinceProgress"/>. A store calls this method while it loads, because
+    /// its first write may delete the messages.
+    /// </summary>
+    /// <param name="stored">The loaded state.</param>
+    /// <param name="read">Reads a page of the stored log.</param>
+    public static RecoveredState CountUnloaded(RecoveredState stored, Func<LogRangeQuery, LogRangePage> read)
+    {
+        if (stored.Progress is not { Length: >= SnapshotHeader } bytes) return stored;
+        var (from, before) = (BinaryPrimitives.ReadInt64BigEndian(bytes), stored.Next - stored.Recent.Count);
+        // An earlier release has used the store for a long time, and does not update the snapshot.
+        if (from < before - SettingsTable.MaxCapacity) return stored with { Progress = null };
+        Dictionary<ulong, long> counts = [];
+        try
+        {
+            while (from < before)
+            {
+                var page = read(new LogRangeQuery(from, before));
+                foreach (var message in page.Messages)
+                    CollectionsMarshal.GetValueRefOrAddDefault(counts, message.Author.Incarnation, out _)++;
+                from = page.Next > from ? page.Next : before;
+            }
+        }
+        catch (StoreIOException)
+        {
+            // Damaged messages must not prevent the start. Restore treats an empty snapshot as a possible loss.
+            return stored with { Progress = [] };
+        }
+        return stored with { UnloadedSinceProgress = counts };
+    }
+
+    /// <summary>
     /// Restores the version vector from the store. If an earlier release wrote the store, there is no snapshot, and the
     /// node is treated as starting for the first time.
     /// </summary>
-    public void Restore(RecoveredState stored, StoredLog storedLog)
+    public void Restore(RecoveredState stored)
     {
         if (stored.Progress is not { } bytes) return;
         var length = bytes.Length < SnapshotHeader ? -1 : BinaryPrimitives.ReadInt32BigEndian(bytes.AsSpan(24));
@@ -98,36 +129,20 @@ internal sealed partial class GapDetector
             var progress = Find(origin) ?? Add(origin);
             (progress.Unnumbered, progress.IsUnderstated) = (count, true);
         }
-        foreach (var message in stored.Recent.Where(message => message.Position >= position)) CountStored(message);
-        // If flood.capacity was lowered, fewer messages are loaded than the snapshot relies on.
-        CountStored(storedLog, position, before: stored.Next - stored.Recent.Count);
+        foreach (var (origin, count) in stored.UnloadedSinceProgress) CountStored(origin, count);
+        foreach (var message in stored.Recent.Where(message => message.Position >= position))
+            CountStored(message.Author.Incarnation, 1);
         // A nearly full version vector suggests that idle publishing nodes were evicted from it before the restart.
         // Ignore peers' entries of that age, so that they are not mistaken for missed messages.
         if (_origins.Count >= VersionVectorProgressRecord.MaxEntries * 3 / 4)
             _evictedUpToMs = _origins.Values.Min(progress => progress.PublishedAtMs) + AgeToleranceMs;
     }
 
-    /// <summary>Reads a range of the store page by page, and counts its messages.</summary>
-    private void CountStored(StoredLog storedLog, long from, long before)
+    /// <summary>Adds stored messages that follow the snapshot to the version vector.</summary>
+    private void CountStored(ulong origin, long count)
     {
-        _isCounting = from < before;
-        if (!_isCounting) return;
-        storedLog.RequestRead(new PendingRangeRead(from, before, (_, page) =>
-        {
-            foreach (var message in page?.Messages ?? []) CountStored(message);
-            if (peers.Count > 0) AnnounceGap(); // peers were sent numbers that are too low
-            // Uncounted messages can cause an unnecessary loss notice, which is preferable to retrying a failed read.
-            CountStored(storedLog, page?.Next > from ? page.Next : before, before);
-        }));
-    }
-
-    /// <summary>Adds a stored message that follows the snapshot to the version vector.</summary>
-    private void CountStored(FloodMessage message)
-    {
-        var progress = Find(message.Author.Incarnation) ?? Add(message.Author.Incarnation);
-        // If a peer has already supplied a higher number, the message is part of the hole that the number left.
-        if (!progress.HasAdvancedSinceStart) Restore(progress, progress.Highest + 1, publishedAtMs: -1);
-        else if (progress.HasHoles) progress.Unnumbered++;
+        var progress = Find(origin) ?? Add(origin);
+        Restore(progress, progress.Highest + count, publishedAtMs: -1);
     }
 
     private void Restore(OriginSequenceTracker progress, long number, long publishedAtMs) =>

@@ -221,7 +221,7 @@ internal sealed partial class GapDetector(
     public void Tick()
     {
         var now = call.Now;
-        if (!IsPending || now < _nextReportAt || _isCounting) return;
+        if (!IsPending || now < _nextReportAt) return;
         var isSyncing = peers.All.Exists(static peer => peer.Connected
             && (!peer.InitialSync.IsDone || peer.Gaps is { IsStartupLink: true, GapsFollow: true }));
         // A HashSet allows removal during enumeration.
@@ -241,7 +241,7 @@ internal sealed partial class GapDetector(
     private void Advance(OriginSequenceTracker progress, long number, long publishedAtMs)
     {
         (progress.Highest, progress.PublishedAtMs, progress.Change) = (number, publishedAtMs, ++Changes);
-        (progress.AssumedFilled, progress.HasAdvancedSinceStart) = (0, true);
+        progress.AssumedFilled = 0;
         if (!progress.IsUnderstated) return;
         progress.IsUnderstated = false;
         AnnounceGap();

@@ -32,9 +32,6 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// <summary>The value of the version vector's change counter when this entry last advanced.</summary>
     public long Change { get; set; }
 
-    /// <summary>False while <see cref="Highest"/> is based only on the local store.</summary>
-    public bool HasAdvancedSinceStart { get; set; }
-
     /// <summary>Messages up to this sequence number were published before the local node started.</summary>
     public long HistoryEnd { get; set; }
 

@@ -71,6 +71,12 @@ internal sealed record RecoveredState(ulong Log, StoreExtentAndSize State, long 
     /// <see cref="WriteBatch.Progress"/>.
     /// </summary>
     public byte[]? Progress { get; init; }
+
+    /// <summary>
+    /// The number of messages from each publishing node that follow <see cref="Progress"/> but precede
+    /// <see cref="Recent"/>. Such messages exist if <c>flood.capacity</c> was lowered.
+    /// </summary>
+    public IReadOnlyDictionary<ulong, long> UnloadedSinceProgress { get; init; } = new Dictionary<ulong, long>();
 }
 
 /// <summary>The changes since the last write to the store, which the store applies atomically.</summary>

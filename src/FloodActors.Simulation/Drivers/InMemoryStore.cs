@@ -1,5 +1,6 @@
 using System.Text;
 using FloodActors.Durability;
+using FloodActors.Ingest;
 using FloodActors.Storage;
 using FloodActors.Wire;
 
@@ -149,6 +150,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
             Missed =
                 [.. _missed.Select(one => new SubscriptionMissedMessageCount(one.Key.Item1, one.Key.Item2, one.Value))],
         };
+        node = GapDetector.CountUnloaded(node, Read);
         if (TopicRules.Of(settings) is not { BufferRules.Count: > 0 } topics) return node;
         var maxIds = settings.MessageId == MessageIdMode.Sequence ? 0 : settings.SeenMaxCount;
         var buffers = new TopicBufferRestorer(topics, settings.Capacity, settings.CapacityBytes, maxIds, node.Recent);

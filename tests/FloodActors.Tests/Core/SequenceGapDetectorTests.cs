@@ -79,7 +79,7 @@ public sealed class SequenceGapDetectorTests
             Progress = snapshot, Recent = [_state.Log[0], _state.Log[1], _state.Log[2]],
         };
         Start();
-        _state.Gaps.Restore(stored, _state.StoredLog);
+        _state.Gaps.Restore(stored);
         Assert.Equal(3, Assert.Single(_state.Gaps.VectorSince(0)).Number);
     }
 
@@ -149,7 +149,7 @@ public sealed class SequenceGapDetectorTests
         Receive(other, origin: 7, 1, 0);
         var stored = new RecoveredState(1, default, Next: 2) { Progress = _state.Gaps.TakeSnapshot(_now) };
         var (lossy, _) = Start(new FloodSettings());
-        _state.Gaps.Restore(stored, _state.StoredLog);
+        _state.Gaps.Restore(stored);
         _state.Gaps.OnProgress(
             lossy, new VersionVectorProgressRecord(ProgressRecordFlags.None, 0, [new(7, published, 0)]));
         Wait(GapDetector.MaxSettleMs);

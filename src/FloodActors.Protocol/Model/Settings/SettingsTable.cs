@@ -10,6 +10,9 @@ namespace FloodActors;
 /// </summary>
 internal static class SettingsTable
 {
+    /// <summary>The highest allowed value of <c>flood.capacity</c>.</summary>
+    public const int MaxCapacity = 10_000_000;
+
     private const int KiB = 1 << 10;
     private const int MiB = 1 << 20;
     private const long GiB = 1L << 30;
@@ -22,7 +25,7 @@ internal static class SettingsTable
         Texts("peers", s => s.Peers, (s, v) => s with { Peers = v }),
         Duration("alone-after", TimeSpan.Zero, Minutes(60), s => s.AloneAfter, (s, v) => s with { AloneAfter = v }),
         Texts("topics", s => s.Topics, (s, v) => s with { Topics = v }),
-        Number("capacity", "messages", 1, 10_000_000, s => s.Capacity, (s, v) => s with { Capacity = v }),
+        Number("capacity", "messages", 1, MaxCapacity, s => s.Capacity, (s, v) => s with { Capacity = v }),
         Size("max-message-size", KiB, 256 * MiB, s => s.MaxMessageSize, (s, v) => s with { MaxMessageSize = v }),
         LongSize("capacity-bytes", KiB, TiB,
             s => s.CapacityBytes, (s, v) => s with { CapacityBytes = v }).AtLeast("max-message-size"),
