@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Security.Cryptography.X509Certificates;
+using Xunit.Abstractions;
 
 namespace FloodActors.Host.Tests;
 
@@ -9,18 +10,32 @@ namespace FloodActors.Host.Tests;
 /// </summary>
 internal sealed class MixedReleaseNodes : IAsyncDisposable
 {
+    /// <summary>
+    /// By default, Akka's split-brain resolver downs a member that is unreachable for 20 s, and the member's process
+    /// then exits. With this setting, the cluster tolerates a stalled process for as long as the flood does.
+    /// </summary>
+    private const string SlowDowningHocon = "akka.cluster.split-brain-resolver.stable-after = 2 m";
+
     private readonly string _directory = Directory.CreateTempSubdirectory("flood-releases-").FullName;
     private readonly Dictionary<string, string> _environment = [];
     private readonly int[] _ports;
     private readonly bool _isCluster;
+    private readonly ITestOutputHelper _output;
 
-    private MixedReleaseNodes(int count, bool isCluster, string hocon)
+    private MixedReleaseNodes(int count, bool isCluster, string hocon, ITestOutputHelper output)
     {
-        (_isCluster, _ports, Nodes) = (isCluster, new int[count], new NodeProcess[count]);
+        (_isCluster, _output, _ports, Nodes) = (isCluster, output, new int[count], new NodeProcess[count]);
         for (var i = 0; i < count; i++) _ports[i] = FreePort.Next();
-        File.WriteAllText(Config, $"{TestTimeouts.Hocon}\n{hocon}");
-        File.WriteAllText(CurrentBuildConfig, $"{TestTimeouts.Hocon}\n{hocon}\n{Label}");
+        var shared = $"{TestTimeouts.Hocon}\n{CapacityHocon}\n{hocon}";
+        File.WriteAllText(Config, shared);
+        File.WriteAllText(CurrentBuildConfig, $"{shared}\n{Label}");
     }
+
+    /// <summary>
+    /// A replaced node gets all earlier messages from its peers' in-memory logs, so the logs must hold the whole run,
+    /// however slow it is. These limits last for almost an hour at 300 messages a second.
+    /// </summary>
+    public const string CapacityHocon = "flood { capacity = 1000000, capacity-bytes = 256 MiB }";
 
     /// <summary>
     /// A HOCON setting that only the nodes of the current build get; earlier releases run without it.
@@ -37,13 +52,14 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
     private string CurrentBuildConfig => Path.Combine(_directory, "today.conf");
 
     /// <summary>Creates nodes that find their peers through cluster membership.</summary>
-    public static MixedReleaseNodes InCluster(int count) =>
-        new(count, isCluster: true, NodeProcessCluster.FastClusterHocon);
+    public static MixedReleaseNodes InCluster(int count, ITestOutputHelper output) =>
+        new(count, isCluster: true, $"{NodeProcessCluster.FastClusterHocon}\n{SlowDowningHocon}", output);
 
     /// <summary>Creates hardened nodes with static peers and TLS certificates from a common authority.</summary>
-    public static async Task<MixedReleaseNodes> WithTls(int count)
+    public static async Task<MixedReleaseNodes> WithTls(int count, ITestOutputHelper output)
     {
-        var nodes = new MixedReleaseNodes(count, isCluster: false, await File.ReadAllTextAsync("hocon/tls.conf"));
+        var nodes = new MixedReleaseNodes(
+            count, isCluster: false, await File.ReadAllTextAsync("hocon/tls.conf"), output);
         var start = new ProcessStartInfo("bash", [Path.GetFullPath("hocon/make-certs.sh"), "certs", "node"])
         {
             WorkingDirectory = nodes._directory,
@@ -66,35 +82,56 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
     /// <param name="program">The program of an earlier release, or null for the current build.</param>
     public async Task Start(int i, string? program)
     {
-        if (Nodes[i] is { } before) await before.DisposeAsync();
         var others = Enumerable.Range(1, Nodes.Length - 1).Select(step => (i + step) % Nodes.Length).ToList();
         // Each node dials only half of the others, so that every pair of nodes is dialled from one side.
         var peerArguments = _isCluster
             ? ["--cluster", .. others.Where(other => Nodes[other] is not null).Take(1).SelectMany(At("--seed"))]
             : others.Take(others.Count / 2).SelectMany(At("--peer"));
-        Nodes[i] = await NodeProcess.StartOf(
+        var node = await NodeProcess.StartOf(
             program, _directory, _environment,
             [
                 "--name", $"n{i}", "--config", program is null ? CurrentBuildConfig : Config, "--port", $"{_ports[i]}",
-                "--capacity", "100000", .. peerArguments,
+                .. peerArguments,
             ]);
+        (var replaced, Nodes[i]) = (Nodes[i], node);
+        if (replaced is not null) await DisposeAndLog(replaced);
         foreach (var other in others)
         {
             if (Nodes[other] is null) continue;
-            await Nodes[i].Connected($"n{other}");
+            var peer = $"n{other}";
+            await Until(node, $"the node is connected with {peer}", () => node.Count("connected", peer) > 0);
             if (program is null)
-                await Nodes[i].Until(
-                    $"the node has caught up with n{other}", () => Nodes[i].Count("caught-up", $"n{other}") > 0);
+                await Until(node, $"the node has caught up with {peer}", () => node.Count("caught-up", peer) > 0);
         }
 
         Func<int, IEnumerable<string>> At(string option) => other => [option, $"127.0.0.1:{_ports[other]}"];
     }
 
+    /// <summary>Waits for a condition on one node. Fails at once, with the reason, if any node has exited.</summary>
+    public Task Until(NodeProcess node, string what, Func<bool> condition) =>
+        Until(node, what, () => ValueTask.FromResult(condition()));
+
+    /// <inheritdoc cref="Until(NodeProcess, string, Func{bool})"/>
+    public Task Until(NodeProcess node, string what, Func<ValueTask<bool>> condition) => node.Until(what, async () =>
+    {
+        if (Array.Find(Nodes, other => other is { HasEnded: true }) is { } exited)
+            Assert.Fail($"{exited.Name} exited unexpectedly with code {await exited.WaitForExit()}:\n{exited.Errors}");
+        return await condition();
+    });
+
     public async ValueTask DisposeAsync()
     {
         foreach (var node in Nodes)
-            if (node is not null) await node.DisposeAsync();
+            if (node is not null) await DisposeAndLog(node);
         Certificate?.Dispose();
         Directory.Delete(_directory, recursive: true);
+    }
+
+    /// <summary>Keeps each node's log in the test output, because a failure may originate on any node.</summary>
+    private async Task DisposeAndLog(NodeProcess node)
+    {
+        var state = node.HasEnded ? $"exit code {await node.WaitForExit()}" : "still running";
+        await node.DisposeAsync();
+        _output.WriteLine($"Standard error of {node.Name} ({state}):\n{node.Errors}");
     }
 }

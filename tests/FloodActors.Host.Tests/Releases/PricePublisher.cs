@@ -46,6 +46,7 @@ internal sealed class PricePublisher : IAsyncDisposable
               }
             }
             {{TestTimeouts.Hocon}}
+            {{MixedReleaseNodes.CapacityHocon}}
             {{MixedReleaseNodes.Label}}
             """));
         if (certificate is not null)
@@ -55,7 +56,7 @@ internal sealed class PricePublisher : IAsyncDisposable
                 CertificateValidation.PinnedCertificate(certificate.Thumbprint)));
         }
         var system = ActorSystem.Create("flood", setup);
-        var flood = Flood.Start(system, configure: s => s with { NodeName = "author", Capacity = 100_000 });
+        var flood = Flood.Start(system, configure: s => s with { NodeName = "author" });
         foreach (var node in nodes) Assert.IsType<Connected>(await flood.ConnectAsync(node));
         return new PricePublisher(system, flood);
     }
@@ -87,7 +88,9 @@ internal sealed class PricePublisher : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        if (!_stop.IsCancellationRequested) await Finish();
+        await _stop.CancelAsync();
+        // Finish reports a failure to publish. An exception here would replace the failure that ended the test.
+        await _writing.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await _flood.LeaveAsync();
         await _system.Terminate();
         _stop.Dispose();

@@ -30,7 +30,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
     {
         var release = await Release.Built(version);
         await using var flood = isHardenedWithTls
-            ? await MixedReleaseNodes.WithTls(Count) : MixedReleaseNodes.InCluster(Count);
+            ? await MixedReleaseNodes.WithTls(Count, output) : MixedReleaseNodes.InCluster(Count, output);
         for (var i = 0; i < Count; i++) await flood.Start(i, release.Node);
 
         // The publisher connects to the first node to be upgraded and to one of the last.
@@ -42,22 +42,22 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             var node = flood.Nodes[i];
             await load.Exclude(i);
             var before = load.Typed;
-            await node.Until("the node has all messages sent so far", () => node.Texts().IsSupersetOf(before));
+            await flood.Until(node, "the node has all messages sent so far", () => node.Texts().IsSupersetOf(before));
             await node.Signal("TERM");
             Assert.Equal(0, await node.WaitForExit());
             await flood.Start(i, program: null);
             await load.Exclude(-1);
             // Keep each mix of versions under load for a while.
             var mixed = load.Typed.Count + 50;
-            await node.Until("the load continues", () => load.Typed.Count >= mixed);
+            await flood.Until(flood.Nodes[i], "the load continues", () => load.Typed.Count >= mixed);
         }
-        await load.DisposeAsync();
+        await load.Finish();
         await publisher.Finish();
 
         var typed = load.Typed;
         foreach (var node in flood.Nodes)
         {
-            await node.Until($"the node has all {typed.Count} messages", () => node.Texts().SetEquals(typed));
+            await flood.Until(node, $"the node has all {typed.Count} messages", () => node.Texts().SetEquals(typed));
             var received = node.Received.OfType<string>().ToList();
             Assert.Equal(received.Count, received.Distinct().Count());
             foreach (var writer in received.Select(text => text.Split(' ')).GroupBy(words => words[0]))
@@ -65,7 +65,8 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
                 var numbers = writer.Select(words => int.Parse(words[1], null)).ToList();
                 Assert.Equal(numbers.Order(), numbers);
             }
-            await node.Until("the node has all prices, once and in order", () => publisher.IsReplicatedTo(node));
+            await flood.Until(
+                node, "the node has all prices, once and in order", () => publisher.IsReplicatedTo(node));
         }
         output.WriteLine($"{typed.Count} messages and {publisher}, all on all {Count}");
     }
@@ -108,11 +109,15 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             _gate.Release();
         }
 
-        public async ValueTask DisposeAsync()
+        /// <summary>Stops the load, and throws if a line could not be written.</summary>
+        public async Task Finish()
         {
             await _stop.CancelAsync();
             await _typing;
         }
+
+        // Finish reports a failure to write. An exception here would replace the failure that ended the test.
+        public async ValueTask DisposeAsync() => await Finish().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
         private async Task Type()
         {
@@ -121,21 +126,18 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output)
             {
                 await timer.WaitForNextTickAsync(CancellationToken.None);
                 await _gate.WaitAsync();
-                var node = _nodes[i % _nodes.Length];
-                if (i % _nodes.Length != _excluded)
+                try
                 {
+                    if (i % _nodes.Length == _excluded) continue;
+                    var node = _nodes[i % _nodes.Length];
                     var line = $"{node.Name}-{node.Id} {i}";
                     lock (_typed) _typed.Add(line);
-                    try
-                    {
-                        await node.Type(line);
-                    }
-                    catch (IOException e)
-                    {
-                        throw new InvalidOperationException($"{node.Name} has ended: {node.Errors}", e);
-                    }
+                    await node.Type(line);
                 }
-                _gate.Release();
+                finally
+                {
+                    _gate.Release();
+                }
             }
         }
     }
