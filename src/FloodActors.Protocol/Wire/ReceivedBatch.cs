@@ -1,3 +1,6 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+
 namespace FloodActors.Wire;
 
 /// <summary>
@@ -8,6 +11,9 @@ internal class ReceivedBatch
 {
     /// <summary>The initial and minimum length of the array of records.</summary>
     private const int MinCapacity = 4;
+
+    /// <summary>.NET allocates objects from 85,000 bytes on the large object heap.</summary>
+    private const int MaxSmallArrayBytes = 84_000;
 
     /// <summary>
     /// The minimum memory saving, in bytes, for which entries are copied out of a frame's buffer so that the buffer can
@@ -62,7 +68,7 @@ internal class ReceivedBatch
     /// <summary>Adds an empty entry, to be filled in.</summary>
     public ref ReceivedRecord Add()
     {
-        if (Count == Entries.Length) Array.Resize(ref Entries, Count * 2);
+        if (Count == Entries.Length) Grow();
         return ref Entries[Count++];
     }
 
@@ -107,6 +113,16 @@ internal class ReceivedBatch
 
     private static bool NeedsOrdering(in ReceivedRecord entry) =>
         entry.IsOrdered && (!entry.IsAnnouncement || entry.IdCount > 0);
+
+    // Doubles the array, but stays off the large object heap as long as possible. A link that holds batches back keeps
+    // replacing their arrays, and large garbage stays in the working set until a full collection.
+    private void Grow()
+    {
+        var maxSmall = MaxSmallArrayBytes / Unsafe.SizeOf<ReceivedRecord>();
+        Array.Resize(
+            ref Entries,
+            Count < maxSmall ? Math.Min(2 * Count, maxSmall) : (int)BitOperations.RoundUpToPowerOf2(2 * (uint)Count));
+    }
 
     /// <summary>Copies the entries' data out of the frame and releases the frame.</summary>
     private void DetachFromFrame()
