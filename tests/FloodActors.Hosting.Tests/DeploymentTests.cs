@@ -135,7 +135,7 @@ public sealed partial class DeploymentTests
         var s = new FloodSettings();
         var needed = Program + HttpBodies + HttpConnections + (2 * s.CapacityBytes) + s.MaxLag
             + (2 * s.AppendQueueBytes) + (2 * 400 * s.AppendQueue) + s.ReassemblyBytes + s.KeysMaxBytes
-            + (3 * 3 * s.Window) + (4096 * s.EventBuffer) + (51 * s.SeenMaxCount);
+            + (3 * 3 * s.Window) + (4096 * s.EventBuffer) + (43 * s.SeenMaxCount);
         var memory = Regex.Match(Read("deploy/kubernetes/flood.yaml"), @"limits:\n(?:\s+#.*\n)*\s+memory: (\d+)Mi");
         Assert.InRange(needed >> 20, 0, int.Parse(memory.Groups[1].Value, null));
     }

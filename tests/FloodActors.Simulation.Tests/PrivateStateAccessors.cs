@@ -63,8 +63,7 @@ internal static class PrivateStateAccessors
     public static extern ref KeyTable Table(KeyMap keys);
 
     [UnsafeAccessor(UnsafeAccessorKind.Field, Name = "_tombstones")]
-    public static extern ref Deduplication.ExpiringLruTable<(long Version, ulong Author, int Name)> Tombstones(
-        EvictedTombstones past);
+    public static extern ref Deduplication.ExpiringLruTable Tombstones(EvictedTombstones past);
 
     [UnsafeAccessor(UnsafeAccessorKind.Method, Name = "Evict")]
     public static extern void Evict(KeyTable keys, KeyEntry removal);

@@ -13,16 +13,16 @@ namespace FloodActors.Deduplication;
 /// whichever is later. It expires after at least <c>maxAgeMs</c> and less than two ticks of 1024 ms more, whether or
 /// not its slot has been cleared. Each new id clears at most two expired slots.
 /// </para>
-/// <para><b>Memory.</b> A slot takes 51 bytes, allocated on demand. With L as the peak number of messages in the log,
-/// the capacity is at most 1 + <c>maxCount</c> + L + max(L / 2, <c>maxCount</c> / 64). The spare capacity avoids
-/// frequent resizing, which pauses the node to rehash all ids.</para></remarks>
+/// <para><b>Memory.</b> A slot of a full table takes 43 bytes. Slots are allocated on demand. With L as the peak number
+/// of messages in the log, the capacity is at most 1 + <c>maxCount</c> + L + max(L / 2, <c>maxCount</c> / 64). The
+/// spare capacity avoids frequent resizing.</para></remarks>
 internal sealed class ContentDeduplicator : SeenSet
 {
     private const int ClearedPerAdd = 2;
     private const int SpareCapacityDivisor = 64;
 
-    // The value is the log position, or NoPosition for a message that has left the log.
-    private readonly ExpiringLruTable<long> _ids;
+    // An id is pinned while its message is in the log.
+    private readonly ExpiringLruTable _ids;
 
     // The slots of the messages in the log, in append order. Messages leave in the same order, so removal needs no
     // lookup.
@@ -40,7 +40,7 @@ internal sealed class ContentDeduplicator : SeenSet
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxCount);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxAgeMs);
         _maxCount = maxCount;
-        _ids = new ExpiringLruTable<long>(maxAgeMs, salt);
+        _ids = new ExpiringLruTable(maxAgeMs, salt);
     }
 
     /// <inheritdoc/>
@@ -66,12 +66,12 @@ internal sealed class ContentDeduplicator : SeenSet
     {
         _ids.Advance(now);
         var slot = _ids.Find(id, out var hash);
-        if (slot != ExpiringLruTable<long>.None)
+        if (slot != ExpiringLruTable.None)
         {
             if (!_ids.IsExpired(slot))
             {
                 _ids.Refresh(slot);
-                known = _ids[slot];
+                known = PositionOf(slot);
                 return DeduplicationResult.Duplicate;
             }
 
@@ -83,7 +83,7 @@ internal sealed class ContentDeduplicator : SeenSet
             Evict(_ids.Oldest);
 
         slot = _ids.Add(id, hash, _maxCount + InLog + Math.Max(InLog / 2L, _maxCount / SpareCapacityDivisor));
-        _ids[slot] = position;
+        _ids.PositionOf(slot) = position;
         if (position < 0) Leave(slot);
         else _inLog.Enqueue(slot);
         return DeduplicationResult.New;
@@ -97,14 +97,14 @@ internal sealed class ContentDeduplicator : SeenSet
     {
         _ids.Advance(now);
         var slot = _ids.Find(id);
-        if (slot == ExpiringLruTable<long>.None || _ids.IsExpired(slot))
+        if (slot == ExpiringLruTable.None || _ids.IsExpired(slot))
         {
             known = NoPosition;
             return false;
         }
 
         _ids.Refresh(slot);
-        known = _ids[slot];
+        known = PositionOf(slot);
         return true;
     }
 
@@ -122,14 +122,15 @@ internal sealed class ContentDeduplicator : SeenSet
         // queue is now wrong and is cleared. The messages that were in it will also need a lookup; later appends use
         // the queue again.
         var slot = _ids.Find(id);
-        if (slot == ExpiringLruTable<long>.None || !_ids.IsPinned(slot)) return;
-        if (_inLog.Count > 0 && _ids[slot] >= _ids[first]) _inLog.Clear();
+        if (slot == ExpiringLruTable.None || !_ids.IsPinned(slot)) return;
+        if (_inLog.Count > 0 && PositionOf(slot) >= PositionOf(first)) _inLog.Clear();
         Leave(slot);
     }
 
+    private long PositionOf(int slot) => _ids.IsPinned(slot) ? _ids.PositionOf(slot) : NoPosition;
+
     private void Leave(int slot)
     {
-        _ids[slot] = NoPosition;
         _ids.Unpin(slot);
         if (_ids.UnpinnedCount > _maxCount)
         {

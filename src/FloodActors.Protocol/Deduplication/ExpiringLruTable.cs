@@ -1,15 +1,16 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 
 namespace FloodActors.Deduplication;
 
 /// <summary>
 /// A hash table with LRU ordering and expiry. An entry is either pinned (its message is in the log, so it never
 /// expires) or ageing. Ageing entries form a linked list ordered by last refresh, so the next entry to evict is always
-/// the first.
+/// the first. An entry keeps its slot number, so a caller can store values for the keys in an array of its own.
 /// </summary>
-/// <remarks><para>Entries are slots in a paged array, linked by index. There is no object per entry; the overhead is 16
-/// bytes per slot plus 11 bytes in the <see cref="HashToSlotIndex"/>. Growing adds pages, because copying one large
-/// array would leave garbage of twice the table's size.</para>
+/// <remarks><para>Entries are slots in a paged array, linked by index. There is no object per entry; a slot takes 32
+/// bytes, plus 11 bytes in the <see cref="HashToSlotIndex"/> of a full table. Growing adds pages, because copying one
+/// large array would leave garbage of twice the table's size.</para>
 /// <para>
 /// Slot 0 is the list head and means "none" in every link, so a zeroed array is valid. Nothing is allocated before the
 /// first entry. The arrays never shrink, because the caller bounds their size.
@@ -17,7 +18,7 @@ namespace FloodActors.Deduplication;
 /// <para>Time is measured in ticks of 1024 ms (<see cref="TickMs"/>). A second refresh within a tick writes nothing, so
 /// a burst of duplicates reads only a bucket and a slot. An entry expires at least the maximum age after its last
 /// refresh, and less than two ticks later than that.</para></remarks>
-internal sealed class ExpiringLruTable<TValue>(long maxAgeMs, ulong salt) where TValue : struct
+internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
 {
     /// <summary>The slot index that means "no entry".</summary>
     public const int None = 0;
@@ -32,6 +33,11 @@ internal sealed class ExpiringLruTable<TValue>(long maxAgeMs, ulong salt) where 
     private const int FirstCapacity = 4;
     private const int SmallCapacity = 64;
     private const int PrefetchBatch = 12;
+    private const int IndexGrowthFactor = 4;
+
+    // The table may outgrow its index by an eighth, which raises the load from 6 to at most 6.75 cells of ten. A full
+    // deduplication table grows a little whenever the log reaches a new peak, and should not need a new index for that.
+    private const int IndexOverloadDivisor = 8;
 
     // An index that all empty tables share, to avoid an allocation. It is never written, so every lookup finds nothing.
     private static readonly HashToSlotIndex NoIndex = new(1);
@@ -60,7 +66,11 @@ internal sealed class ExpiringLruTable<TValue>(long maxAgeMs, ulong salt) where 
 
     public ref readonly MessageId KeyOf(int slot) => ref At(slot).Key;
 
-    public ref TValue this[int slot] => ref At(slot).Value;
+    /// <summary>
+    /// The log position of a pinned entry. The caller sets it after pinning, and must not use it once the entry is
+    /// unpinned, because an ageing entry keeps its age and a link in the same bytes.
+    /// </summary>
+    public ref long PositionOf(int slot) => ref At(slot).Position;
 
     /// <summary>Advances the clock that ages the entries. The clock never moves backwards.</summary>
     public void Advance(long now) => _tick = Math.Max(_tick, now >> TickBits);
@@ -147,7 +157,6 @@ internal sealed class ExpiringLruTable<TValue>(long maxAgeMs, ulong salt) where 
         Pin(slot);
         ref var entry = ref At(slot);
         _index.Remove(entry.Hash, slot);
-        entry.Value = default;
         // Append the slot to the end of the free list. Reusing slots in FIFO order keeps entries of similar age
         // adjacent in the array, which PrefetchOldest relies on.
         entry.Next = None;
@@ -213,7 +222,17 @@ internal sealed class ExpiringLruTable<TValue>(long maxAgeMs, ulong salt) where 
         Array.Resize(ref _pages, (capacity >> PageBits) + 1);
         for (var page = 0; page < _pages.Length; page++)
             Array.Resize(ref _pages[page], Math.Min(PageSize, capacity + 1 - (page * PageSize)));
-        _index = new HashToSlotIndex(capacity);
+        if (_index == NoIndex || capacity > _index.Capacity + (_index.Capacity / IndexOverloadDivisor))
+            RebuildIndex(capacity, maxCapacity);
+    }
+
+    // A replaced index leaves a hole in the pinned object heap, which is never compacted, so the hole stays in the
+    // working set. A large index therefore grows in few steps, which are chosen to end at the table's limit.
+    private void RebuildIndex(int capacity, long maxCapacity)
+    {
+        var size = capacity < PageSize ? capacity : (int)Math.Clamp(maxCapacity, capacity, HashToSlotIndex.MaxCapacity);
+        while (size / IndexGrowthFactor >= capacity) size /= IndexGrowthFactor;
+        _index = new HashToSlotIndex(size);
         for (var slot = 1; slot <= _used; slot++)
         {
             // Every insertion is a cache miss. Prefetching halves the pause for rehashing.
@@ -222,13 +241,14 @@ internal sealed class ExpiringLruTable<TValue>(long maxAgeMs, ulong salt) where 
         }
     }
 
+    [StructLayout(LayoutKind.Explicit)]
     private struct LruTableEntry
     {
-        public MessageId Key;
-        public TValue Value;
-        public uint Hash;
-        public uint Tick;
-        public int Previous;
-        public int Next; // in a free slot: the next free slot
+        [FieldOffset(0)] public MessageId Key;
+        [FieldOffset(16)] public long Position; // only while pinned
+        [FieldOffset(16)] public uint Tick; // only while ageing
+        [FieldOffset(20)] public int Previous; // only while ageing
+        [FieldOffset(24)] public int Next; // in a free slot: the next free slot
+        [FieldOffset(28)] public uint Hash;
     }
 }

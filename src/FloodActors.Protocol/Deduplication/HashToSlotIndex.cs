@@ -63,6 +63,9 @@ internal sealed class HashToSlotIndex
     /// <summary>The largest table that can be indexed, in entries. The limit is .NET's maximum array length.</summary>
     public static int MaxCapacity => (Array.MaxLength / BucketBytes - 2) * SlotsPerBucket;
 
+    /// <summary>The number of entries at which the index reaches its intended load.</summary>
+    public int Capacity => (int)_buckets * SlotsPerBucket;
+
     /// <summary>Enumerates the candidate slots for a hash. False positives are rare.</summary>
     public CandidateSlotEnumerator Find(uint hash) => new(this, hash);
 

@@ -51,13 +51,13 @@ internal sealed class SequenceDeduplicator : SeenSet
     /// </summary>
     private const int GuaranteedIntervals = 8;
 
-    // The sequence numbers seen from each origin. The table's key is a message id with the sequence number set to 0.
-    private readonly ExpiringLruTable<OriginDeduplicationState> _origins;
+    // The table's key is a message id with the sequence number set to 0.
+    private readonly ExpiringLruTable _origins;
     private readonly ulong _own;
     private readonly int _maxOrigins;
     private readonly int _maxIntervals;
-    private readonly long _maxGaps;
     private readonly ulong _salt;
+    private OriginDeduplicationState[] _states = []; // indexed by the slots of _origins
     private Dictionary<MessageId, long>? _positions;
     private PeerNewOriginQuota[] _senderQuotas = [];
     private long _gaps;
@@ -81,9 +81,8 @@ internal sealed class SequenceDeduplicator : SeenSet
         _own = own;
         _maxOrigins = maxOrigins;
         _maxIntervals = maxIntervalsPerOrigin;
-        _maxGaps = Math.Max(maxIntervalsPerOrigin, (long)GapsPerOrigin * maxOrigins);
         _salt = salt;
-        _origins = new ExpiringLruTable<OriginDeduplicationState>(maxAgeMs, salt);
+        _origins = new ExpiringLruTable(maxAgeMs, salt);
     }
 
     /// <inheritdoc/>
@@ -101,6 +100,8 @@ internal sealed class SequenceDeduplicator : SeenSet
     /// </summary>
     public override long ClosedGapIds => _closedGapIds;
 
+    private long MaxGaps => Math.Max(_maxIntervals, (long)GapsPerOrigin * _maxOrigins);
+
     /// <inheritdoc/>
     public override DeduplicationResult TryAdd(in MessageId id, long position, long now, int senderSlot, out long known)
     {
@@ -109,12 +110,12 @@ internal sealed class SequenceDeduplicator : SeenSet
         var key = new MessageId(id.High, 0);
         var slot = _origins.Find(key, out var hash);
         if (IsTooFarAhead(id.Low, slot)) return DeduplicationResult.TooFarAhead;
-        if (slot == ExpiringLruTable<OriginDeduplicationState>.None)
+        if (slot == ExpiringLruTable.None)
         {
             var isOwn = id.High == _own;
             if (!isOwn && EnsureFreeEntry(senderSlot) is not DeduplicationResult.New and var refusal) return refusal;
-            slot = _origins.Add(key, hash, _maxOrigins + 1L);
-            ref var added = ref _origins[slot];
+            slot = AddOrigin(key, hash);
+            ref var added = ref _states[slot];
             added.Numbers = new IntervalSet(id.Low);
             // An origin is never evicted while it has messages in the log. Start this node's own count at 1, so that it
             // never reaches 0.
@@ -124,7 +125,7 @@ internal sealed class SequenceDeduplicator : SeenSet
         }
         else
         {
-            ref var numbers = ref _origins[slot].Numbers;
+            ref var numbers = ref _states[slot].Numbers;
             var before = numbers.Count;
             CountClosed(numbers.Add(id.Low, IntervalLimit(before)));
             _gaps += numbers.Count - before;
@@ -134,10 +135,10 @@ internal sealed class SequenceDeduplicator : SeenSet
         {
             _positions ??= new Dictionary<MessageId, long>(new SaltedMessageIdHasher.SaltedMessageIdComparer(_salt));
             _positions.Add(id, position);
-            _origins[slot].InLog++;
+            _states[slot].InLog++;
             _origins.Pin(slot);
         }
-        else if (_origins[slot].InLog == 0)
+        else if (_states[slot].InLog == 0)
         {
             _origins.Unpin(slot);
             _origins.Refresh(slot);
@@ -152,8 +153,8 @@ internal sealed class SequenceDeduplicator : SeenSet
         known = NoPosition;
         _origins.Advance(now);
         var slot = _origins.Find(new MessageId(id.High, 0));
-        if (slot == ExpiringLruTable<OriginDeduplicationState>.None) return false;
-        ref var origin = ref _origins[slot];
+        if (slot == ExpiringLruTable.None) return false;
+        ref var origin = ref _states[slot];
         if (!origin.Numbers.Contains(id.Low)) return false;
         _origins.Refresh(slot);
         if (origin.InLog > 0 && _positions is not null && _positions.TryGetValue(id, out var position))
@@ -166,18 +167,18 @@ internal sealed class SequenceDeduplicator : SeenSet
 
     /// <inheritdoc/>
     public override NumberInterval[] NumbersOf(ulong origin) =>
-        _origins.Find(new MessageId(origin, 0)) is var slot && slot != ExpiringLruTable<OriginDeduplicationState>.None
-            ? _origins[slot].Numbers.ToArray() : [];
+        _origins.Find(new MessageId(origin, 0)) is var slot && slot != ExpiringLruTable.None
+            ? _states[slot].Numbers.ToArray() : [];
 
     /// <inheritdoc/>
     public override void Restore(ulong origin, IReadOnlyList<NumberInterval> numbers)
     {
         var key = new MessageId(origin, 0);
-        if (_origins.Find(key, out var hash) != ExpiringLruTable<OriginDeduplicationState>.None
+        if (_origins.Find(key, out var hash) != ExpiringLruTable.None
             || _origins.Count >= _maxOrigins)
             return;
-        var slot = _origins.Add(key, hash, _maxOrigins + 1L);
-        ref var added = ref _origins[slot];
+        var slot = AddOrigin(key, hash);
+        ref var added = ref _states[slot];
         added.Numbers = IntervalSet.Of(numbers);
         added.SenderTag = ChargeSender(NoSender);
         _gaps += numbers.Count - 1;
@@ -189,10 +190,10 @@ internal sealed class SequenceDeduplicator : SeenSet
     {
         if (TryAdd(id, position, 0, out _) == DeduplicationResult.New) return;
         var slot = _origins.Find(new MessageId(id.High, 0));
-        if (slot == ExpiringLruTable<OriginDeduplicationState>.None) return;
+        if (slot == ExpiringLruTable.None) return;
         _positions ??= new Dictionary<MessageId, long>(new SaltedMessageIdHasher.SaltedMessageIdComparer(_salt));
         _positions[id] = position;
-        _origins[slot].InLog++;
+        _states[slot].InLog++;
         _origins.Pin(slot);
     }
 
@@ -201,7 +202,7 @@ internal sealed class SequenceDeduplicator : SeenSet
     {
         if (_positions is null || !_positions.Remove(id)) return;
         var slot = _origins.Find(new MessageId(id.High, 0));
-        if (--_origins[slot].InLog == 0) _origins.Unpin(slot);
+        if (--_states[slot].InLog == 0) _origins.Unpin(slot);
     }
 
     /// <inheritdoc/>
@@ -212,15 +213,22 @@ internal sealed class SequenceDeduplicator : SeenSet
         _senderQuotas[senderSlot].Generation++;
     }
 
+    private int AddOrigin(in MessageId key, uint hash)
+    {
+        var slot = _origins.Add(key, hash, _maxOrigins + 1L);
+        if (slot >= _states.Length) Array.Resize(ref _states, _origins.Capacity + 1);
+        return slot;
+    }
+
     /// <summary>Returns how many sequence ranges may be kept for a publishing node that now has this many.</summary>
     private int IntervalLimit(int now) =>
-        _gaps < _maxGaps ? _maxIntervals : Math.Min(_maxIntervals, Math.Max(now, GuaranteedIntervals));
+        _gaps < MaxGaps ? _maxIntervals : Math.Min(_maxIntervals, Math.Max(now, GuaranteedIntervals));
 
     private bool IsTooFarAhead(ulong number, int slot)
     {
         if (number > MaxSequenceNumber) return true;
-        if (slot == ExpiringLruTable<OriginDeduplicationState>.None) return false;
-        var highest = _origins[slot].Numbers.Highest;
+        if (slot == ExpiringLruTable.None) return false;
+        var highest = _states[slot].Numbers.Highest;
         return number > highest && number - highest > MaxSequenceJump;
     }
 
@@ -234,13 +242,14 @@ internal sealed class SequenceDeduplicator : SeenSet
         var brought = senderSlot >= 0 && senderSlot < _senderQuotas.Length ? _senderQuotas[senderSlot].Origins : 0;
         if (brought < free) return DeduplicationResult.New;
         var oldest = _origins.Oldest;
-        if (oldest == ExpiringLruTable<OriginDeduplicationState>.None || !_origins.IsExpired(oldest))
+        if (oldest == ExpiringLruTable.None || !_origins.IsExpired(oldest))
             return free == 0 ? DeduplicationResult.Full : DeduplicationResult.PeerQuotaFull;
 
         LastForgotten = _origins.KeyOf(oldest).High;
         ForgottenOrigins++;
-        Release(_origins[oldest].SenderTag);
-        _gaps -= _origins[oldest].Numbers.Count - 1;
+        Release(_states[oldest].SenderTag);
+        _gaps -= _states[oldest].Numbers.Count - 1;
+        _states[oldest] = default;
         _origins.Remove(oldest);
         return DeduplicationResult.New;
     }

@@ -27,12 +27,12 @@ internal sealed class EvictedTombstones(long maxKeyBytes, ulong salt)
     /// </summary>
     internal const int MaxNames = 4096;
 
-    private readonly ExpiringLruTable<(long Version, ulong Author, int Name)> _tombstones = new(
-        long.MaxValue >> 1, salt);
+    private readonly ExpiringLruTable _tombstones = new(long.MaxValue >> 1, salt);
     private static readonly Origin s_unknownAuthor = new(0, "unknown", "");
 
     private readonly List<(string Name, string Stream)> _names = [("unknown", "")];
     private readonly Dictionary<(string Name, string Stream), int> _numbers = [];
+    private (long Version, ulong Author, int Name)[] _values = []; // indexed by the slots of _tombstones
 
     /// <summary>The maximum number of records. The oldest record is dropped first.</summary>
     public int Capacity { get; } = CapacityFor(maxKeyBytes);
@@ -74,10 +74,11 @@ internal sealed class EvictedTombstones(long maxKeyBytes, ulong salt)
         var slot = _tombstones.Find(tombstone.Key, out var hash);
         if (slot == 0) slot = _tombstones.Add(tombstone.Key, hash, Capacity + 1L);
         else _tombstones.Pin(slot);
-        _tombstones[slot] = (tombstone.Version, tombstone.Author.Incarnation, NumberOf(tombstone.Author));
+        if (slot >= _values.Length) Array.Resize(ref _values, _tombstones.Capacity + 1);
+        _values[slot] = (tombstone.Version, tombstone.Author.Incarnation, NumberOf(tombstone.Author));
         _tombstones.Unpin(slot); // makes this the newest record, which is dropped last
         if (_tombstones.Count <= Capacity) return;
-        if (_tombstones[_tombstones.Oldest].Version is <= HybridClock.MaxClockVersion and var version)
+        if (_values[_tombstones.Oldest].Version is <= HybridClock.MaxClockVersion and var version)
             DroppedUpTo = Math.Max(DroppedUpTo, version);
         _tombstones.Remove(_tombstones.Oldest);
     }
@@ -92,7 +93,7 @@ internal sealed class EvictedTombstones(long maxKeyBytes, ulong salt)
         var key = IdOf(name);
         var slot = _tombstones.Find(key);
         if (slot == 0) return null;
-        var tombstone = _tombstones[slot];
+        var tombstone = _values[slot];
         if ((tombstone.Version, tombstone.Author).CompareTo((version, author)) <= 0) return null;
         var (node, stream) = _names[tombstone.Name];
         return new EvictedTombstone(key, tombstone.Version, new Origin(tombstone.Author, node, stream));

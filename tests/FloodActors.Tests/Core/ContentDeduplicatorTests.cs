@@ -220,7 +220,7 @@ public class ContentDeduplicatorTests
     }
 
     [Fact]
-    public void Full_deduplicator_uses_about_51_bytes_per_id()
+    public void Full_deduplicator_uses_about_43_bytes_per_id()
     {
         const int count = 100_000;
         var window = new ContentDeduplicator(count, Age, 1);
@@ -229,11 +229,11 @@ public class ContentDeduplicatorTests
         var bytes = RetainedMemory.By(window);
 
         Assert.Equal(count, window.Count);
-        Assert.InRange((double)bytes / count, 50, 52);
+        Assert.InRange((double)bytes / count, 42, 44);
     }
 
     [Fact]
-    public void Growing_deduplicator_keeps_every_id_and_leaves_less_garbage_than_its_final_size()
+    public void Growing_deduplicator_keeps_every_id_and_allocates_little_more_than_its_final_size()
     {
         const int count = 300_000;
         var window = new ContentDeduplicator(count, Age, 1);
@@ -242,8 +242,27 @@ public class ContentDeduplicatorTests
             window.TryAdd(Id(n), SeenSet.NoPosition, 0, out _);
         var bytes = GC.GetAllocatedBytesForCurrentThread() - before;
 
-        Assert.InRange((double)bytes / count, 50, 2 * 51);
+        Assert.InRange((double)bytes / count, 42, 52);
         Assert.Equal(count, Enumerable.Range(0, count).Count(n => window.Contains(Id(n), 0, out _)));
+    }
+
+    [Fact]
+    public void Full_deduplicator_allocates_only_the_additional_slots_when_the_log_grows()
+    {
+        const int count = 300_000;
+        const int inLog = 20_000;
+        var window = new ContentDeduplicator(count, Age, 1);
+        for (var n = 0; n < count; n++)
+            Add(window, n, SeenSet.NoPosition, 0);
+
+        var (capacity, before) = (window.Capacity, GC.GetAllocatedBytesForCurrentThread());
+        for (var n = count; n < count + inLog; n++)
+            window.TryAdd(Id(n), n, 0, out _);
+        var bytes = GC.GetAllocatedBytesForCurrentThread() - before;
+
+        // Besides the slots, the queue of ids in the log grows, and each resize copies the table's last page.
+        Assert.InRange((double)bytes / (window.Capacity - capacity), 32, 64);
+        Assert.Equal(count + inLog, Enumerable.Range(0, count + inLog).Count(n => window.Contains(Id(n), 0, out _)));
     }
 
     [Theory]

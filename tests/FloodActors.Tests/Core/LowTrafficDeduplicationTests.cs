@@ -11,7 +11,7 @@ public class LowTrafficDeduplicationTests
 {
     private const long Minute = 60_000;
     private const long Age = 60 * Minute;
-    private const int Tick = ExpiringLruTable<long>.TickMs;
+    private const int Tick = ExpiringLruTable.TickMs;
 
     public static TheoryData<int> Capacities { get; } = [.. Enumerable.Range(1, 20), 27, 33, 49, 50, 64, 80, 99, 100];
 
