@@ -33,9 +33,8 @@ internal static class EventLogging
             case StoreRecovered { Missed: 0 }: log.Warning("Store writes have recovered; no messages were lost"); break;
             case StoreRecovered recovered:
                 log.Warning(
-                    "Store writes have recovered; {0} " + Plural.Form(recovered.Missed, "message was", "messages were")
-                        + " evicted from memory during the failure and " + Plural.Form(recovered.Missed, "is", "are")
-                        + " not in the store", recovered.Missed);
+                    "Store writes have recovered; {0} messages were evicted from memory during the failure and are "
+                        + "not in the store", recovered.Missed);
                 break;
             case LaggardGivenUp laggard: log.Warning("With on-lag = wait, {0}", laggard); break;
             case MessageSetAside aside:
@@ -53,16 +52,13 @@ internal static class EventLogging
                 break;
             case MessagesMissed gap:
                 log.Warning(
-                    "This node may have missed {0} " + Plural.Form(gap.Count, "message", "messages")
-                        + ". If it was disconnected or slow, raise flood.peer-grace or flood.max-lag on its peers, or "
-                        + "give the nodes a store", gap.Count);
+                    "This node may have missed {0} messages. If it was disconnected or slow, raise flood.peer-grace "
+                        + "or flood.max-lag on its peers, or give the nodes a store", gap.Count);
                 break;
             case SubscriberMissed missed:
                 log.Error(
-                    "{0} " + Plural.Form(missed.Count, "message was", "messages were")
-                        + " deleted before the subscriber '{1}'{2} had handled "
-                        + Plural.Form(missed.Count, "it", "them"),
-                    missed.Count, missed.Subscriber, TopicSuffix(missed.Topic));
+                    "{0} messages were deleted before the subscriber '{1}'{2} had handled them", missed.Count,
+                    missed.Subscriber, TopicSuffix(missed.Topic));
                 break;
             case ValueOverruled lost:
                 log.Warning("Clocks differ: {0}. Further occurrences are published as events and not logged", lost);

@@ -60,13 +60,11 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         };
         if (setup.Stored is { } stored)
         {
-            var (messages, keys) = (stored.State.CountBefore(stored.Next), stored.Keys.Count);
             // Log the full path, because a relative path resolves against the working directory, which may be
             // unexpected.
             _log.Info(
-                "The store {0} has {1} " + Plural.Form(messages, "message", "messages") + " and {2} "
-                    + Plural.Form(keys, "key", "keys"),
-                Path.GetFullPath(shared.Settings.StorePath), messages, keys);
+                "The store {0} has {1} messages and {2} keys", Path.GetFullPath(shared.Settings.StorePath),
+                stored.State.CountBefore(stored.Next), stored.Keys.Count);
         }
         if (setup.TransportFrame < shared.Settings.MaxFrame)
         {

@@ -72,9 +72,7 @@ internal sealed class ShutdownLeaveTask
             var left = await flood.LeaveAsync().WaitAsync(flood.Settings.LeaveTimeout + Margin).ConfigureAwait(false);
             if (left.Unshared > 0)
                 _log.Warning(
-                    "Flood '{0}' has left while it was isolated: {1} " + Plural.Form(
-                        left.Unshared, "message that was appended here is", "messages that were appended here are")
-                        + " lost",
+                    "Flood '{0}' has left while it was isolated: {1} messages that were appended here are lost",
                     flood.Name, left.Unshared);
             // Do not warn about peers that have also left, because nodes that shut down together need not wait for each
             // other.
@@ -82,8 +80,7 @@ internal sealed class ShutdownLeaveTask
             {
                 if (outcome == FlushOutcome.Skipped)
                     _log.Warning(
-                        "Flood '{0}' has left, and {1} may lack {2} "
-                            + Plural.Form(notSent, "message that was", "messages that were") + " not sent to it",
+                        "Flood '{0}' has left, and {1} may lack {2} messages that were not sent to it",
                         flood.Name, peer, notSent);
                 else if (outcome != FlushOutcome.Taken)
                     _log.Warning(
