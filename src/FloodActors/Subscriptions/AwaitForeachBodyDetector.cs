@@ -12,10 +12,15 @@ namespace FloodActors.Subscriptions;
 /// </remarks>
 internal sealed class AwaitForeachBodyDetector
 {
+    /// <summary>Bounds the markers of a caller that creates many enumerables without enumerating them.</summary>
+    private const int MaxCreatorMarks = 16;
+
     private static readonly AsyncLocal<IterationMarker?> Marks = new();
 
     private volatile IterationMarker? _body; // the iteration whose body is running
     private volatile bool _isRunning;
+    private volatile bool _hasEnded;
+    private int _isClaimed;
     private volatile bool _isBodyVisible; // true once the loop body is known to inherit the iteration's marker
 
     /// <summary>
@@ -36,14 +41,18 @@ internal sealed class AwaitForeachBodyDetector
         return by;
     }
 
+    /// <summary>Marks the caller as the code that created this loop's enumerable.</summary>
+    public void MarkCreator() => MarkCaller(isCreator: true);
+
     /// <summary>
-    /// Sets this loop's <c>AsyncLocal</c> marker for the caller, and keeps the markers of any enclosing loops.
+    /// Reserves this detector for one enumeration, until <see cref="End"/>. Returns false if another enumeration is
+    /// using it.
     /// </summary>
-    public IterationMarker MarkCaller()
+    public bool TryClaim()
     {
-        var outer = Marks.Value;
-        while (outer is { IsInBody: false }) outer = outer.Outer;
-        return Marks.Value = new IterationMarker(this, outer);
+        if (Interlocked.Exchange(ref _isClaimed, 1) != 0) return false;
+        (_hasEnded, _isBodyVisible) = (false, false);
+        return true;
     }
 
     /// <summary>
@@ -52,21 +61,42 @@ internal sealed class AwaitForeachBodyDetector
     public IterationMarker BeginIteration()
     {
         (_body, _isRunning) = (null, true);
-        return MarkCaller();
+        return MarkCaller(isCreator: false);
     }
 
     /// <summary>Records that the <c>await foreach</c> loop has received an item and is about to run its body.</summary>
     public void EnterBody(IterationMarker iteration) => _body = iteration;
 
     /// <summary>Records that the loop has ended.</summary>
-    public void End() => (_body, _isRunning) = (null, false);
+    public void End()
+    {
+        (_body, _isRunning, _hasEnded) = (null, false, true);
+        Volatile.Write(ref _isClaimed, 0);
+    }
+
+    /// <summary>
+    /// Sets this loop's <c>AsyncLocal</c> marker for the caller. Keeps the markers of enclosing loops, and of
+    /// enumerables that the caller has created but not finished.
+    /// </summary>
+    private IterationMarker MarkCaller(bool isCreator)
+    {
+        var outer = Marks.Value;
+        while (outer is { IsInBody: false }
+            && outer is not { IsCreator: true, Loop._hasEnded: false, Depth: < MaxCreatorMarks }) outer = outer.Outer;
+        return Marks.Value = new IterationMarker(this, outer, isCreator);
+    }
 
     /// <summary>
     /// The <c>AsyncLocal</c> value that identifies one iteration of a subscriber's <c>await foreach</c> loop. It refers
     /// to the value of the enclosing loop, if there is one.
     /// </summary>
-    internal sealed class IterationMarker(AwaitForeachBodyDetector loop, IterationMarker? outer)
+    internal sealed class IterationMarker(AwaitForeachBodyDetector loop, IterationMarker? outer, bool isCreator)
     {
+        /// <summary>True if the marker identifies the creator of the enumerable instead of an iteration.</summary>
+        public bool IsCreator => isCreator;
+
+        public int Depth { get; } = (outer?.Depth ?? 0) + 1;
+
         public AwaitForeachBodyDetector Loop => loop;
 
         public IterationMarker? Outer => outer;

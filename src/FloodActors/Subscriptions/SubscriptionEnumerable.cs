@@ -7,7 +7,7 @@ namespace FloodActors.Subscriptions;
 internal sealed class SubscriptionEnumerable<T> : IAsyncEnumerable<T>
 {
     private readonly Func<SubscriptionStartPoint?, IAsyncEnumerable<T>> _subscribe;
-    private readonly AwaitForeachBodyDetector? _firstLoop; // null if appends never wait for subscribers
+    private readonly AwaitForeachBodyDetector? _loop; // null if appends never wait for subscribers
     private SubscriptionStartPoint? _start;
 
     /// <param name="subscribe">
@@ -20,16 +20,16 @@ internal sealed class SubscriptionEnumerable<T> : IAsyncEnumerable<T>
         bool hasBackpressure)
     {
         (_subscribe, _start) = (subscribe, start);
-        if (hasBackpressure) (_firstLoop = new AwaitForeachBodyDetector()).MarkCaller();
+        if (hasBackpressure) (_loop = new AwaitForeachBodyDetector()).MarkCreator();
     }
 
     public IAsyncEnumerator<T> GetAsyncEnumerator(CancellationToken cancellationToken = default)
     {
         var start = Interlocked.Exchange(ref _start, null);
         var items = _subscribe(start).GetAsyncEnumerator(cancellationToken);
-        return _firstLoop is null
+        return _loop is null
             ? items
-            : new IterationTrackingEnumerator(items, start is null ? new AwaitForeachBodyDetector() : _firstLoop);
+            : new IterationTrackingEnumerator(items, _loop.TryClaim() ? _loop : new AwaitForeachBodyDetector());
     }
 
     private sealed class IterationTrackingEnumerator(

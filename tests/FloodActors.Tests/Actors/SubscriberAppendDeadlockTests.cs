@@ -80,12 +80,24 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
         Assert.Equal(0, _skipped);
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task Await_foreach_over_EventsAsync_that_awaits_its_own_appends_does_not_deadlock(bool usesOperator)
+    public enum LoopKind
+    {
+        Direct,
+        BehindOperator,
+        BehindOperatorAfterCreatingAnotherEnumerable,
+        BehindOperatorOnSecondEnumeration,
+    }
+
+    [Theory, InlineData(LoopKind.Direct), InlineData(LoopKind.BehindOperator)]
+    [InlineData(LoopKind.BehindOperatorAfterCreatingAnotherEnumerable)]
+    [InlineData(LoopKind.BehindOperatorOnSecondEnumeration)]
+    public async Task Await_foreach_over_EventsAsync_that_awaits_its_own_appends_does_not_deadlock(LoopKind kind)
     {
         var answers = new SuccessfulAppendCountdown(Questions);
         var blocked = WhenAppendsAreBlocked();
         var loop = LoopAsync();
+        await Eventually.HoldsAsync(
+            () => _flood.Inspect(node => node.State.Subscribers.Needs.Any()), "the loop has subscribed");
         await AskAll();
         await answers.All.Soon();
         await loop.Soon();
@@ -94,7 +106,10 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
         async Task LoopAsync()
         {
             var (events, count) = (_flood.EventsAsync(), 0);
-            if (usesOperator) events = events.Where(floodEvent => floodEvent is MessageAppended or SubscriberLagged);
+            if (kind == LoopKind.BehindOperatorAfterCreatingAnotherEnumerable) _ = _flood.EventsAsync();
+            if (kind == LoopKind.BehindOperatorOnSecondEnumeration) await events.GetAsyncEnumerator().DisposeAsync();
+            if (kind != LoopKind.Direct)
+                events = events.Where(floodEvent => floodEvent is MessageAppended or SubscriberLagged);
             await foreach (var floodEvent in events)
             {
                 if (floodEvent is SubscriberLagged lagged) OnLag(null, lagged.Skipped);
