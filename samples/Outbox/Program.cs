@@ -17,7 +17,8 @@ if (args is ["shop", var database, var store])
         """);
     var flood = Flood.Start(system, configure: settings => settings with
     {
-        NodeName = "shop", StorePath = store,
+        // This rule makes equal orders separate messages, so only an idempotent append prevents a duplicate.
+        NodeName = "shop", StorePath = store, Topics = ["orders: may-repeat"],
     });
     await new Shop(database, flood).RunAsync(OrderCount);
     await flood.LeaveAsync();
