@@ -47,6 +47,32 @@ public sealed class LossNoticeRegressionTests
     }
 
     [Fact]
+    public void Message_that_retention_deletes_just_after_a_restart_with_a_lower_capacity_is_reported_as_missed()
+    {
+        // Node 0 appends while it is cut off. After the restart, its first write deletes the message that it does not
+        // load. The seeds vary the order of that write and the store's reads.
+        var settings = new FloodSettings { Capacity = 3, PeerGrace = S(1) };
+        for (ulong seed = 1; seed <= 10; seed++)
+        {
+            var notified = Run(new SimulationOptions
+            {
+                Seed = seed,
+                Topology = Topology.Line(2),
+                Settings = settings,
+                Disks = new HashSet<int> { 0 },
+                DiskKeeps = 0,
+                Appends = [.. Enumerable.Range(0, 3).Select(i => new SimulatedAppend(S(3), 0, 9, i))],
+                Faults =
+                [
+                    new UnlinkFault(S(2), S(6), 0, 1),
+                    new CrashFault(S(5), S(1), 0, Restarts: true) { Then = settings with { Capacity = 2 } },
+                ],
+            });
+            Assert.Contains(1, notified);
+        }
+    }
+
+    [Fact]
     public void Later_message_without_a_number_does_not_hide_the_loss_of_an_earlier_one()
     {
         // Node 2 drops the first message of node 1 while node 3 is disconnected. Just after node 3 has found the hole,

@@ -264,7 +264,7 @@ public sealed class SqliteStoreTests : StoreTestBase
     }
 
     [Fact]
-    public void Load_discards_the_version_vector_snapshot_if_the_messages_after_it_are_damaged()
+    public void Load_reports_damaged_messages_after_the_version_vector_snapshot_and_keeps_the_snapshot()
     {
         var messages = new SampleData(13).Messages(0, 2 * MessageGroupWriter.MaxCount);
         using var disk = Open();
@@ -275,7 +275,20 @@ public sealed class SqliteStoreTests : StoreTestBase
         var loaded = disk.Load();
 
         MessageEqualityAssert.Messages(messages[^100..], loaded.Recent);
-        Assert.Equal(0, loaded.Progress?.Length);
+        Assert.Equal(SnapshotAt(0), loaded.Progress);
+        Assert.Contains("position 0 are damaged", loaded.CountFailure);
+    }
+
+    [Fact]
+    public void Load_keeps_a_version_vector_snapshot_whose_position_is_damaged()
+    {
+        using var disk = Open();
+        disk.Write(new WriteBatch { Messages = new SampleData(14).Messages(0, 300), Progress = SnapshotAt(-1L << 60) });
+
+        var loaded = disk.Load();
+
+        Assert.Equal(SnapshotAt(-1L << 60), loaded.Progress);
+        Assert.Empty(loaded.UnloadedSinceProgress);
     }
 
     private static byte[] SnapshotAt(long position)

@@ -81,9 +81,10 @@ internal sealed partial class GapDetector
     {
         if (stored.Progress is not { Length: >= SnapshotHeader } bytes) return stored;
         var (from, before) = (BinaryPrimitives.ReadInt64BigEndian(bytes), stored.Next - stored.Recent.Count);
-        // An earlier release has used the store for a long time, and does not update the snapshot.
-        if (from < before - SettingsTable.MaxCapacity) return stored with { Progress = null };
+        // The snapshot is damaged, or an earlier release that does not update it has used the store for a long time.
+        if (from < Math.Max(0, before - SettingsTable.MaxCapacity)) return stored;
         Dictionary<ulong, long> counts = [];
+        string? failure = null;
         try
         {
             while (from < before)
@@ -94,12 +95,11 @@ internal sealed partial class GapDetector
                 from = page.Next > from ? page.Next : before;
             }
         }
-        catch (StoreIOException)
+        catch (StoreIOException e)
         {
-            // Damaged messages must not prevent the start. Restore treats an empty snapshot as a possible loss.
-            return stored with { Progress = [] };
+            failure = e.Message; // damaged messages must not prevent the start
         }
-        return stored with { UnloadedSinceProgress = counts };
+        return stored with { UnloadedSinceProgress = counts, CountFailure = failure };
     }
 
     /// <summary>

@@ -77,6 +77,9 @@ internal sealed record RecoveredState(ulong Log, StoreExtentAndSize State, long 
     /// <see cref="Recent"/>. Such messages exist if <c>flood.capacity</c> was lowered.
     /// </summary>
     public IReadOnlyDictionary<ulong, long> UnloadedSinceProgress { get; init; } = new Dictionary<ulong, long>();
+
+    /// <summary>The read error that left <see cref="UnloadedSinceProgress"/> incomplete, or null.</summary>
+    public string? CountFailure { get; init; }
 }
 
 /// <summary>The changes since the last write to the store, which the store applies atomically.</summary>

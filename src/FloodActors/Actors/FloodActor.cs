@@ -65,6 +65,8 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             _log.Info(
                 "The store {0} has {1} messages and {2} keys", Path.GetFullPath(shared.Settings.StorePath),
                 stored.State.CountBefore(stored.Next), stored.Keys.Count);
+            if (stored.CountFailure is { } failure)
+                _log.Warning("Cannot read the log from the store, so loss notices may be inaccurate: {0}", failure);
         }
         if (setup.TransportFrame < shared.Settings.MaxFrame)
         {
