@@ -21,6 +21,14 @@ public sealed class EverydayWorkloadTests
         Assert.All(world.Alive, node => Assert.Equal(0, node.Node.State.Counters.Ignored));
     }
 
+    [Fact]
+    public void Handler_append_that_equals_an_earlier_queued_append_is_processed_in_its_turn()
+    {
+        var options = RandomSchedule.Create(88000058986);
+        Assert.True(options.Appends.Count(append => append is { IsByHandler: true, Node: 0, Content: 1 }) > 1);
+        Run(options);
+    }
+
     [Theory, InlineData(1), InlineData(30)]
     public void Many_nodes_dialling_at_once_all_connect_without_warnings(int latency)
     {

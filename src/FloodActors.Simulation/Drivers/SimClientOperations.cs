@@ -59,9 +59,14 @@ internal sealed class SimClientOperations(SimWorld world)
         };
         var rejection = node.Queue.TryAdd(request, out var mustWake);
         if (mustWake) WakeNode(node);
-        if (rejection is null)
+        if (rejection is null && then is not null)
         {
-            (then is null ? node.Record.Pending : node.Record.PendingOfHandlers).Enqueue(append);
+            node.Record.PendingOfHandlers.Enqueue((append, node.Record.QueuedCount));
+        }
+        else if (rejection is null)
+        {
+            node.Record.Pending.Enqueue(append);
+            node.Record.QueuedCount++;
         }
         else
         {

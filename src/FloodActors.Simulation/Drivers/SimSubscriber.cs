@@ -142,7 +142,11 @@ internal sealed class OracleReportingSeenSet(SeenSet seen, SimNode node) : SeenS
         (ForgottenOrigins, LastForgotten) = (seen.ForgottenOrigins, seen.LastForgotten);
         // A message that did not come from a peer is a local append.
         if (bringer == NoSender)
-            node.Record.DedupResults.Enqueue(node.Record.LastDedupResult = (id, result == DeduplicationResult.New));
+        {
+            var isNew = result == DeduplicationResult.New;
+            node.Record.LastDedupResult = (id, isNew);
+            node.Record.DedupResults.Enqueue((id, isNew, node.Node.AppendProcessor.AreHeld));
+        }
         return result;
     }
 

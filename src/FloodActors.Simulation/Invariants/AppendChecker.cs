@@ -68,15 +68,19 @@ internal sealed class AppendChecker(SimWorld world, Oracle oracle) : InvariantCh
     }
 
     /// <summary>
-    /// Dequeues the append that the node processed next. This is normally the oldest pending append. An append from a
-    /// subscriber's handler may overtake it, and is recognized by its message id.
+    /// Dequeues the append that the node processed next. This is the oldest pending append, unless backpressure blocked
+    /// that append. Only an append from a subscriber's handler may then overtake it.
     /// </summary>
-    private bool TryTakePending(ExpectedNodeState record, [NotNullWhen(true)] out SimulatedAppend? append)
+    private static bool TryTakePending(ExpectedNodeState record, [NotNullWhen(true)] out SimulatedAppend? append)
     {
-        var isFromHandler = record.PendingOfHandlers.TryPeek(out append)
-            && (record.Pending.Count == 0
-                || (record.DedupResults.TryPeek(out var sorted) && World.Users.IdOf(append) == sorted.Id));
-        return (isFromHandler ? record.PendingOfHandlers : record.Pending).TryDequeue(out append);
+        if (record.PendingOfHandlers.TryPeek(out var ofHandler)
+            && (ofHandler.QueuedBefore <= record.QueuedCount - record.Pending.Count
+                || (record.DedupResults.TryPeek(out var result) && result.WasBlocked)))
+        {
+            append = record.PendingOfHandlers.Dequeue().Append;
+            return true;
+        }
+        return record.Pending.TryDequeue(out append);
     }
 
     private void OnAppended(SimNode node, in MessageId id, SimulatedAppend append, bool isNew)

@@ -293,14 +293,21 @@ internal sealed class ExpectedNodeState(SimNode node) : ReceivedMessagesModel(no
 
     /// <summary>
     /// Whether each local append was new or a duplicate, for appends that the checkers have not examined yet.
+    /// <c>WasBlocked</c> is true if backpressure was blocking the node's oldest append at that moment.
     /// </summary>
-    public Queue<(MessageId Id, bool IsNew)> DedupResults { get; } = [];
+    public Queue<(MessageId Id, bool IsNew, bool WasBlocked)> DedupResults { get; } = [];
 
     /// <summary>The deduplication result of the latest local append.</summary>
     public (MessageId Id, bool IsNew) LastDedupResult { get; set; }
 
-    /// <summary>Unprocessed appends that a subscriber's handler awaits. They may overtake other appends.</summary>
-    public Queue<SimulatedAppend> PendingOfHandlers { get; } = [];
+    /// <summary>
+    /// Unprocessed appends that a subscriber's handler awaits, each with the <see cref="QueuedCount"/> at the time of
+    /// the append. They may overtake blocked appends.
+    /// </summary>
+    public Queue<(SimulatedAppend Append, long QueuedBefore)> PendingOfHandlers { get; } = [];
+
+    /// <summary>The number of appends that were ever added to <see cref="Pending"/>.</summary>
+    public long QueuedCount { get; set; }
 
     /// <summary>Queued appends that the node has not processed yet.</summary>
     public Queue<SimulatedAppend> Pending { get; } = [];
