@@ -125,7 +125,7 @@ public sealed partial class RestartTests : IDisposable
         await node.Leave();
         Sql(node, "UPDATE messages SET ids = x'00'"); // not detected until the log is read
 
-        var refused = Assert.Throws<FloodConfigurationException>(() => node.Start());
+        var refused = Assert.Throws<FloodConfigurationException>(node.Start);
 
         Assert.StartsWith($"{node.File} is damaged", refused.Message, StringComparison.Ordinal);
         File.Delete(node.File);

@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
-using FloodActors.Tests;
 using Microsoft.Data.Sqlite;
 
 namespace FloodActors.Store.Tests;
@@ -27,7 +26,7 @@ internal sealed class RestartableNode(string name, string folder, Func<FloodSett
 
     public string Address => ((ExtendedActorSystem)_system!).Provider.DefaultAddress.ToString();
 
-    public void Start(TimeSpan? wallClockSkew = null)
+    public void Start()
     {
         _system = ActorSystem.Create("store", ConfigurationFactory.ParseString(
             """
@@ -35,9 +34,7 @@ internal sealed class RestartableNode(string name, string folder, Func<FloodSett
               loglevel = WARNING, actor.provider = remote
               remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }
             }
-            """).WithFallback(wallClockSkew is null ? "" : SteppingScheduler.Hocon)
-            .WithFallback(FloodRemoting.Config()));
-        if (wallClockSkew is { } skew) SteppingScheduler.Step(_system, skew);
+            """).WithFallback(FloodRemoting.Config()));
         // Subscribe here, because the actor's constructor may run after the node has logged its first lines.
         var collector = _system.ActorOf(Props.Create(() => new WarningLogCollectorActor(Log)));
         _system.EventStream.Subscribe(collector, typeof(Warning));
