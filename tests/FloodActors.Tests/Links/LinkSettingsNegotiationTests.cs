@@ -123,11 +123,12 @@ public sealed class LinkSettingsNegotiationTests
     {
         // Count the events, because TestNode.Received would decode every text at every poll.
         await Eventually.Holds(
-            () => a.Events.OfType<MessageReceived>().Count() >= texts.B.Count
-                && b.Events.OfType<MessageReceived>().Count() >= texts.A.Count,
-            "all messages arrive");
+            () => TextCount(a) >= texts.B.Count && TextCount(b) >= texts.A.Count, "all messages arrive");
         Assert.Equal(texts.B, a.Received);
         Assert.Equal(texts.A, b.Received);
         Assert.DoesNotContain(a.Events.Concat(b.Events), e => e is PeerDisconnected or PeerLagged);
+
+        static int TextCount(TestNode node) =>
+            node.Events.OfType<MessageReceived>().Count(e => e.Message.Kind == PayloadKind.Text);
     }
 }
