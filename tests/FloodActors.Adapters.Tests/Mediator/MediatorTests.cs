@@ -147,17 +147,21 @@ public sealed class MediatorTests(TwoMemberClusterFixture members) : IClassFixtu
     [Fact]
     public async Task Send_groups_and_GetTopics_work_through_Akkas_mediator()
     {
-        var worker = new RecordingSubscriber(members.B, "worker");
-        _b.Tell(new Put(worker.Ref));
-        var member = await RecordingSubscriber.SubscribeAsync(members.B, "jobs", "group");
-        await RecordingSubscriber.SubscribeAsync(members.B, "registered-last");
+        // Akka's mediator can throw when it publishes to groups while its registry has a removed entry. Other tests
+        // leave such entries in the shared cluster.
+        await using var cluster = new TestCluster();
+        var (publisher, receiver) = (await cluster.AddAsync(), await cluster.AddAsync());
+        var a = FloodPubSub.Get(publisher).Mediator;
+        FloodPubSub.Get(receiver).Mediator.Tell(new Put(new RecordingSubscriber(receiver, "worker").Ref));
+        var member = await RecordingSubscriber.SubscribeAsync(receiver, "jobs", "group");
+        await RecordingSubscriber.SubscribeAsync(receiver, "registered-last");
         await Eventually.HoldsAsync(
-            async () => (await _a.Ask<CurrentTopics>(GetTopics.Instance, Timeout)).Topics.Contains("registered-last"),
+            async () => (await a.Ask<CurrentTopics>(GetTopics.Instance, Timeout)).Topics.Contains("registered-last"),
             "the registry has propagated");
 
-        Assert.Equal("pong", await _a.Ask<string>(new Send("/user/worker", "ping"), Timeout));
-        _a.Tell(new Publish("jobs", "not for groups"));
-        _a.Tell(new Publish("jobs", "job", sendOneMessageToEachGroup: true));
+        Assert.Equal("pong", await a.Ask<string>(new Send("/user/worker", "ping"), Timeout));
+        a.Tell(new Publish("jobs", "not for groups"));
+        a.Tell(new Publish("jobs", "job", sendOneMessageToEachGroup: true));
         await member.ExpectAsync("job");
     }
 

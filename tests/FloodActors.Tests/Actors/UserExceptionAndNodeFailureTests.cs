@@ -39,7 +39,7 @@ public sealed class UserExceptionAndNodeFailureTests
 
         var error = Assert.IsType<Error>(errors.Receive(Eventually.DefaultTimeout));
         Assert.Contains("metrics or activities", error.ToString(), StringComparison.Ordinal);
-        Assert.Throws<TimeoutException>(() => errors.Receive(TimeSpan.Zero));
+        errors.AssertEmpty();
     }
 
     [Fact]

@@ -22,7 +22,7 @@ public sealed class ArbitraryObjectRejectionTests
         // The connection is ordered, so the object has been rejected by the time this message arrives.
         await other.Flood.AppendAsync("flooded");
         await Eventually.Holds(() => guarded.Received.Contains("flooded"), "the hardened node has the message");
-        Assert.Throws<TimeoutException>(() => guardedInbox.Receive(TimeSpan.Zero));
+        guardedInbox.AssertEmpty();
 
         static void Send(TestNode from, TestNode to, Inbox inbox)
         {

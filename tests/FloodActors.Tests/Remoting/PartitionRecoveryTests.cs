@@ -133,7 +133,7 @@ public class PartitionRecoveryTests
             Assert.Equal(new Connected("there"), await here.Flood.ConnectAsync(there.Address).Soon());
             await there.Flood.WhenConnected();
         }
-        Assert.Throws<TimeoutException>(() => warnings.Receive(TimeSpan.Zero));
+        warnings.AssertEmpty();
     }
 
     /// <summary>Asserts that each of the other nodes is linked and acknowledges a new message.</summary>
