@@ -9,8 +9,6 @@ internal static class Plural
     public static string Count(long count, string noun) =>
         string.Create(CultureInfo.InvariantCulture, $"{count} {Form(count, noun, noun + "s")}");
 
-    /// <summary>
-    /// Chooses the wording for a count. Log templates use this method, so that the count remains a numeric argument.
-    /// </summary>
+    /// <summary>Chooses the singular or the plural wording for a count.</summary>
     public static string Form(long count, string singular, string plural) => count == 1 ? singular : plural;
 }

@@ -40,7 +40,7 @@ internal sealed class RejectedInputLines(string path)
             if (_count > 0)
                 throw new HostException(
                     _exitCode,
-                    $"--file {path}: {(_count == 1 ? "1 line was" : $"{_count} lines were")} skipped, and all others "
-                        + $"were sent.");
+                    $"--file {path}: {Plural.Count(_count, "line")} {Plural.Form(_count, "was", "were")} skipped, and "
+                        + "all others were sent.");
     }
 }
