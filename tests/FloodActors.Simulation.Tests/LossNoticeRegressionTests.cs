@@ -9,8 +9,8 @@ public sealed class LossNoticeRegressionTests
     [Fact]
     public void Stored_message_from_before_the_start_of_a_node_is_not_reported_as_missed_after_it_arrived()
     {
-        // Nodes 1 and 2 finish their startup with each other. Node 0 then sends the first message from its store,
-        // without a number, and the second from memory.
+        // Nodes 1 and 2 finish starting up with each other. Node 0 then sends the first message from the store,
+        // without a sequence number, and the second message from memory.
         var notified = Run(new SimulationOptions
         {
             Topology = Topology.Complete(3),
@@ -31,7 +31,7 @@ public sealed class LossNoticeRegressionTests
     public void Node_that_restarts_with_a_lower_capacity_counts_the_stored_messages_that_it_does_not_load(
         MessageIdMode mode)
     {
-        // Node 1 has dropped most messages, so it announces gaps when node 0 returns.
+        // Node 1 has dropped most messages, and therefore announces gaps when node 0 returns.
         var settings = new FloodSettings { MessageId = mode, Capacity = 50 };
         var notified = Run(new SimulationOptions
         {
@@ -49,8 +49,8 @@ public sealed class LossNoticeRegressionTests
     [Fact]
     public void Message_that_retention_deletes_just_after_a_restart_with_a_lower_capacity_is_reported_as_missed()
     {
-        // Node 0 appends while it is cut off. After the restart, its first write deletes the message that it does not
-        // load. The seeds vary the order of that write and the store's reads.
+        // Node 0 appends three messages while disconnected, and loads only two after the restart. The first store write
+        // then deletes the oldest message. The seeds vary the order of that write and the store's reads.
         var settings = new FloodSettings { Capacity = 3, PeerGrace = S(1) };
         for (ulong seed = 1; seed <= 10; seed++)
         {
@@ -109,15 +109,15 @@ public sealed class LossNoticeRegressionTests
     }
 
     [Theory]
-    [InlineData(77400000578)] // a message waits in a link's send queue, which must count towards its age
-    [InlineData(77400026670)] // an unnumbered message from before the start follows one whose age is too low
+    [InlineData(77400000578)] // time in a link's send queue must count towards a message's age
+    [InlineData(77400026670)] // an unnumbered message from before the start follows a message with too low an age
     [InlineData(77500001546)] // an equal value on another link overtakes an announced gap
-    [InlineData(77400005856)] // an unnumbered message that looks new is followed by one from before the start
-    [InlineData(77400010942)] // a node restarts before it learns the numbers of messages that it has stored
+    [InlineData(77400005856)] // an unnumbered message that looks new precedes a message from before the start
+    [InlineData(77400010942)] // a node restarts before learning the sequence numbers of stored messages
     [InlineData(77700026882)] // numbered duplicates of only the first few unnumbered messages arrive
-    [InlineData(77900074390)] // a restarted relay sends a stored message before an earlier one that it has recovered
+    [InlineData(77900074390)] // a restarted relay sends a stored message before an earlier, recovered message
     [InlineData(83000037810)] // the message after a loss is unnumbered on the relays, and numbered further on
-    [InlineData(87000013844)] // a store deletes a message just after its node has restarted with a lower capacity
+    [InlineData(87000013844)] // retention deletes a message just after a restart with a lower capacity
     [InlineData(84000041812)] // a message that was reported as missed arrives unnumbered while another hole is open
     public void Random_schedule_that_depends_on_exact_timing_keeps_the_guarantees(ulong seed) =>
         Run(RandomSchedule.Create(seed));
@@ -125,8 +125,8 @@ public sealed class LossNoticeRegressionTests
     [Fact]
     public void Version_vector_that_covers_only_unnumbered_history_does_not_make_later_messages_look_missed()
     {
-        // Node 2 starts with an empty store. It receives old and new messages without numbers from node 1, whose first
-        // version vector covers only the old ones.
+        // Node 2 starts with an empty store, and receives old and new messages without sequence numbers from node 1.
+        // The first version vector of node 1 covers only the old messages.
         var options = RandomSchedule.Create(80000004860, Weather.Rough);
         Assert.Contains(options.Faults, fault => fault is LostDiskFault { Node: 2 });
         Run(options);

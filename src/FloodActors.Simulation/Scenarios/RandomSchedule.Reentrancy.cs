@@ -5,8 +5,8 @@ public static partial class RandomSchedule
 {
     private static SimulationOptions WithReentrantAppends(SimulationOptions options, SeededRandom random)
     {
-        // Appends from subscribers' handlers may overtake other appends. The invariant checkers can tell the appends
-        // apart only if message ids are content hashes.
+        // Appends from subscribers' handlers may overtake other appends. Content ids let the invariant checkers verify
+        // the order of all appends, including duplicates.
         if (options.Settings.MessageId != MessageIdMode.Content || options.GoodFrom is not null
             || options.RejectsOneIn.Count + options.RefusesOneIn.Count > 0 || random.Chance(0.7)) return options;
         var nodes = Enumerable.Range(0, options.Topology.Nodes).Where(_ => random.Chance(0.5)).ToHashSet();
