@@ -29,7 +29,7 @@ internal sealed class DurabilityCoordinator
         var refused = new RecentMessageIdSet();
         Checkpoints = new ReplicationCheckpoints(settings, storedLog, log, call, state.Retention);
         Local = new LocalDurabilityTracker(log, state.Keys, seen, refused, call);
-        Replicas = new ReplicaAckTracker(call);
+        Replicas = new ReplicaAckTracker(call, state.Deadlines);
         WriteBuffer = new StoreWriteBuffer(
             storedLog, log, state.Keys, seen, Checkpoints, state.Subscribers.Durable, state.Gaps);
         if (stored is null) return;
@@ -63,10 +63,14 @@ internal sealed class DurabilityCoordinator
         Checkpoints.Begin(peer, peer.Outbox.Durability is null ? 0 : peerLog, reportedDeleted);
     }
 
-    /// <summary>Periodically tells each peer the log position from which it can resume after a reconnect.</summary>
+    /// <summary>
+    /// Periodically tells each peer the log position from which it can resume after a reconnect, and checks for appends
+    /// that their replicas delay.
+    /// </summary>
     public void Tick()
     {
         foreach (var peer in _state.Peers) Checkpoints.SendIfDue(peer);
+        Replicas.Tick();
     }
 
     /// <summary>Returns store statistics, or null if the node has no store.</summary>

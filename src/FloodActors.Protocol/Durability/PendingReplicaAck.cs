@@ -3,7 +3,10 @@ namespace FloodActors.Durability;
 /// <summary>A message whose append is waiting for peers to acknowledge that they have stored it.</summary>
 internal sealed class PendingReplicaAck(MessageId id, long position, long keyChange)
 {
-    private readonly Dictionary<ulong, bool> _replicas = [];
+    // The first answers are stored in the object, because most appends wait for only one or two peers.
+    private (ulong Log, bool HasMessage) _first;
+    private (ulong Log, bool HasMessage) _second;
+    private Dictionary<ulong, bool>? _others;
 
     public MessageId Id { get; } = id;
 
@@ -25,6 +28,12 @@ internal sealed class PendingReplicaAck(MessageId id, long position, long keyCha
     /// <summary>True if the append was a duplicate, in which case the original may be anywhere in the log.</summary>
     public required bool IsDuplicate { get; init; }
 
+    /// <summary>The number of peers that must store the message.</summary>
+    public required int RequiredReplicas { get; init; }
+
+    /// <summary>The monotonic time from which all peers are asked. See <see cref="ReplicaSelector"/>.</summary>
+    public required long OverdueAt { get; init; }
+
     /// <summary>A serial number, assigned when the append starts to wait.</summary>
     public long Number { get; set; }
 
@@ -32,14 +41,23 @@ internal sealed class PendingReplicaAck(MessageId id, long position, long keyCha
     public bool IsCompleted { get; set; }
 
     /// <summary>The number of peers that have stored the message.</summary>
-    public int ReplicaCount => _replicas.Values.Count(has => has);
+    public int ReplicaCount { get; private set; }
 
     /// <summary>
-    /// Whether a peer, identified by the id of its stored log, has the message on disk; null if unknown.
+    /// Whether a peer, identified by the nonzero id of its stored log, has the message on disk; null if unknown.
     /// </summary>
     public bool? this[ulong log]
     {
-        get => _replicas.TryGetValue(log, out var has) ? has : null;
-        set => _replicas[log] = value == true;
+        get => _first.Log == log ? _first.HasMessage
+            : _second.Log == log ? _second.HasMessage
+            : _others is not null && _others.TryGetValue(log, out var has) ? has : null;
+        set
+        {
+            var has = value == true;
+            ReplicaCount += (has ? 1 : 0) - (this[log] == true ? 1 : 0);
+            if (_first.Log == 0 || _first.Log == log) _first = (log, has);
+            else if (_second.Log == 0 || _second.Log == log) _second = (log, has);
+            else (_others ??= [])[log] = has;
+        }
     }
 }

@@ -1,19 +1,25 @@
 using FloodActors.Log;
 using FloodActors.Peers;
+using FloodActors.Scheduling;
 using FloodActors.Wire;
 
 namespace FloodActors.Durability;
 
 /// <summary>
-/// Tracks which peers have stored the messages that appends wait for. After such messages are sent to a peer, a
-/// <c>Sync</c> request follows. Each link has at most one request outstanding, and the next request batches the
-/// messages sent in the meantime.
+/// Tracks which peers have stored the messages that appends wait for. After such messages are sent to a peer that the
+/// <see cref="ReplicaSelector"/> has chosen, a <c>Sync</c> request follows. Each link has at most one request
+/// outstanding, and the next request batches the messages sent in the meantime.
 /// </summary>
-internal sealed class ReplicaAckTracker(SharedNodeContext call)
+internal sealed class ReplicaAckTracker
 {
+    private readonly SharedNodeContext _call;
+    private readonly ReplicaSelector _selector;
     private readonly List<PendingReplicaAck> _awaited = []; // ordered by Number
     private long _last;
     private ulong _requestNumber;
+
+    public ReplicaAckTracker(SharedNodeContext call, DeadlineRegistry deadlines) =>
+        (_call, _selector) = (call, new ReplicaSelector(_awaited, call, deadlines));
 
     /// <summary>The number of responses from peers to requests to confirm that messages are on disk.</summary>
     public long ResponseCount { get; private set; }
@@ -22,14 +28,17 @@ internal sealed class ReplicaAckTracker(SharedNodeContext call)
     {
         message.Number = ++_last;
         _awaited.Add(message);
-        call.PendingWork |= PendingWork.RequestReplicaAcks;
+        _selector.OnAwaiting(message);
+        _call.PendingWork |= PendingWork.RequestReplicaAcks;
     }
+
+    public void Tick() => _selector.Tick();
 
     /// <summary>Removes the messages that no append waits for.</summary>
     public void RemoveCompleted()
     {
         _awaited.RemoveAll(static message => message.IsCompleted);
-        if (_awaited.Count == 0) call.PendingWork &= ~PendingWork.RequestReplicaAcks;
+        if (_awaited.Count == 0) _call.PendingWork &= ~PendingWork.RequestReplicaAcks;
     }
 
     /// <summary>
@@ -38,7 +47,8 @@ internal sealed class ReplicaAckTracker(SharedNodeContext call)
     /// </summary>
     public void AddSyncRequest(LinkDurabilityRecordHandler exchange, List<LinkRecord> into)
     {
-        if (exchange.PendingRequest is not null || _awaited.Count == 0 || _awaited[^1].Number <= exchange.RequestedUpTo)
+        if (exchange.PendingRequest is not null || _awaited.Count == 0 || _awaited[^1].Number <= exchange.RequestedUpTo
+            || !_selector.MayAsk(exchange))
             return;
         var (peer, messages) = (exchange.Peer, CollectUnrequested(exchange));
         if (messages.Count == 0) return;
@@ -59,6 +69,7 @@ internal sealed class ReplicaAckTracker(SharedNodeContext call)
         ResponseCount++;
         exchange.PendingRequest = null;
         var missing = DurabilityRequestCodec.IdsIn(response);
+        _selector.OnResponse(exchange, hasAll: missing.Count == 0 && number == asked.Number);
         if (peer.Capabilities.Has(LinkFeatures.DiskIds))
         {
             foreach (var message in asked.Messages) message[peer.LogId] = !missing.Contains(message.Id);

@@ -87,19 +87,20 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
     {
         var until = request.Until!.Value;
         var (log, keys) = (node.State.Log, node.State.Keys);
-        _nextTimeoutAt = Math.Min(_nextTimeoutAt, node.At.Now + (long)until.Within.TotalMilliseconds);
+        var (now, timeoutMs) = (node.At.Now, (long)until.Within.TotalMilliseconds);
+        _nextTimeoutAt = Math.Min(_nextTimeoutAt, now + timeoutMs);
         _mayComplete |= !appended.IsNew || node.State.StoredLog.HasFailed;
         var message = new PendingReplicaAck(appended.Id, log.Next, request.HasKey ? keys.Changes : 0)
         {
             Size = request.Body.Length, IsKeyed = request.HasKey, IsDuplicate = !appended.IsNew,
+            RequiredReplicas = until.Peers, OverdueAt = now + ReplicaSelector.WaitMsFor(timeoutMs),
         };
         if (until.Peers > 0)
         {
             node.Durability.Replicas.Await(message);
             if (request.HasKey) node.State.ExpediteKeys();
         }
-        _waiters.Add(new AppendAwaitingDurability(
-            request.Completion!, appended, message, until.Peers, node.At.Now + (long)until.Within.TotalMilliseconds));
+        _waiters.Add(new AppendAwaitingDurability(request.Completion!, appended, message, now + timeoutMs));
         node.State.Call.PendingWork |= PendingWork.Save;
     }
 
@@ -274,7 +275,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
         var isHere = safe.Position >= message.Position && safe.KeyChange >= message.KeyChange
             && (!message.IsDuplicate || node.Durability.Local.Has(message.Id));
         var peers = message.ReplicaCount;
-        var peersAwaitedUntil = peers >= waiter.Peers
+        var peersAwaitedUntil = peers >= message.RequiredReplicas
             ? long.MinValue : _expectedPeers?.ExpectsMoreUntil(peers, hasOtherNodes()) ?? long.MaxValue;
         var awaitsPeers = node.At.Now < peersAwaitedUntil;
         if ((!isHere || awaitsPeers) && !isOver)
@@ -292,8 +293,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
     /// <param name="Answer">The caller's completion.</param>
     /// <param name="Appended">The result, without its durability fields.</param>
     /// <param name="Message">The message to be stored.</param>
-    /// <param name="Peers">The number of peers that must have the message in their stores.</param>
     /// <param name="TimeoutAt">The timeout, in milliseconds of the monotonic clock.</param>
     private sealed record AppendAwaitingDurability(
-        ICompletion<AppendResult> Answer, Appended Appended, PendingReplicaAck Message, int Peers, long TimeoutAt);
+        ICompletion<AppendResult> Answer, Appended Appended, PendingReplicaAck Message, long TimeoutAt);
 }

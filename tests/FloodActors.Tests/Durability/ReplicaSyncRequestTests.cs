@@ -146,7 +146,8 @@ public sealed class ReplicaSyncRequestTests
         _node.Append(text);
         var message = new PendingReplicaAck(IdOf(text), _node.State.Log.Next, 0)
         {
-            Size = text.Length, IsKeyed = false, IsDuplicate = false,
+            Size = text.Length, IsKeyed = false, IsDuplicate = false, RequiredReplicas = 3,
+            OverdueAt = long.MaxValue,
         };
         _node.Durability.Replicas.Await(message);
         return message;

@@ -1,0 +1,65 @@
+using FloodActors.Log;
+using FloodActors.Scheduling;
+
+namespace FloodActors.Durability;
+
+/// <summary>
+/// Chooses the peers that are asked to confirm durable appends. Each request makes a peer sync its disk at once, so
+/// only as many peers are asked as the appends need. The others store the messages in their next regular write.
+/// </summary>
+/// <remarks>
+/// A selection begins by asking all peers, and keeps those that answer first. It is repeated every second, and as soon
+/// as a selected peer disconnects, lacks a message or delays an append.
+/// </remarks>
+/// <param name="awaited">The messages that appends wait for.</param>
+/// <param name="call">The node's clock.</param>
+/// <param name="deadlines">The node's timers.</param>
+internal sealed class ReplicaSelector(
+    IReadOnlyList<PendingReplicaAck> awaited, SharedNodeContext call, DeadlineRegistry deadlines)
+{
+    /// <summary>The longest time for which an append relies on the selected peers alone.</summary>
+    internal const long MaxWaitMs = 100;
+
+    internal const long SelectionIntervalMs = 1_000;
+
+    private readonly List<LinkDurabilityRecordHandler> _selected = [];
+    private readonly Deadline _nextCheck = deadlines.AddPrecise();
+    private long _selectionBeganAt;
+    private int _needed; // the most peers that an append has required since the selection began
+    private bool _isAppendOverdue;
+
+    /// <summary>Returns how long an append with this timeout relies on the selected peers alone.</summary>
+    public static long WaitMsFor(long timeoutMs) => Math.Min(MaxWaitMs, timeoutMs / 10);
+
+    public bool MayAsk(LinkDurabilityRecordHandler link) => _selected.Count < _needed || _isAppendOverdue
+        || _selected.Exists(static selected => selected.IsClosed) || _selected.Contains(link);
+
+    /// <summary>Called after a message has been added to the awaited messages.</summary>
+    public void OnAwaiting(PendingReplicaAck message)
+    {
+        if (call.Now - _selectionBeganAt >= SelectionIntervalMs)
+        {
+            _selected.Clear();
+            (_selectionBeganAt, _needed) = (call.Now, awaited.Max(static waiting => waiting.RequiredReplicas));
+        }
+        _needed = Math.Max(_needed, message.RequiredReplicas);
+        if (!_isAppendOverdue) _nextCheck.NoLaterThan(message.OverdueAt);
+    }
+
+    public void OnResponse(LinkDurabilityRecordHandler link, bool hasAll)
+    {
+        _selected.RemoveAll(static selected => selected.IsClosed);
+        if (!hasAll) _selected.Remove(link);
+        else if (_selected.Count < _needed && !_selected.Contains(link)) _selected.Add(link);
+    }
+
+    /// <summary>Starts a new selection if one of the waiting appends is overdue.</summary>
+    public void Tick()
+    {
+        if (call.Now < _nextCheck.At) return;
+        var overdueAt = awaited.Count > 0 ? awaited.Min(static message => message.OverdueAt) : DeadlineRegistry.Never;
+        _isAppendOverdue = overdueAt <= call.Now;
+        _nextCheck.At = _isAppendOverdue ? call.Now + MaxWaitMs : overdueAt;
+        if (_isAppendOverdue) _selected.Clear();
+    }
+}
