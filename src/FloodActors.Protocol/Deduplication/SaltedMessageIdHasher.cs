@@ -29,13 +29,17 @@ internal readonly struct SaltedMessageIdHasher(ulong salt)
         return x ^ (x >> 31);
     }
 
-    /// <summary>Adapts the hash for use in .NET dictionaries.</summary>
+    /// <summary>
+    /// Adapts the hash for use in .NET dictionaries. Like <see cref="MessageId.GetHashCode"/>, it keeps each block of
+    /// consecutive ids in adjacent buckets.
+    /// </summary>
     internal sealed class SaltedMessageIdComparer(ulong salt) : IEqualityComparer<MessageId>
     {
         private readonly SaltedMessageIdHasher _hash = new(salt);
 
         public bool Equals(MessageId x, MessageId y) => x == y;
 
-        public int GetHashCode(MessageId id) => (int)_hash.Of(id);
+        public int GetHashCode(MessageId id) =>
+            (int)(_hash.Of(new MessageId(id.High, id.Low / MessageId.HashBlock)) + (id.Low % MessageId.HashBlock));
     }
 }

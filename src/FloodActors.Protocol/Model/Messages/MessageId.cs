@@ -13,6 +13,9 @@ public readonly record struct MessageId(ulong High, ulong Low)
     /// <summary>Bytes an id takes on the wire.</summary>
     internal const int Size = 16;
 
+    /// <summary>The number of consecutive sequence numbers that have consecutive hash codes.</summary>
+    internal const ulong HashBlock = 64;
+
     internal void WriteTo(Span<byte> destination)
     {
         BinaryPrimitives.WriteUInt64BigEndian(destination, High);
@@ -26,12 +29,12 @@ public readonly record struct MessageId(ulong High, ulong Low)
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{High:x16}{Low:x16}");
 
     /// <summary>
-    /// Returns a hash of the id. The multiplications spread consecutive sequence numbers; content hashes are already
-    /// well mixed.
+    /// Returns a hash of the id. Each block of consecutive sequence numbers falls into adjacent buckets of a hash table,
+    /// so that a stream of messages does not cause a cache miss for each one.
     /// </summary>
     public override int GetHashCode()
     {
-        var mixed = (High ^ (Low * 0x9E3779B97F4A7C15UL)) * 0xD6E8FEB86659FD93UL;
-        return (int)(mixed >> 32);
+        var mixed = (High ^ (Low / HashBlock * 0x9E3779B97F4A7C15UL)) * 0xD6E8FEB86659FD93UL;
+        return (int)((mixed >> 32) + (Low % HashBlock));
     }
 }
