@@ -30,6 +30,18 @@ public sealed class PresenceTests : InFolder
     }
 
     [Fact]
+    public async Task Presence_and_a_group_add_no_subscriber_that_receives_every_message()
+    {
+        await using var node = new TogetherNode("one", Folder).Start();
+        await using var member = await node.Orders.ConsumeAsync("billing", _ => Task.CompletedTask);
+
+        var ofAllTopics = await node.Flood.Read(
+            state => state.State.Subscribers.Needs.Count(need => need.Subscriber.Topic is null));
+
+        Assert.Equal(0, ofAllTopics);
+    }
+
+    [Fact]
     public async Task Node_list_includes_indirect_nodes_with_descriptions_until_they_die()
     {
         await using var first = new TogetherNode("first", Folder).Start();

@@ -207,8 +207,7 @@ internal sealed class PresenceService
         var presence = new PresenceService(flood);
         await presence.PublishFirstAsync().ConfigureAwait(false);
         await presence._topic.Listen(presence.OnRecord, presence.OnEvent, replay: true).ConfigureAwait(false);
-        var links = new FloodCallbacks { OnConnect = _ => OnLinkChange(), OnDisconnect = (_, _) => OnLinkChange() };
-        await flood.Listen(links).ConfigureAwait(false);
+        flood.ObserveLinks(() => BackgroundWork.Start(flood, "read the links of this node", presence.QueryLinksAsync));
         await presence.QueryLinksAsync().ConfigureAwait(false);
         lock (presence._gate)
         {
@@ -219,8 +218,6 @@ internal sealed class PresenceService
         BackgroundWork.AfterEnd(flood, presence.Stop);
         presence.EphemeralKeys.Start();
         return presence;
-
-        void OnLinkChange() => BackgroundWork.Start(flood, "read the links of this node", presence.QueryLinksAsync);
     }
 
     /// <summary>

@@ -32,6 +32,8 @@ public sealed partial class FloodActor
     {
         if (@event is MessageRejected rejected) _diagnostics.LogFirstRejection(rejected.Rejection);
         else EventLogging.Log(_log, @event);
+        if (@event is PeerConnected or PeerDisconnected && _shared.LinkObserver is { } observer)
+            ThreadPool.UnsafeQueueUserWorkItem(static observer => observer(), observer, preferLocal: false);
     }
 
     (string? Hint, bool IsFault) INodeDriver.DiagnoseUnreachable(Link link) =>

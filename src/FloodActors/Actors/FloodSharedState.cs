@@ -36,6 +36,12 @@ internal sealed record FloodSharedState(
     /// <summary>Completes when publishes may complete again. See <c>PublishPacer</c>.</summary>
     public Task PublishPause { get; set; } = Task.CompletedTask;
 
+    /// <summary>
+    /// Called on the thread pool after a link has come up or ended. Unlike a subscriber with callbacks, the observer is
+    /// not woken for every message. It must not throw.
+    /// </summary>
+    public Action? LinkObserver { get; set; }
+
     public ConsumerGroupLagRegistry GroupLags { get; } = new();
 
     /// <summary>

@@ -12,6 +12,9 @@ namespace FloodActors;
 /// <content>Subscriptions to all topics, and the path that starts every subscription.</content>
 public sealed partial class Flood
 {
+    /// <inheritdoc cref="FloodSharedState.LinkObserver"/>
+    internal void ObserveLinks(Action observer) => _shared.LinkObserver += observer;
+
     /// <summary>Subscribes callbacks to all subsequent events.</summary>
     /// <param name="callbacks">The callbacks.</param>
     /// <param name="replay">
