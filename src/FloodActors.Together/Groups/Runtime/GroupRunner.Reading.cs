@@ -22,7 +22,7 @@ internal sealed partial class GroupRunner
     /// </summary>
     private static readonly TimeSpan LateAfter = TimeSpan.FromSeconds(3);
 
-    private readonly SemaphoreSlim _news = new(0);
+    private readonly ReadLoopSignal _news;
     private readonly Dictionary<string, MessageId> _loadedValues = [];
     private readonly List<(FloodMessage Message, LogEntry Entry, DecodedGroupRecord? Record)> _batch = [];
     private LogTail _tail = null!;
@@ -69,7 +69,7 @@ internal sealed partial class GroupRunner
 
     private async Task SubscribeAsync()
     {
-        _subscriptions.Add(_tail = new LogTail(_definition.Topic, Signal));
+        _subscriptions.Add(_tail = new LogTail(_definition.Topic, _news.Set));
         _tailStart = await _flood.Read(_tail.Start).ConfigureAwait(false);
         var records = _flood.Topic(GroupMessageDto.Topic, new MetadataOnlyCodec("json"));
         _subscriptions.Add(await records.Listen(told => OnReserved(told.Message), OnEvent).ConfigureAwait(false));
@@ -81,11 +81,6 @@ internal sealed partial class GroupRunner
             OnKeyedValue(value);
     }
 
-    private void Signal()
-    {
-        if (_news.CurrentCount == 0) _news.Release();
-    }
-
     /// <summary>
     /// Passes the log to the state machine: first what is already there, and then what the node pushes into the
     /// <see cref="LogTail"/>. Separate subscriptions to the consumed topic and the group's control topic would not
@@ -95,7 +90,7 @@ internal sealed partial class GroupRunner
     {
         var (isFailing, pollMs, polledAt, eventCount) = (false, SyncPollMs, 0L, 0L);
         var links = new PeerSyncSnapshot(IsCaughtUp: false, [], []);
-        while (true)
+        while (!_ended.IsCancellationRequested)
         {
             try
             {
@@ -138,7 +133,7 @@ internal sealed partial class GroupRunner
                 isFailing = true;
                 await Task.Delay(IdlePollMs, _ended.Token).ConfigureAwait(false);
             }
-            if (!_tail.HasOverflowed) await _news.WaitAsync(pollMs, _ended.Token).ConfigureAwait(false);
+            if (!_tail.HasOverflowed) await _news.WaitAsync(pollMs).ConfigureAwait(false);
         }
 
         bool IsSyncing() => links.Syncing.Count > 0 || !_joined.Task.IsCompleted;
@@ -192,7 +187,7 @@ internal sealed partial class GroupRunner
             // yet.
             await LoadValuesAsync().ConfigureAwait(false);
             _syncedLinks = [.. peers.Where(peer => peer.IsCaughtUp).Select(peer => (peer.Id, peer.Since))];
-            Signal();
+            _news.Set();
         }
         return new PeerSyncSnapshot(isCaughtUp, [.. isSynced[true]], [.. isSynced[false]]);
     }

@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace FloodActors.Together.Groups;
 
 /// <summary>
@@ -55,9 +57,14 @@ internal sealed class PendingWorkQueues
         if (_counts[item.Partition]++ == 0) WithWork = WithWork.With(item.Partition);
         if (item.IsUnreadable) UnreadableCount++;
         PayloadBytes += item.PayloadSize;
-        (item.IsOrdered, item.Previous) = (true, _lastOfKey.GetValueOrDefault(item.ListKey));
-        item.Previous?.Next = item;
-        _lastOfKey[item.ListKey] = item;
+        // A message without an ordering key needs no list, because no other message has its key hash.
+        item.IsOrdered = item.IsDeadLetterRetry || item.KeyHash != PartitionSet.KeyHashOf(item.Id);
+        if (item.IsOrdered)
+        {
+            ref var last = ref CollectionsMarshal.GetValueRefOrAddDefault(_lastOfKey, item.ListKey, out _);
+            last?.Next = item;
+            (item.Previous, last) = (last, item);
+        }
         Offer(item);
     }
 
