@@ -108,6 +108,8 @@ internal sealed class FastPathReader(TransportFastPath fastPath, bool ownsBuffer
 
     private readonly (byte[] Path, IActorRef? Actor)[] _links = new (byte[], IActorRef?)[CacheSize];
     private readonly (byte[] Path, IActorRef? Actor)[] _senders = new (byte[], IActorRef?)[CacheSize];
+    private readonly Func<string, IActorRef?> _findLink = fastPath.LinkAt;
+    private readonly Func<string, IActorRef?> _findSender = fastPath.Resolve;
     private int _next;
 
     /// <summary>Delivers a message to its link. Returns false for any other PDU, which Akka must handle.</summary>
@@ -116,8 +118,8 @@ internal sealed class FastPathReader(TransportFastPath fastPath, bool ownsBuffer
         if (!AkkaRemoteEnvelopeCodec.TryOpen(pdu.Span, out var decoded)
             || !MemoryMarshal.TryGetArray(pdu, out var bytes))
             return false;
-        if (Find(_links, decoded.Recipient, fastPath.LinkAt) is not { } link) return false;
-        var sender = decoded.Sender.IsEmpty ? ActorRefs.NoSender : Find(_senders, decoded.Sender, fastPath.Resolve);
+        if (Find(_links, decoded.Recipient, _findLink) is not { } link) return false;
+        var sender = decoded.Sender.IsEmpty ? ActorRefs.NoSender : Find(_senders, decoded.Sender, _findSender);
         var message = LinkCodec.Decode(decoded.Type, bytes.Slice(decoded.Start, decoded.Length));
         if (message is Frame frame) frame.OwnsBuffer = ownsBuffers;
         link.Tell(new LinkLetter(message), sender);
