@@ -222,9 +222,9 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
 
     private void Handle(FloodCommand command)
     {
-        // A command can overtake the notification of a publish that has already completed, if another thread sends that
-        // notification.
-        if (command is FloodCommand.ProcessAppends || _shared.Queue.AcceptedBytes > 0) _node.ProcessAppends(Now);
+        // A command can overtake the notification of an earlier append, if another thread sends that notification.
+        if (command is FloodCommand.ProcessAppends || _shared.Queue is { AcceptedBytes: > 0 } or { Count: > 0 })
+            _node.ProcessAppends(Now);
         switch (command)
         {
             case FloodCommand.Call call: call.Run(_node, Now); break;

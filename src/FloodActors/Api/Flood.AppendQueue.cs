@@ -10,6 +10,8 @@ namespace FloodActors;
 /// <content>Turns payloads into requests for the node's <see cref="AppendQueue"/>, on the caller's thread.</content>
 public sealed partial class Flood
 {
+    private readonly DurableAppendBatcher _durableAppends;
+
     /// <inheritdoc cref="FloodSharedState.PublishPause"/>
     internal Task PublishPause => _shared.PublishPause;
 
@@ -54,11 +56,13 @@ public sealed partial class Flood
     /// <summary>Queues a request, and completes with the node's result.</summary>
     internal Task<AppendResult> EnqueueAsync(in AppendRequest request, Saved? until = null)
     {
-        var completion = new TaskCompletion<AppendResult>(Name);
-        if (Enqueue(request with { Completion = completion, Until = until }) is { } rejection)
-            return Task.FromResult<AppendResult>(new Rejected(rejection));
-        var mayWaitForPeers = until?.Peers > 0 || Settings.OnLag == LagPolicy.Wait;
-        return mayWaitForPeers ? AwaitAppendAsync(completion.Task) : completion.Task;
+        if (until is null)
+        {
+            var completion = new TaskCompletion<AppendResult>(Name);
+            return EnqueueAsync(request with { Completion = completion }, completion.Task);
+        }
+        var durable = _durableAppends.CreateCompletion();
+        return EnqueueAsync(request with { Completion = durable, Until = until }, durable.Task);
     }
 
     /// <summary>
@@ -86,10 +90,18 @@ public sealed partial class Flood
             ? CreateRequest(encoded, payload.Subject, addsNonce, out request) : Reject(rejection);
     }
 
+    private Task<AppendResult> EnqueueAsync(in AppendRequest request, Task<AppendResult> result)
+    {
+        if (Enqueue(request) is { } rejection) return Task.FromResult<AppendResult>(new Rejected(rejection));
+        var mayWaitForPeers = request.Until?.Peers > 0 || Settings.OnLag == LagPolicy.Wait;
+        return mayWaitForPeers ? AwaitAppendAsync(result) : result;
+    }
+
     private FloodRejection? Enqueue(in AppendRequest request)
     {
         var rejection = _shared.Queue.TryAdd(request, out var mustWake);
-        if (mustWake) WakeNode();
+        if (mustWake && request.Until is not null) _durableAppends.RequestWake();
+        else if (mustWake) WakeNode();
         return rejection is null ? null : Reject(rejection);
     }
 

@@ -42,6 +42,8 @@ public sealed partial class Flood : EarlierFlood, IExtension
         Name = name;
         Actor = actor;
         _shared = shared;
+        _durableAppends = new DurableAppendBatcher(
+            name, WakeNode, static caller => ThreadPool.UnsafeQueueUserWorkItem(caller, preferLocal: false));
         // Mark the flood as ended when its actor terminates. An actor whose constructor threw cannot do this itself.
         _terminated = actor.WatchAsync().ContinueWith(
             _ => shared.End(new FloodEnd(FloodEndCause.Stopped, "The flood's actor was stopped.")),
