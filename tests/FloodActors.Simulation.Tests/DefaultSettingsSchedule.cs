@@ -20,6 +20,16 @@ internal sealed class DefaultSettingsSchedule
 
     public static SimulationOptions Create(ulong seed) => new DefaultSettingsSchedule(seed).Build(seed);
 
+    /// <summary>
+    /// Gives about half of the nodes a store, from which they serve the catch-up window to the other nodes.
+    /// </summary>
+    public static SimulationOptions CreateWithStores(ulong seed)
+    {
+        var (options, random) = (Create(seed), new SeededRandom(seed));
+        var stores = Enumerable.Range(0, options.Topology.Nodes).Where(_ => random.Chance(0.5));
+        return options with { Disks = stores.ToHashSet() };
+    }
+
     private SimulationOptions Build(ulong seed)
     {
         var (founders, spares) = (_random.Next(2) + 2, _random.Next(3));

@@ -7,11 +7,35 @@ namespace FloodActors.Simulation.Tests;
 public sealed class DefaultSettingsTests
 {
     [Fact]
-    public void Sample_of_default_deployments_loses_and_reorders_nothing() => RunSchedules(100);
+    public void Sample_of_default_deployments_loses_and_reorders_nothing() =>
+        RunSchedules(100, DefaultSettingsSchedule.Create);
 
     [Fact]
     [Trait("Tier", "Integration")]
-    public void Default_deployments_lose_and_reorder_nothing() => RunSchedules(2000);
+    public void Default_deployments_lose_and_reorder_nothing() => RunSchedules(2000, DefaultSettingsSchedule.Create);
+
+    [Fact]
+    public void Deployments_in_which_some_nodes_have_stores_lose_nothing() =>
+        RunSchedules(200, DefaultSettingsSchedule.CreateWithStores);
+
+    [Theory]
+    [InlineData(7 * 24 * 60, false)]
+    [InlineData(1, true)]
+    public void Window_stays_in_memory_only_if_the_store_keeps_less_than_it(int keepMinutes, bool isInMemory)
+    {
+        // The second node starts before the messages are published, but is cut off until afterwards.
+        var second = StoreScenarios.Second;
+        var world = new SimWorld(StoreScenarios.WithStores(Topology.Line(2), appends: 300, stores: 0) with
+        {
+            Settings = new FloodSettings { StoreKeepFor = TimeSpan.FromMinutes(keepMinutes) },
+            Faults = [new BlackholeFault(TimeSpan.Zero, 5 * second, Node: 1)],
+        });
+
+        Assert.Null(DefaultSettingsRules.Violation(world));
+
+        var log = world.Alive.Single(node => node.Store is not null).Node.State.Log;
+        Assert.Equal(isInMemory ? 300 : 100, log.Next - log.First);
+    }
 
     [Theory]
     [InlineData(811), InlineData(988), InlineData(1071)] // two peers offer a starting node different history
@@ -25,15 +49,15 @@ public sealed class DefaultSettingsTests
     public void Strict_rules_detect_a_node_without_a_catch_up_window() =>
         Assert.Contains(Enumerable.Range(1, 20), seed => Violation((ulong)seed, new DisablesWindow()) is not null);
 
-    private static void RunSchedules(int defaultCount)
+    private static void RunSchedules(int defaultCount, Func<ulong, SimulationOptions> create)
     {
         var first = ulong.Parse(Environment.GetEnvironmentVariable("FLOOD_FIRST_SEED") ?? "1");
         var count = Environment.GetEnvironmentVariable("FLOOD_SCHEDULES") is { } text ? int.Parse(text) : defaultCount;
         List<string> failures = [];
         for (var seed = first; seed < first + (ulong)count && failures.Count < 5; seed++)
         {
-            if (Violation(seed, Mutation.None) is not { } violation) continue;
-            failures.Add($"seed {seed}: {violation}\n{string.Join('\n', DefaultSettingsSchedule.Create(seed).Faults)}");
+            if (DefaultSettingsRules.Violation(new SimWorld(create(seed))) is not { } violation) continue;
+            failures.Add($"seed {seed}: {violation}\n{string.Join('\n', create(seed).Faults)}");
         }
         Assert.True(failures.Count == 0, string.Join("\n\n", failures));
     }

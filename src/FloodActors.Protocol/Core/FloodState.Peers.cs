@@ -78,7 +78,7 @@ internal sealed partial class FloodState
         {
             if (_peers.Count >= _settings.MaxPeers && _peers.LongestDisconnected() is { } silent) Forget(silent);
             start = Math.Min(start, owedFrom);
-            if (Log.TopicBuffers is null) start = Math.Max(start, Log.First);
+            if (Log.TopicBuffers is null) start = Math.Max(start, Retention.Window.First);
             peer = new Peer(id, incarnation, _peers.AllocateSlot(), start)
             {
                 JoinPosition = joined,

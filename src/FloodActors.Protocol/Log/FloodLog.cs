@@ -4,9 +4,9 @@ namespace FloodActors.Log;
 
 /// <summary>The node's in-memory message log: a growable ring buffer addressed by a monotonically increasing position.
 /// <code>
-///   First ............. DataStart ................. Next
-///     | catch-up window,  | data: the newest messages, |
-///     | slow consumers    | at most `capacity`         |
+///   MetadataFirst ..... First ............. DataStart ................. Next
+///     | catch-up window   | catch-up window,  | data: the newest messages, |
+///     | in the store      | slow consumers    | at most `capacity`         |
 /// </code>
 /// Each message has two bits per peer slot: whether the peer is known to have the message, and whether the peer
 /// received it early, ahead of its causal order.</summary>
@@ -18,7 +18,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     private FloodMessage?[] _messages = [];
     // Prefix sums of the accounted message sizes, so the size of any range is one subtraction.
     private long[] _endOffsets = [];
-    private long _firstOffset; // prefix sum before First
+    private long _firstOffset; // prefix sum before MetadataFirst
     private ulong[] _known = [];
     private ulong[] _early = []; // allocated on first use, with the same length as _known
     private int _words = 1;
@@ -31,6 +31,12 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
 
     /// <summary>Position of the oldest message still in memory.</summary>
     public long First { get; private set; }
+
+    /// <summary>
+    /// Position of the oldest message whose arrival time and size are known. They hold no references, so keeping them
+    /// costs the garbage collector nothing.
+    /// </summary>
+    public long MetadataFirst { get; private set; }
 
     /// <summary>
     /// The position of the oldest message that fits within <c>capacity</c>. Older messages stay in the ring buffer only
@@ -102,20 +108,21 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
 
     /// <summary>Returns the milliseconds since the message before a position in the log arrived.</summary>
     public uint AgeBefore(long position, long now) =>
-        (position > First ? MetadataOf(position - 1) : _lastRemoved).AgeMs(now);
+        (position > MetadataFirst ? MetadataOf(position - 1) : _lastRemoved).AgeMs(now);
 
     /// <summary>Sets the starting position after a restart. Must be called before the first append.</summary>
     /// <param name="position">The position of the next message.</param>
     /// <param name="older">Earlier messages that still belong in their topics' buffers.</param>
     public void BeginAt(long position, IReadOnlyList<FloodMessage> older)
     {
-        (First, DataStart, Next, _begunAt) = (position, position, position, position - older.Count);
+        MetadataFirst = First = DataStart = Next = position;
+        _begunAt = position - older.Count;
         foreach (var message in older) topicBuffers!.Add(message);
     }
 
     public void Append(FloodMessage message, in LogEntryMetadata note)
     {
-        if (Next - First > _mask) Grow();
+        if (Next - MetadataFirst > _mask) Grow();
         var index = (int)Next & _mask;
         _messages[index] = message;
         _metadata[index] = note;
@@ -166,16 +173,22 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         return low;
     }
 
-    /// <summary>Removes the oldest message.</summary>
+    /// <summary>Removes the oldest message. Its metadata stays until <see cref="RemoveMetadataBefore"/>.</summary>
     public FloodMessage RemoveFirst()
     {
         var index = (int)First & _mask;
         var message = _messages[index]!;
         _messages[index] = null;
-        (_lastRemoved, _metadata[index]) = (_metadata[index], default);
-        _firstOffset = _endOffsets[index];
         First++;
         return message;
+    }
+
+    /// <summary>Removes the metadata of the removed messages before a position.</summary>
+    public void RemoveMetadataBefore(long position)
+    {
+        position = Math.Min(position, First);
+        if (position <= MetadataFirst) return;
+        (_lastRemoved, _firstOffset, MetadataFirst) = (MetadataOf(position - 1), EndOffset(position - 1), position);
     }
 
     public bool IsKnown(long position, int slot) => (_known[WordOf(position, slot)] & (1UL << slot)) != 0;
@@ -231,7 +244,8 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
 
     private int WordOf(long position, int slot) => (((int)position & _mask) * _words) + (slot >> 6);
 
-    private long EndOffset(long position) => position < First ? _firstOffset : _endOffsets[(int)position & _mask];
+    private long EndOffset(long position) =>
+        position < MetadataFirst ? _firstOffset : _endOffsets[(int)position & _mask];
 
     private void Grow() => Relayout(_mask < 0 ? 8 : (_mask + 1) * 2, _words);
 
@@ -242,7 +256,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         var known = new ulong[size * words];
         var early = new ulong[_early.Length > 0 ? known.Length : 0];
         var metadata = new LogEntryMetadata[size];
-        for (var position = First; position < Next; position++)
+        for (var position = MetadataFirst; position < Next; position++)
         {
             var (from, to) = ((int)position & _mask, (int)position & (size - 1));
             messages[to] = _messages[from];

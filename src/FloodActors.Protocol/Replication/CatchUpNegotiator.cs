@@ -33,11 +33,12 @@ internal sealed class CatchUpNegotiator(
         var startedAt = peer.Link!.HeardAt - request.UptimeMs;
         peer.Gaps.PeerStartMs = startedAt - call.StartedAt;
         if (!peer.AwaitsStart) return;
-        var from = Math.Max(log.First, Math.Min(window.PositionSince(startedAt), peer.WindowStart));
+        var from = Math.Max(Math.Min(window.PositionSince(startedAt), peer.WindowStart), window.First);
         if (from > window.RestoredEnd)
             peer.Gaps.UnsentUpToMs = Math.Max(peer.Gaps.UnsentUpToMs, call.UptimeMs - log.AgeBefore(from, call.Now));
         if (peer.AwaitsCatchUpRequest) Rewind(peer, from);
-        else if (request.Received.Count > 0) peer.Outbox.StoreFilter = request;
+        if (request.Received.Count > 0 && (peer.AwaitsCheckpoint || storedLog.Serves(peer.Cursor.Acked)))
+            peer.Outbox.StoreFilter = request;
         for (var position = Math.Max(peer.Cursor.Acked, log.First); position < log.Next; position++)
         {
             // A peer with a store is offered the whole stored log, but no more history of unstored topics than others.

@@ -1,5 +1,6 @@
 using FloodActors.Log;
 using FloodActors.Peers;
+using FloodActors.Storage;
 
 namespace FloodActors.Retention;
 
@@ -10,9 +11,14 @@ namespace FloodActors.Retention;
 /// <remarks>
 /// Ages count from a message's arrival at this node. They therefore decrease along the log, and a message that was
 /// published after some time has also arrived after it.
+/// <para>
+/// If the node's store keeps every message for long enough, peers read the window from there, and only its metadata
+/// stays in memory. Otherwise each message survives into the garbage collector's oldest generation, which causes pauses.
+/// </para>
 /// </remarks>
 internal sealed class CatchUpWindow(
-    FloodSettings settings, FloodLog log, UnreplicatedAppendCounter unreplicated, SharedNodeContext call)
+    FloodSettings settings, FloodLog log, StoredLog storedLog, UnreplicatedAppendCounter unreplicated,
+    SharedNodeContext call)
 {
     /// <summary>The lowest traffic, in accounted bytes per second, that suspends the window.</summary>
     internal const long MinSaturationBytes = 8 << 20;
@@ -22,6 +28,9 @@ internal sealed class CatchUpWindow(
         (long)Math.Min(settings.CatchUpWindow.TotalMilliseconds, settings.SeenMaxAge.TotalMilliseconds / 2);
     private readonly long _maxCount =
         settings.MessageId == MessageIdMode.Content ? settings.SeenMaxCount / 2 : long.MaxValue;
+
+    private readonly bool _isInStore = storedLog.HasStore && settings.Topics.Count == 0
+        && settings.StoreKeepFor >= settings.CatchUpWindow && settings.StoreKeepBytes / 2 >= settings.MaxLag;
 
     private OrderedDictionary<string, (long Position, ulong Incarnation, long At)>? _departed; // removed peers
     private (long From, long End, long At) _handover; // own messages that had to wait for a link
@@ -40,6 +49,9 @@ internal sealed class CatchUpWindow(
         set => _start = field = value;
     }
 
+    /// <summary>The oldest position from which a new peer can be served.</summary>
+    public long First => _isInStore ? Math.Min(log.First, Math.Max(_start, storedLog.First)) : log.First;
+
     /// <summary>
     /// The position of the oldest own message that no peer has acknowledged. Such messages wait for a link regardless
     /// of their age.
@@ -47,17 +59,20 @@ internal sealed class CatchUpWindow(
     private long FirstWaiting => _maxAgeMs > 0 && ExpectsPeers() ? unreplicated.FirstUnacknowledged : log.Next;
 
     /// <summary>When the oldest message that only the window retains reaches the age limit.</summary>
-    public long NextExpiryAt => Math.Max(_start, log.First) is var oldest && oldest < log.DataStart
+    public long NextExpiryAt => Math.Max(_start, First) is var oldest && oldest < log.DataStart
         ? call.Now + _maxAgeMs - log.MetadataOf(oldest).AgeMs(call.Now) : long.MaxValue;
 
-    /// <summary>Applies the limits, and returns the position before which the window needs no message.</summary>
+    /// <summary>
+    /// Applies the limits, and returns the position before which the window needs no message in memory.
+    /// </summary>
     public long Advance()
     {
-        _start = Math.Max(Math.Max(_start, log.First), log.Next - _maxCount);
+        _start = Math.Max(Math.Max(_start, First), log.Next - _maxCount);
         if (IsSaturated() && call.Now >= _expectsReturnUntil) _start = Math.Max(_start, log.DataStart);
         while (_start < log.Next && (log.MetadataOf(_start).AgeMs(call.Now) >= _maxAgeMs
             || log.BytesBetween(_start, log.DataStart) > settings.MaxLag)) _start++;
-        var (start, waiting) = (Math.Min(_start, log.DataStart), FirstWaiting);
+        var start = _isInStore && !storedLog.HasFailed ? log.DataStart : Math.Min(_start, log.DataStart);
+        var waiting = FirstWaiting;
         if (waiting >= start) return start;
         return log.RetainedBytes <= settings.MaxLag
             ? waiting : Math.Min(start, Math.Max(waiting, log.OldestWithin(settings.MaxLag)));
@@ -76,7 +91,7 @@ internal sealed class CatchUpWindow(
     /// <summary>Returns and forgets the position and incarnation of a recently removed peer, or returns null.</summary>
     public (long Position, ulong Incarnation)? TakePositionOf(string id) =>
         _departed is not null && _departed.Remove(id, out var left) && call.Now - left.At < _maxAgeMs
-            ? (Math.Max(left.Position, log.First), left.Incarnation) : null;
+            ? (Math.Max(left.Position, First), left.Incarnation) : null;
 
     /// <summary>Returns the position from which a new peer must be sent own messages that wait for a link.</summary>
     public long BeginHandover()
@@ -105,7 +120,7 @@ internal sealed class CatchUpWindow(
         var position = Math.Max(Math.Min(_start, log.DataStart), low - (log.Next - log.DataStart));
         // Messages that waited for a link reached the other nodes only then. Offer them as those nodes will.
         return _handover.End > 0 && startedAt <= _handover.At && call.Now - _handover.At < _maxAgeMs
-            ? Math.Min(position, Math.Max(_handover.From, log.First)) : position;
+            ? Math.Min(position, Math.Max(_handover.From, First)) : position;
     }
 
     /// <summary>

@@ -36,7 +36,13 @@ internal sealed partial class LogRetention(
         // until the store catches up.
         if (_hasStore) storedLog.SkipUnstored(_topics);
         var end = Window.Advance();
-        if (log.First == end) return;
+        if (log.First < end) EvictBefore(end);
+        log.RemoveMetadataBefore(Window.First);
+    }
+
+    /// <summary>Evicts the messages before a position, as far as the readers allow.</summary>
+    private void EvictBefore(long end)
+    {
         var target = AllReadersPassed(end) ? end : Math.Min(end, SkipAndFindNeeded());
         if (log.First < target)
         {
@@ -157,7 +163,7 @@ internal sealed partial class LogRetention(
     /// <summary>The backpressure state for <c>on-lag = wait</c>.</summary>
     public AppendBackpressure Backpressure { get; } = new(settings, log, storedLog, peers, subscribers, call);
 
-    public CatchUpWindow Window { get; } = new(settings, log, unreplicated, call);
+    public CatchUpWindow Window { get; } = new(settings, log, storedLog, unreplicated, call);
 
     /// <summary>The bytes beyond <c>capacity</c> that the slowest peer, subscriber or store still needs.</summary>
     public long LagBytes => log.BytesBetween(
