@@ -1,35 +1,44 @@
-using Akka.Actor;
-using Akka.Configuration;
 using FloodActors;
+using FloodActors.Benchmarks.Common;
+using FloodActors.Hosting;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace SharedWork;
 
-/// <summary>A FloodActors node with its own actor system and on-disk store, listening on a loopback port.</summary>
-internal sealed class BenchmarkFloodNode : IAsyncDisposable
+/// <summary>
+/// A hosted FloodActors node on a loopback port. It has the settings that the guide to consumer groups requires, and
+/// the defaults otherwise.
+/// </summary>
+internal sealed class BenchmarkFloodNode(IHost host, string address) : IAsyncDisposable
 {
-    private readonly ActorSystem _system;
+    public Flood Flood { get; } = host.Services.GetRequiredService<Flood>();
 
-    public BenchmarkFloodNode(string name, string folder, params string[] peers)
+    public string Address => address;
+
+    public FloodTopic<Order> Orders => Flood.Topic<Order>("orders");
+
+    public static async Task<BenchmarkFloodNode> StartAsync(string name, string folder, params string[] peers)
     {
-        _system = ActorSystem.Create("bench", ConfigurationFactory.ParseString(
-            """
-            akka {
-              loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote
-              remote.dot-netty.tcp { hostname = 127.0.0.1, port = 0 }
-            }
-            """).WithFallback(FloodRemoting.Config()));
-        Flood = Flood.Start(_system, configure: settings => settings with
+        var port = FreePortFinder.Free(1)[0];
+        var settings = new Dictionary<string, string?>
         {
-            NodeName = name, Peers = peers, MessageId = MessageIdMode.Sequence,
-            StorePath = Path.Combine(folder, $"{name}.db"),
-        });
+            ["NodeName"] = name, ["Port"] = $"{port}", ["MessageId"] = "sequence",
+            ["Store:Path"] = Path.Combine(folder, $"{name}.db"),
+        };
+        foreach (var (i, peer) in peers.Index()) settings[$"Peers:{i}"] = peer;
+        // The empty builder has no console logger, which would write into the answers to the benchmark's commands.
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddFloodNode(new ConfigurationBuilder().AddInMemoryCollection(settings).Build());
+        var host = builder.Build();
+        await host.StartAsync();
+        return new BenchmarkFloodNode(host, $"127.0.0.1:{port}");
     }
 
-    public Flood Flood { get; }
-
-    public string Address => ((ExtendedActorSystem)_system).Provider.DefaultAddress.ToString();
-
-    public FloodTopic<Order> Orders => Flood.Topic("orders", OrderJson.Default.Order);
-
-    public async ValueTask DisposeAsync() => await _system.Terminate();
+    public async ValueTask DisposeAsync()
+    {
+        await host.StopAsync();
+        host.Dispose();
+    }
 }

@@ -8,7 +8,7 @@ internal static class CommandLineOptions
     public static Option<int> Runs { get; } = Positive("--runs", "Runs for each case.", 1);
 
     public static Option<int> WarmUp { get; } =
-        Positive("--warm-up", "Maximum warm-up in seconds. Warm-up ends once the JIT is idle.", 40);
+        Positive("--warm-up", "Maximum warm-up in seconds. Warm-up ends once the JIT is idle.", 120);
 
     public static Option<int> Seconds { get; } = Positive("--seconds", "Seconds of the throughput measurement.", 5);
 

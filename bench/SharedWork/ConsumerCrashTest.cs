@@ -16,7 +16,7 @@ internal static class ConsumerCrashTest
     public static async Task<int> RunAsync(int minutes, int orders)
     {
         var folder = Directory.CreateTempSubdirectory("kills-").FullName;
-        await using var shop = new BenchmarkFloodNode("shop", folder);
+        await using var shop = await BenchmarkFloodNode.StartAsync("shop", folder);
         await shop.Flood.NodesAsync();
         var instances = Names.Select(name => Start(name, folder, shop.Address)).ToArray();
         try
@@ -70,7 +70,7 @@ internal static class ConsumerCrashTest
     /// <summary>Runs one member of the consumer group, which appends each handled order's number to a file.</summary>
     public static async Task<int> ServeAsync(string name, string folder, string peer)
     {
-        await using var node = new BenchmarkFloodNode(name, folder, peer);
+        await using var node = await BenchmarkFloodNode.StartAsync(name, folder, peer);
         await using var handled = new StreamWriter(Path.Combine(folder, $"{name}.handled"), append: true)
         {
             AutoFlush = true,

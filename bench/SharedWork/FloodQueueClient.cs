@@ -6,27 +6,27 @@ namespace SharedWork;
 /// A FloodActors node that acts as the producer or as a member of the consumer group. As in a broker cluster, an order
 /// is acknowledged once a majority of the nodes have stored it durably.
 /// </summary>
-internal sealed class FloodQueueClient(string name, string folder, bool hasQuorum, string[] peers) : IQueueClient
+internal sealed class FloodQueueClient(BenchmarkFloodNode node, bool hasQuorum) : IQueueClient
 {
     /// <summary>The number of peers that form a majority of the nodes together with the producer.</summary>
     private const int Replicas = (SystemUnderTest.Consumers + 1) / 2;
 
     // The default 10 s timeout for replica acknowledgements is too short for the warm-up on a slow machine.
-    private static readonly Saved s_replicated = Saved.OnPeers(Replicas) with { Within = TimeSpan.FromMinutes(2) };
+    private static readonly PublishOptions s_replicated = new()
+    {
+        Durability = DurabilityLevel.OnPeers(Replicas) with { Timeout = TimeSpan.FromMinutes(2) },
+    };
 
-    private readonly BenchmarkFloodNode _node = new(name, folder, peers);
-    private FloodTopic<Order>? _orders;
+    private static readonly PublishOptions s_onDisk = new() { Durability = DurabilityLevel.OnDisk };
+
+    private readonly FloodTopic<Order> _orders = node.Orders;
     private GroupConsumer? _consumer;
 
-    public string Address => _node.Address;
+    public string Address => node.Address;
 
-    public async Task StartProducerAsync()
-    {
-        await _node.Flood.NodesAsync();
-        _orders = _node.Orders;
-    }
+    public Task StartProducerAsync() => node.Flood.NodesAsync();
 
-    public async Task StartConsumerAsync(Action<int> handle) => _consumer = await _node.Orders.ConsumeAsync(
+    public async Task StartConsumerAsync(Action<int> handle) => _consumer = await _orders.ConsumeAsync(
         "billing",
         order =>
         {
@@ -41,16 +41,12 @@ internal sealed class FloodQueueClient(string name, string folder, bool hasQuoru
                 : [],
         });
 
-    public async Task PublishAsync(Order order, bool isReplicated)
-    {
-        var result = await _orders!.AppendAsync(order, isReplicated ? s_replicated : Saved.OnDisk);
-        if (result is not Appended { IsOnDisk: true } appended || (isReplicated && appended.PeerDisks < Replicas))
-            throw new InvalidOperationException($"Order {order.Number} was not stored as requested: {result}");
-    }
+    public Task PublishAsync(Order order, bool isReplicated) =>
+        _orders.PublishAsync(order, isReplicated ? s_replicated : s_onDisk);
 
     public async ValueTask DisposeAsync()
     {
         if (_consumer is not null) await _consumer.DisposeAsync();
-        await _node.DisposeAsync();
+        await node.DisposeAsync();
     }
 }

@@ -29,7 +29,9 @@ internal sealed class QueueClientCommandLoop(IQueueClient queue, SharedMemoryDel
         {
             SystemUnderTest.JetStream => new JetStreamQueueClient(endpoints[0]),
             SystemUnderTest.RabbitMq => await RabbitMqQueueClient.ConnectAsync(endpoints[0]),
-            _ => new FloodQueueClient(name, folder, hasQuorum: system == SystemUnderTest.FloodQuorum, endpoints),
+            _ => new FloodQueueClient(
+                await BenchmarkFloodNode.StartAsync(name, folder, endpoints),
+                hasQuorum: system == SystemUnderTest.FloodQuorum),
         };
         var client = new QueueClientCommandLoop(queue, ledger);
         Console.WriteLine(queue.Address);
