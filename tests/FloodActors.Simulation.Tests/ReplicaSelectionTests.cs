@@ -33,7 +33,11 @@ public sealed class ReplicaSelectionTests
         var longer = TimeSpan.FromMilliseconds(30);
         var observed = Observe(Publisher(5) with
         {
-            Faults = [.. Enumerable.Range(1, 2).Select(peer => new SlowLinkFault(default, 9 * Second, 0, peer, longer))],
+            Faults =
+            [
+                new SlowLinkFault(TimeSpan.Zero, 9 * Second, Node: 0, Neighbour: 1, longer),
+                new SlowLinkFault(TimeSpan.Zero, 9 * Second, Node: 0, Neighbour: 2, longer),
+            ],
         });
 
         Assert.InRange(observed.Requests["n1"] + observed.Requests["n2"], 2, 16);

@@ -13,7 +13,7 @@ namespace FloodActors.Retention;
 /// published after some time has also arrived after it.
 /// <para>
 /// If the node's store keeps every message for long enough, peers read the window from there, and only its metadata
-/// stays in memory. Otherwise each message survives into the garbage collector's oldest generation, which causes pauses.
+/// stays in memory. Messages that stay in memory this long make the garbage collector's pauses much longer.
 /// </para>
 /// </remarks>
 internal sealed class CatchUpWindow(

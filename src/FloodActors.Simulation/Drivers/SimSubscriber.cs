@@ -3,7 +3,7 @@ using FloodActors.Subscriptions;
 
 namespace FloodActors.Simulation;
 
-/// <summary>A simulated subscriber with a configurable delay. It stands in for <c>ListenerActor</c>.</summary>
+/// <summary>A simulated subscriber with a configurable delay.</summary>
 internal class SimSubscriber(
     SimNode owner, bool wantsDrops, bool replay, long delay, string? topic = null) : ISubscriberDriver
 {

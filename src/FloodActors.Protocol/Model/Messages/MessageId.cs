@@ -29,8 +29,8 @@ public readonly record struct MessageId(ulong High, ulong Low)
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{High:x16}{Low:x16}");
 
     /// <summary>
-    /// Returns a hash of the id. Each block of consecutive sequence numbers falls into adjacent buckets of a hash table,
-    /// so that a stream of messages does not cause a cache miss for each one.
+    /// Returns a hash of the id. Each block of consecutive sequence numbers falls into adjacent buckets of a hash
+    /// table, so that a stream of messages does not cause a cache miss for each one.
     /// </summary>
     public override int GetHashCode()
     {
