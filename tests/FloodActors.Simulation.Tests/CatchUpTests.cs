@@ -21,6 +21,10 @@ public sealed class CatchUpTests
         Assert.Equal(1000, world.Nodes[1]!.Record.Delivered.Count + missed);
     }
 
+    [Theory, InlineData(9_206_609), InlineData(9_206_814), InlineData(9_207_036)]
+    public void Message_that_the_validator_refuses_does_not_delay_the_history_after_it(ulong seed) =>
+        Run(RandomSchedule.Create(seed, Weather.Good));
+
     [Fact]
     public void New_node_gets_only_Capacity_messages_from_before_its_start()
     {

@@ -40,7 +40,7 @@ internal sealed partial class GapDetector
         if (Find(entry.Author.Incarnation) is not { Received.Count: > 0 } progress)
             return IsSendingPartialHistory(orderedBy) && OtherPeerAt(_leadingSlot, orderedBy) is { } leader
                 && IsSendingPartialHistory(leader);
-        var last = progress.Received.Last;
+        var last = progress.RunEnd;
         if (entry.Number <= last + 1 || (!orderedBy.Gaps.GapsFollow && last >= progress.HistoryEnd)) return false;
         // A leaving node closes its links one by one. The run then ends with the link that supplied it.
         return OtherPeerAt(progress.SupplierSlot, orderedBy) is not null

@@ -125,6 +125,8 @@ internal sealed partial class GapDetector(
     {
         OnPassedOver(entry.PublishedAtMs(call.UptimeMs));
         OnReceived(ref entry, orderedBy, isMissed);
+        // No link can supply a refused message, so the messages after it must not wait for one.
+        if (Find(entry.Author.Incarnation) is { } progress && entry.Number == progress.RunEnd + 1) progress.RunEnd++;
     }
 
     /// <summary>Records a message that has arrived, whether or not it enters the log.</summary>

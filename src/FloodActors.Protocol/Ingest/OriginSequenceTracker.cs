@@ -42,6 +42,13 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// <summary>The consecutive messages that end with the newest one to have entered the log.</summary>
     public NumberRun Received { get; set; }
 
+    /// <summary>The end of <see cref="Received"/>, or of the refused messages that directly follow it.</summary>
+    public long RunEnd
+    {
+        get => Math.Max(field, Received.Last);
+        set;
+    }
+
     /// <summary>The slot of the peer whose link supplied the end of <see cref="Received"/>, or -1.</summary>
     public int SupplierSlot { get; set; } = -1;
 
