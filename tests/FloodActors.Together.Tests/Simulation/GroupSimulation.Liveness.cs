@@ -11,13 +11,18 @@ internal sealed partial class GroupSimulation
     /// </summary>
     private const long DisturbanceAllowanceMs = 12_000;
 
+    /// <summary>The bound covers a handover, and the wait for replayed messages to end.</summary>
+    private const long MaxReadyWaitMs = 4_000;
+
     private Dictionary<(SimWorkMessage Job, SimProcess Owner, ViewId View), long> _readySince = [];
     private long _disturbedUntil;
 
     /// <summary>
-    /// The bound covers a handover, and the wait for replayed messages to end. A restarted voter adds its own wait.
+    /// Whether restarts have left too few voters that may grant a lease. A series of restarts can keep that up for
+    /// longer than one voter's wait.
     /// </summary>
-    private long MaxReadyWaitMs => 4_000 + (Has(Faults.Quorum) ? QuorumLease.VoterWaitMs : 0);
+    private bool LacksGrantingMajority => Has(Faults.Quorum)
+        && Members.Count(voter => Now - voter.StableSince >= QuorumLease.VoterWaitMs) <= _consumers.Length / 2;
 
     private void Disturb(long durationMs) =>
         _disturbedUntil = Math.Max(_disturbedUntil, Now + durationMs + DisturbanceAllowanceMs);
@@ -26,12 +31,13 @@ internal sealed partial class GroupSimulation
     {
         var earlier = _readySince;
         _readySince = [];
-        if (Now < _disturbedUntil) return;
+        if (Now < _disturbedUntil || LacksGrantingMajority) return;
         foreach (var process in Members.Where(HasFreeSlot))
         {
             var view = process.Member!.View!;
             var ready = ReadyJobsOf(process, view).ToList();
-            if (_running.Exists(call => call.Process == process) && ready.Exists(job => MustRunAlone(job, process)))
+            if (ready.Count > 0 && _running.Exists(call => call.Process == process)
+                && ready.Concat(UnreportedSuccessesOf(process, view)).Any(job => MustRunAlone(job, process)))
                 continue;
             foreach (var job in ready)
             {
@@ -51,6 +57,16 @@ internal sealed partial class GroupSimulation
         .Select(stored => (stored.Message.Body as SimCoordinationRecord)?.Payload).OfType<AttemptsRecorded>()
         .SelectMany(record => record.Attempts).Where(attempt => attempt.Id == job.Id).ToList()
         is [.., { State: AttemptState.Started or AttemptState.StartedAlone }];
+
+    /// <summary>The process's jobs that have succeeded, but whose handler died before it could report that.</summary>
+    private static IEnumerable<SimWorkMessage> UnreportedSuccessesOf(SimProcess process, View view)
+    {
+        var reported = process.Node.Store.Log.Select(stored => (stored.Message.Body as SimCoordinationRecord)?.Payload)
+            .OfType<WorkCompleted>().SelectMany(record => record.Ids).ToHashSet();
+        return process.Node.Store.Retained.Select(stored => stored.Message.Body).OfType<SimWorkMessage>()
+            .Where(job => job.HasSucceeded && !reported.Contains(job.Id) && process.KeyHashOf(job) is { } hash
+                && view.OwnerOf(PartitionSet.PartitionOf(hash)) == process.Self);
+    }
 
     private bool HasFreeSlot(SimProcess process)
     {
