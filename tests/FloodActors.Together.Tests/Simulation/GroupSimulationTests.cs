@@ -89,6 +89,10 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         new GroupSimulation(seed: 50_430, Faults.Pauses | Faults.Retention).Run();
 
     [Fact]
+    public void Member_that_was_paused_during_a_handover_still_waits_for_the_initial_sync() =>
+        new GroupSimulation(seed: 7_100_397, Faults.Pauses | Faults.Retention).Run();
+
+    [Fact]
     public void Suspected_poison_message_runs_after_the_long_call_that_it_waits_for() =>
         new GroupSimulation(
             seed: 20_546, Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation).Run();

@@ -31,7 +31,8 @@ internal sealed class GroupCoordinator
     private long _viewAt;
     private long _joinedAt;
     private long _hadWorkAt = long.MinValue / 2;
-    private long? _wantsPartitionsSince;
+    private bool _wantsPartitions;
+    private long? _awaitsSyncSince;
     private long? _probeSentAt;
     private bool _expectsProbeReply;
     private bool _hasInconclusiveReply;
@@ -73,7 +74,7 @@ internal sealed class GroupCoordinator
 
     /// <summary>Whether the coordinator is waiting for a short timeout, and therefore needs frequent ticks.</summary>
     public bool IsWaiting => _proposer.IsWaitingToPropose
-        || (_wantsPartitionsSince is not null && (Quorum is null || _hadWorkAt == _context.Now));
+        || (_wantsPartitions && (Quorum is null || _hadWorkAt == _context.Now));
 
     /// <summary>The members whose acknowledgement this member needs before it can start in all its partitions.
     /// </summary>
@@ -156,6 +157,7 @@ internal sealed class GroupCoordinator
     public void OnPaused(long gapMs)
     {
         _barrier.RestartTimeouts(_context.Now);
+        _awaitsSyncSince = null;
         // A group with a quorum needs no probe. The lease expired during the pause, and voters grant a new one only for
         // the current assignment.
         if (Quorum is not null || !HasJoined || HasLeft || View is null) return;
@@ -324,15 +326,11 @@ internal sealed class GroupCoordinator
         var now = _context.Now;
         var wanted = Owned - Queues.Startable;
         if (Quorum is not null && !wanted.IsEmpty()) wanted &= Quorum.Startable(now);
-        if (wanted.IsEmpty())
-        {
-            _wantsPartitionsSince = null;
-            return;
-        }
-        _wantsPartitionsSince ??= now;
+        _wantsPartitions = !wanted.IsEmpty();
         // Wait for the initial sync, which brings the previous owner's checkpoint. Retention may have deleted that
         // owner's completion records.
-        if (isSyncing && now - _wantsPartitionsSince < _context.Timeouts.AckTimeoutMs) return;
+        _awaitsSyncSince = isSyncing && _wantsPartitions ? _awaitsSyncSince ?? now : null;
+        if (!_wantsPartitions || now - _awaitsSyncSince < _context.Timeouts.AckTimeoutMs) return;
         Queues.SetStartable(Queues.Startable | _barrier.Acquire(wanted, View!, _viewAt, now));
     }
 
