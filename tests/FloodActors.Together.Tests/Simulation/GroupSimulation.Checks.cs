@@ -47,10 +47,11 @@ internal sealed partial class GroupSimulation
 
     /// <summary>
     /// Whether later messages may overtake the job. The <c>ShareAsync</c> policy allows this once the job has used up
-    /// its attempts.
+    /// its attempts, which include one that was recorded just before its process died.
     /// </summary>
-    private bool MayBePassed(SimWorkMessage job) =>
-        _policy.DeadLettersOnlyAfterSuccess && job.Calls.Count >= _policy.MaxAttempts;
+    private bool MayBePassed(SimWorkMessage job) => _policy.DeadLettersOnlyAfterSuccess
+        && (job.Calls.Count >= _policy.MaxAttempts
+            || job.Calls.Exists(one => one.Call.Attempt >= _policy.MaxAttempts));
 
     private bool IsOutOfOrder(SimWorkMessage? job) =>
         job is not null && (job.Kind == SimHandlerBehavior.Unreadable || MayBePassed(job));

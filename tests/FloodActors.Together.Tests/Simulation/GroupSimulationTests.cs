@@ -93,6 +93,10 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         new GroupSimulation(seed: 7_100_397, Faults.Pauses | Faults.Retention).Run();
 
     [Fact]
+    public void Member_that_was_paused_before_its_first_assignment_waits_for_its_links() =>
+        new GroupSimulation(seed: 7_200_679, Failures | Operations | Handlers).Run();
+
+    [Fact]
     public void Suspected_poison_message_runs_after_the_long_call_that_it_waits_for() =>
         new GroupSimulation(
             seed: 20_546, Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation).Run();

@@ -160,10 +160,10 @@ internal sealed class GroupCoordinator
         _awaitsSyncSince = null;
         // A group with a quorum needs no probe. The lease expired during the pause, and voters grant a new one only for
         // the current assignment.
-        if (Quorum is not null || !HasJoined || HasLeft || View is null) return;
+        if (Quorum is not null || !HasJoined || HasLeft) return;
         Suspend();
         // Even a member that was alone waits briefly, because another one may have joined and taken over meanwhile.
-        _expectsProbeReply = View.Members.Select(member => member.Id).Concat(_directory.Reachable.Keys)
+        _expectsProbeReply = (View?.Members ?? []).Select(member => member.Id).Concat(_directory.Reachable.Keys)
             .Any(id => id != _context.Self.Id && !_barrier.HasLeft(id));
         (_probeSentAt, _hasInconclusiveReply) = (_context.Now, false);
         _alsoPaused.Clear();

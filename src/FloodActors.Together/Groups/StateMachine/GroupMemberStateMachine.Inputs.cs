@@ -107,7 +107,7 @@ internal sealed partial class GroupMemberStateMachine
         // Join when the node has caught up. Keep waiting while a peer is connected and sending history, but give up on
         // unreachable peers after a timeout.
         var isReady = links.IsCaughtUp
-            ? links.Syncing.Count == 0 || now - _startedAt >= patience : now - _lastLinkedAt >= patience;
+            ? links.Syncing.Count == 0 || now - _joinWaitBeganAt >= patience : now - _lastLinkedAt >= patience;
         if (!isReady) return;
         _coordinator.Join();
         _context.Outbox.Send(new MemberJoined(_context.Definition.Rule));

@@ -38,7 +38,7 @@ internal sealed partial class GroupMemberStateMachine
     private readonly GroupStatusReporter _status;
     private readonly Func<bool> _hasReplacement;
     private readonly Func<MessageId, bool> _isRunning;
-    private readonly long _startedAt;
+    private long _joinWaitBeganAt;
     private (string? Rule, bool IsActive) _advertised;
     private (long Ticket, ViewId View)? _viewFlush;
     private ViewId? _storedView;
@@ -55,7 +55,7 @@ internal sealed partial class GroupMemberStateMachine
         long now)
     {
         _context = new GroupContext(self, definition, policy, timeouts, driver) { Now = now };
-        _startedAt = _advancedAt = _lastLinkedAt = _nextOverdueCheckAt = now;
+        _joinWaitBeganAt = _advancedAt = _lastLinkedAt = _nextOverdueCheckAt = now;
         _directory = new GroupFailureDetector(_context);
         _coordinator = new GroupCoordinator(_context, _directory);
         _attempts = new DeliveryAttemptTracker(_context);
@@ -133,6 +133,7 @@ internal sealed partial class GroupMemberStateMachine
         var gap = _context.Now - _advancedAt;
         _advancedAt = _context.Now;
         if (gap < _context.Timeouts.PauseMs) return;
+        _joinWaitBeganAt = _lastLinkedAt = _context.Now;
         _directory.RestartTimeouts();
         _coordinator.OnPaused(gap);
     }
