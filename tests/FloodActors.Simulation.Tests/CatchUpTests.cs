@@ -21,6 +21,31 @@ public sealed class CatchUpTests
         Assert.Equal(1000, world.Nodes[1]!.Record.Delivered.Count + missed);
     }
 
+    [Fact]
+    public void New_node_gets_a_loss_notice_and_new_messages_if_the_store_with_the_window_cannot_be_read()
+    {
+        var options = WithStores(Topology.Star(3), appends: 1500, stores: 0) with
+        {
+            Settings = new FloodSettings(),
+            Faults =
+            [
+                new BlackholeFault(TimeSpan.Zero, 4 * Second, Node: 1),
+                new UnreadableDiskFault(TimeSpan.Zero, 60 * Second, Node: 0),
+            ],
+        };
+        var world = new SimWorld(options);
+        var noticeAt = long.MaxValue;
+        world.Oracle.Watch += (_, happened) =>
+        {
+            if (happened is MessagesMissed) noticeAt = Math.Min(noticeAt, world.Time);
+        };
+
+        world.Run().Verify();
+
+        Assert.InRange(noticeAt, 0, SimWorld.Micros(30 * Second));
+        Assert.InRange(world.Nodes[1]!.Record.Delivered.Count, 1000, 1400);
+    }
+
     [Theory, InlineData(9_206_609), InlineData(9_206_814), InlineData(9_207_036)]
     public void Message_that_the_validator_refuses_does_not_delay_the_history_after_it(ulong seed) =>
         Run(RandomSchedule.Create(seed, Weather.Good));

@@ -16,7 +16,8 @@ internal static class DefaultSettingsRules
         if (world.Run(isTimed: false).Broken is { } broken) return broken.ToString();
         var runs = linked.Select(node => node.Record).ToList();
         // A node with a store accepts older history after newer history, and passes it on in that order.
-        return alarm ?? runs.Where(_ => world.Options.Disks.Count == 0).Select(run => Discontinuity(world, run))
+        var hasLateHistory = runs.Exists(run => run.Node.Store is not null && Discontinuity(world, run) is not null);
+        return alarm ?? runs.Select(run => hasLateHistory ? null : Discontinuity(world, run))
             .Concat(world.Alive.Select(node => Loss(world, node.Record, runs)))
             .FirstOrDefault(text => text is not null);
     }

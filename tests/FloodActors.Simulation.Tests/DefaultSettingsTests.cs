@@ -21,7 +21,7 @@ public sealed class DefaultSettingsTests
     [Theory]
     [InlineData(7 * 24 * 60, false)]
     [InlineData(1, true)]
-    public void Window_stays_in_memory_only_if_the_store_keeps_less_than_it(int keepMinutes, bool isInMemory)
+    public void Window_stays_in_memory_only_if_store_retention_is_shorter(int keepMinutes, bool isInMemory)
     {
         // The second node starts before the messages are published, but is cut off until afterwards.
         var second = StoreScenarios.Second;

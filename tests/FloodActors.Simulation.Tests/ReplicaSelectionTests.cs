@@ -18,7 +18,7 @@ public sealed class ReplicaSelectionTests
     [Theory]
     [InlineData(5)]
     [InlineData(12)]
-    public void Sync_requests_do_not_grow_with_the_number_of_peers(int nodes)
+    public void Only_the_required_peers_are_asked_between_selections(int nodes)
     {
         var observed = Observe(Publisher(nodes));
 

@@ -165,6 +165,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
             case StoreResponse.Written written: OnWritten(written.State); break;
             case StoreResponse.Failed failed: OnFailed(failed.Reason); break;
             case StoreResponse.Read read:
+                node.State.StoredLog.IsUnreadable = read.Page is null;
                 node.State.StoredLog.PublishTimes.Apply(read.Page?.Messages ?? [], node.State.Call.UptimeMs);
                 read.Request.OnPage(read.Request, node.State.StoredLog.Complete(read.Request, read.Page));
                 break;

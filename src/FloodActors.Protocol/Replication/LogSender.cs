@@ -17,6 +17,12 @@ internal sealed class LogSender(
     LogRetention retention, SharedNodeContext call)
 {
     /// <summary>
+    /// After this many failed reads, a peer without a store skips the stored messages from before its link. It would
+    /// otherwise get no new messages either.
+    /// </summary>
+    private const int MaxCatchUpReadFailures = 3;
+
+    /// <summary>
     /// Adds log entries to the peer's batch as far as flow control allows, skipping messages that the peer does not
     /// need.
     /// </summary>
@@ -70,12 +76,16 @@ internal sealed class LogSender(
                 cursor.ScanTo(Offer(builder, log.TopicBuffers!, unstored, unstored + 1));
                 continue;
             }
+            if (outbox.StoreReader.Failures >= MaxCatchUpReadFailures && peer.LogId == 0
+                && cursor.Scanned < cursor.OfferEnd)
+            {
+                Skip(peer, Math.Min(Math.Min(log.First, cursor.OfferEnd), unstored));
+                continue;
+            }
             if (outbox.StoreReader.At(cursor.Scanned, log.First) is not { } page) return false;
             if (page.From > cursor.Scanned)
             {
-                var from = Math.Min(page.From, unstored);
-                retention.Skip(peer, from - cursor.Scanned, from);
-                cursor.ScanTo(from);
+                Skip(peer, Math.Min(page.From, unstored));
                 continue;
             }
             var next = Math.Min(Math.Min(log.First, unstored), page.Next);
@@ -85,6 +95,12 @@ internal sealed class LogSender(
         }
         (outbox.StoreReader, outbox.StoreFilter) = (null, null);
         return true;
+    }
+
+    private void Skip(Peer peer, long to)
+    {
+        retention.Skip(peer, to - peer.Cursor.Scanned, to);
+        peer.Cursor.ScanTo(to);
     }
 
     /// <summary>Offers the stored messages from the peer's cursor up to <c>end</c> that the peer lacks.</summary>

@@ -13,7 +13,7 @@ namespace FloodActors.Retention;
 /// published after some time has also arrived after it.
 /// <para>
 /// If the node's store keeps every message for long enough, peers read the window from there, and only its metadata
-/// stays in memory. Messages that stay in memory this long make the garbage collector's pauses much longer.
+/// stays in memory. Messages that are kept in memory for minutes reach generation 2, and lengthen GC pauses.
 /// </para>
 /// </remarks>
 internal sealed class CatchUpWindow(
@@ -29,7 +29,8 @@ internal sealed class CatchUpWindow(
     private readonly long _maxCount =
         settings.MessageId == MessageIdMode.Content ? settings.SeenMaxCount / 2 : long.MaxValue;
 
-    private readonly bool _isInStore = storedLog.HasStore && settings.Topics.Count == 0
+    // The factor of two is a margin, because the store measures sizes differently and deletes whole groups of messages.
+    private readonly bool _isServedFromStore = storedLog.HasStore && settings.Topics.Count == 0
         && settings.StoreKeepFor >= settings.CatchUpWindow && settings.StoreKeepBytes / 2 >= settings.MaxLag;
 
     private OrderedDictionary<string, (long Position, ulong Incarnation, long At)>? _departed; // removed peers
@@ -50,7 +51,8 @@ internal sealed class CatchUpWindow(
     }
 
     /// <summary>The oldest position from which a new peer can be served.</summary>
-    public long First => _isInStore ? Math.Min(log.First, Math.Max(_start, storedLog.First)) : log.First;
+    public long First =>
+        _isServedFromStore ? Math.Min(log.First, Math.Max(_start, storedLog.First)) : log.First;
 
     /// <summary>
     /// The position of the oldest own message that no peer has acknowledged. Such messages wait for a link regardless
@@ -71,8 +73,8 @@ internal sealed class CatchUpWindow(
         if (IsSaturated() && call.Now >= _expectsReturnUntil) _start = Math.Max(_start, log.DataStart);
         while (_start < log.Next && (log.MetadataOf(_start).AgeMs(call.Now) >= _maxAgeMs
             || log.BytesBetween(_start, log.DataStart) > settings.MaxLag)) _start++;
-        var start = _isInStore && !storedLog.HasFailed ? log.DataStart : Math.Min(_start, log.DataStart);
-        var waiting = FirstWaiting;
+        var needsMemory = !_isServedFromStore || storedLog.HasFailed || storedLog.IsUnreadable;
+        var (start, waiting) = (needsMemory ? Math.Min(_start, log.DataStart) : log.DataStart, FirstWaiting);
         if (waiting >= start) return start;
         return log.RetainedBytes <= settings.MaxLag
             ? waiting : Math.Min(start, Math.Max(waiting, log.OldestWithin(settings.MaxLag)));

@@ -57,6 +57,9 @@ internal sealed class StoredLog
     /// <summary>The reason for the write failure; null while writes succeed.</summary>
     public string? Failure { get; set; }
 
+    /// <summary>True if the latest read has failed.</summary>
+    public bool IsUnreadable { get; set; }
+
     /// <summary>The publish times of the stored messages.</summary>
     public PublishTimeIndex PublishTimes { get; private init; } = new(0);
 
@@ -177,6 +180,9 @@ internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext cal
     private long _before; // start of the in-memory log when the page was requested
     private long _notBefore;
 
+    /// <summary>The number of consecutive reads that have failed.</summary>
+    public int Failures { get; private set; }
+
     /// <inheritdoc cref="LogRangeQuery.IdsOnly"/>
     public bool IdsOnly { get; init; }
 
@@ -209,6 +215,7 @@ internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext cal
     private void OnPage(PendingRangeRead request, LogRangePage? page)
     {
         (_pending, _page, _from) = (null, page, request.From);
+        Failures = page is null ? Failures + 1 : 0;
         if (page is null) _notBefore = call.Now + RetryMs;
     }
 }
