@@ -30,15 +30,23 @@ public sealed class ReadLoopSignalTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Interval_and_disposal_end_a_wait()
+    public async Task Interval_ends_a_wait()
+    {
+        using var signal = new ReadLoopSignal(_system.Dispatchers.DefaultGlobalDispatcher);
+
+        var wait = signal.WaitAsync(intervalMs: 1).AsTask();
+
+        await Eventually.Holds(() => wait.IsCompletedSuccessfully, "the interval has ended the wait");
+    }
+
+    [Fact]
+    public async Task Disposal_ends_a_wait()
     {
         var signal = new ReadLoopSignal(_system.Dispatchers.DefaultGlobalDispatcher);
-        await signal.WaitAsync(intervalMs: 1).AsTask().WaitAsync(Eventually.DefaultTimeout);
+        var wait = signal.WaitAsync(Never).AsTask();
 
         signal.Dispose();
-        var afterDisposal = signal.WaitAsync(Never).AsTask();
 
-        Assert.Same(afterDisposal, await Task.WhenAny(afterDisposal).WaitAsync(Eventually.DefaultTimeout));
-        await afterDisposal;
+        await Eventually.Holds(() => wait.IsCompletedSuccessfully, "the disposal has ended the wait");
     }
 }

@@ -57,7 +57,7 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     void IGroupDriver.Flush(long ticket) => _outbox.AddLast((Envelope(), ticket));
 
-    void IGroupDriver.RequestBacklog() => _news.Set();
+    void IGroupDriver.RequestBacklog() => _readSignal.Set();
 
     void IGroupDriver.SendVote(LeaseVote vote) => Send(VoteRecord.Of(_definition.Id, vote));
 

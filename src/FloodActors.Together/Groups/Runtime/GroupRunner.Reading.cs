@@ -22,7 +22,7 @@ internal sealed partial class GroupRunner
     /// </summary>
     private static readonly TimeSpan LateAfter = TimeSpan.FromSeconds(3);
 
-    private readonly ReadLoopSignal _news;
+    private readonly ReadLoopSignal _readSignal;
     private readonly Dictionary<string, MessageId> _loadedValues = [];
     private readonly List<(FloodMessage Message, LogEntry Entry, DecodedGroupRecord? Record)> _batch = [];
     private LogTail _tail = null!;
@@ -69,7 +69,7 @@ internal sealed partial class GroupRunner
 
     private async Task SubscribeAsync()
     {
-        _subscriptions.Add(_tail = new LogTail(_definition.Topic, _news.Set));
+        _subscriptions.Add(_tail = new LogTail(_definition.Topic, _readSignal.Set));
         _tailStart = await _flood.Read(_tail.Start).ConfigureAwait(false);
         var records = _flood.Topic(GroupMessageDto.Topic, new MetadataOnlyCodec("json"));
         _subscriptions.Add(await records.Listen(told => OnReserved(told.Message), OnEvent).ConfigureAwait(false));
@@ -133,7 +133,7 @@ internal sealed partial class GroupRunner
                 isFailing = true;
                 await Task.Delay(IdlePollMs, _ended.Token).ConfigureAwait(false);
             }
-            if (!_tail.HasOverflowed) await _news.WaitAsync(pollMs).ConfigureAwait(false);
+            if (!_tail.HasOverflowed) await _readSignal.WaitAsync(pollMs).ConfigureAwait(false);
         }
 
         bool IsSyncing() => links.Syncing.Count > 0 || !_joined.Task.IsCompleted;
@@ -187,7 +187,7 @@ internal sealed partial class GroupRunner
             // yet.
             await LoadValuesAsync().ConfigureAwait(false);
             _syncedLinks = [.. peers.Where(peer => peer.IsCaughtUp).Select(peer => (peer.Id, peer.Since))];
-            _news.Set();
+            _readSignal.Set();
         }
         return new PeerSyncSnapshot(isCaughtUp, [.. isSynced[true]], [.. isSynced[false]]);
     }

@@ -63,7 +63,8 @@ internal sealed partial class GroupRunner
         _cancellations = new HandlerThreadPool($"flood {definition.Id} cancellation", int.MaxValue, Cancel);
         _deadLetters = new DeadLetterStore(flood, definition, handler, _log, Enter);
         _timer = new Timer(_ => OnTimer());
-        _news = new ReadLoopSignal(system.Dispatchers.Lookup(new FloodSettings().ListenerDispatcher));
+        // Ignore a dispatcher that the application has chosen for its callbacks, which could block the member.
+        _readSignal = new ReadLoopSignal(system.Dispatchers.Lookup(new FloodSettings().ListenerDispatcher));
         Telemetry = new GroupTelemetry(flood, definition);
     }
 
@@ -273,7 +274,7 @@ internal sealed partial class GroupRunner
         _threads.Stop();
         _handler.Dispose();
         await _ended.CancelAsync().ConfigureAwait(false);
-        _news.Dispose();
+        _readSignal.Dispose();
         await _timer.DisposeAsync().ConfigureAwait(false);
         foreach (var subscription in _subscriptions) await subscription.DisposeAsync().ConfigureAwait(false);
     }

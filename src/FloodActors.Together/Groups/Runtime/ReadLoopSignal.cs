@@ -1,13 +1,18 @@
 using System.Threading.Tasks.Sources;
 using Akka.Dispatch;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// An auto-reset event on which a group member waits for new log entries. The waiter continues on the dispatcher of the
-/// node's subscribers, and so usually on the thread that received the messages. A <see cref="SemaphoreSlim"/> would
-/// wake a pool thread and create a timer for each batch.
+/// An auto-reset event on which a group member waits for new log entries. The waiter continues on the given dispatcher,
+/// which usually runs it on the thread that received the messages. A <see cref="SemaphoreSlim"/> would wake a pool
+/// thread and create a timer for each batch.
 /// </summary>
+/// <remarks>
+/// The waiter calls the application's codec and ordering key function. After a slow run, it therefore continues on the
+/// thread pool, so that it does not occupy a socket thread again.
+/// </remarks>
 internal sealed class ReadLoopSignal : IValueTaskSource, IRunnable, IDisposable
 {
     private readonly Lock _gate = new();
@@ -17,6 +22,7 @@ internal sealed class ReadLoopSignal : IValueTaskSource, IRunnable, IDisposable
     private int _intervalMs;
     private bool _isSet;
     private bool _isAwaited;
+    private volatile bool _tookLong;
 
     public ReadLoopSignal(MessageDispatcher dispatcher) => (_dispatcher, _timer) = (dispatcher, new Timer(_ => Set()));
 
@@ -29,7 +35,8 @@ internal sealed class ReadLoopSignal : IValueTaskSource, IRunnable, IDisposable
             if (_isSet) return;
             _isAwaited = false;
         }
-        _dispatcher.Schedule(this);
+        if (_tookLong) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
+        else _dispatcher.Schedule(this);
     }
 
     /// <summary>
@@ -62,7 +69,12 @@ internal sealed class ReadLoopSignal : IValueTaskSource, IRunnable, IDisposable
 
     void IValueTaskSource.GetResult(short token) => _completion.GetResult(token);
 
-    void IRunnable.Run() => _completion.SetResult(true);
+    public void Run()
+    {
+        var began = Environment.TickCount64;
+        _completion.SetResult(true);
+        _tookLong = Environment.TickCount64 - began >= SubscriberCallbackRunner.BlockingThresholdMs;
+    }
 
-    void IThreadPoolWorkItem.Execute() => _completion.SetResult(true);
+    void IThreadPoolWorkItem.Execute() => Run();
 }
