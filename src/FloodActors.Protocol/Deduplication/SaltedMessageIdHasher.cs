@@ -40,6 +40,7 @@ internal readonly struct SaltedMessageIdHasher(ulong salt)
         public bool Equals(MessageId x, MessageId y) => x == y;
 
         public int GetHashCode(MessageId id) =>
-            (int)(_hash.Of(new MessageId(id.High, id.Low / MessageId.HashBlock)) + (id.Low % MessageId.HashBlock));
+            (int)(_hash.Of(new MessageId(id.High, id.Low / MessageId.HashBlockSize))
+                + (id.Low % MessageId.HashBlockSize));
     }
 }

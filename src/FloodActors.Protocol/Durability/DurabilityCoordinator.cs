@@ -65,7 +65,7 @@ internal sealed class DurabilityCoordinator
 
     /// <summary>
     /// Periodically tells each peer the log position from which it can resume after a reconnect, and checks for appends
-    /// that their replicas delay.
+    /// whose selected replicas are overdue.
     /// </summary>
     public void Tick()
     {

@@ -8,8 +8,8 @@ namespace FloodActors.Durability;
 /// only as many peers are asked as the appends need. The others store the messages in their next regular write.
 /// </summary>
 /// <remarks>
-/// A selection begins by asking all peers, and keeps those that answer first. It is repeated every second, and as soon
-/// as a selected peer disconnects, lacks a message or delays an append.
+/// A selection begins by asking all peers, and keeps those that answer first. A new selection begins with the first
+/// append after a second, or when an append is overdue. A peer that disconnects or lacks a message is replaced.
 /// </remarks>
 /// <param name="awaited">The messages that appends wait for.</param>
 /// <param name="call">The node's clock.</param>

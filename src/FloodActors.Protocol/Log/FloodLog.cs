@@ -32,10 +32,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     /// <summary>Position of the oldest message still in memory.</summary>
     public long First { get; private set; }
 
-    /// <summary>
-    /// Position of the oldest message whose arrival time and size are known. They hold no references, so keeping them
-    /// costs the garbage collector nothing.
-    /// </summary>
+    /// <summary>Position of the oldest message whose metadata is kept. Metadata keeps no message alive.</summary>
     public long MetadataFirst { get; private set; }
 
     /// <summary>

@@ -8,9 +8,10 @@ using FloodActors.Subscriptions;
 namespace FloodActors.Retention;
 
 /// <summary>
-/// Decides when a message leaves the in-memory log: once it is beyond <c>capacity</c> and the catch-up window, and
-/// every reader has passed it. If the messages retained for a slow reader exceed <c>max-lag</c>, that reader skips
-/// them, and the skip is counted and reported. On a node with a store, the reader continues from the store instead.
+/// Decides when a message leaves the in-memory log: once it is beyond <c>capacity</c>, the catch-up window does not
+/// need it in memory, and every reader has passed it. If the messages retained for a slow reader exceed <c>max-lag</c>,
+/// that reader skips them, and the skip is counted and reported. On a node with a store, the reader continues from the
+/// store instead.
 /// </summary>
 internal sealed partial class LogRetention(
     FloodSettings settings, ForwardingAndKeyConflictPolicy rule, SeenSet seen, FloodLog log, StoredLog storedLog,

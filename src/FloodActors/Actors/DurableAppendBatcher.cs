@@ -2,19 +2,19 @@ namespace FloodActors.Actors;
 
 /// <summary>
 /// Lets concurrent durable appends reach the node in batches. One write to disk completes many appends, and their
-/// callers usually append again at once. If the first of them woke the node, it would send a frame to every peer for
-/// only a few messages, so the wake-up waits until the other callers have been resumed too.
+/// callers usually append again at once. If the first caller woke the node, every peer would get a frame with only a
+/// few messages, so the wake-up waits until the other callers have been resumed too.
 /// </summary>
 /// <remarks>
-/// The wake-up waits only for pool threads to start the continuations, and never for a continuation to end. A caller
-/// that blocks therefore delays no append. No timer is involved, so a lone append is not delayed at all.
+/// The wake-up waits only for pool threads to start the continuations, and never for a continuation to end. Appends
+/// that are queued meanwhile, durable or not, wait with it. No timer is involved, so a lone append is not delayed.
 /// </remarks>
 /// <param name="floodName">The name of the flood, for exceptions.</param>
 /// <param name="wakeNode">Makes the node process its queued appends.</param>
 /// <param name="queue">Adds a work item to the end of the thread pool's queue.</param>
 internal sealed class DurableAppendBatcher(string floodName, Action wakeNode, Action<IThreadPoolWorkItem> queue)
 {
-    /// <summary>A wake-up waits for at most this many callers, so that the peers have work meanwhile.</summary>
+    /// <summary>A wake-up waits for at most this many callers, so that replication starts while more resume.</summary>
     internal const int MaxBatch = 128;
 
     private int _resuming; // completed appends whose callers are queued on the thread pool

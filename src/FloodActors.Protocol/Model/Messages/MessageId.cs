@@ -14,7 +14,7 @@ public readonly record struct MessageId(ulong High, ulong Low)
     internal const int Size = 16;
 
     /// <summary>The number of consecutive sequence numbers that have consecutive hash codes.</summary>
-    internal const ulong HashBlock = 64;
+    internal const ulong HashBlockSize = 64;
 
     internal void WriteTo(Span<byte> destination)
     {
@@ -34,7 +34,7 @@ public readonly record struct MessageId(ulong High, ulong Low)
     /// </summary>
     public override int GetHashCode()
     {
-        var mixed = (High ^ (Low / HashBlock * 0x9E3779B97F4A7C15UL)) * 0xD6E8FEB86659FD93UL;
-        return (int)((mixed >> 32) + (Low % HashBlock));
+        var mixed = (High ^ (Low / HashBlockSize * 0x9E3779B97F4A7C15UL)) * 0xD6E8FEB86659FD93UL;
+        return (int)((mixed >> 32) + (Low % HashBlockSize));
     }
 }

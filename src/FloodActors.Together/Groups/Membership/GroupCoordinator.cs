@@ -330,7 +330,8 @@ internal sealed class GroupCoordinator
         // Wait for the initial sync, which brings the previous owner's checkpoint. Retention may have deleted that
         // owner's completion records.
         _awaitsSyncSince = isSyncing && _wantsPartitions ? _awaitsSyncSince ?? now : null;
-        if (!_wantsPartitions || now - _awaitsSyncSince < _context.Timeouts.AckTimeoutMs) return;
+        if (!_wantsPartitions) return;
+        if (_awaitsSyncSince is { } since && now - since < _context.Timeouts.AckTimeoutMs) return;
         Queues.SetStartable(Queues.Startable | _barrier.Acquire(wanted, View!, _viewAt, now));
     }
 

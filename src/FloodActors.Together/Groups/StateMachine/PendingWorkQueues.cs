@@ -57,7 +57,8 @@ internal sealed class PendingWorkQueues
         if (_counts[item.Partition]++ == 0) WithWork = WithWork.With(item.Partition);
         if (item.IsUnreadable) UnreadableCount++;
         PayloadBytes += item.PayloadSize;
-        // A message without an ordering key needs no list, because no other message has its key hash.
+        // A message without an ordering key has a hash that is derived from its id, and needs no list. Dead-letter
+        // retries of one message share that hash, so they do.
         item.IsOrdered = item.IsDeadLetterRetry || item.KeyHash != PartitionSet.KeyHashOf(item.Id);
         if (item.IsOrdered)
         {
