@@ -58,12 +58,12 @@ public sealed class SharedWorkHostingTests : IDisposable
     }
 
     [Fact]
-    public async Task Consumer_group_without_sequence_message_ids_fails_startup()
+    public async Task Consumer_group_without_a_store_fails_startup()
     {
         var refused = await Assert.ThrowsAnyAsync<Exception>(() => Start(Remote, akka => akka.WithFlood()
             .WithActors((system, registry) => registry.Register<AckingConsumerActor>(system.ActorOf(Props.Empty)))
             .WithSharedWork<AckingConsumerActor, string>("orders", "billing")));
-        Assert.Contains("message-id = sequence", refused.ToString(), StringComparison.Ordinal);
+        Assert.Contains("store.path", refused.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -23,6 +23,8 @@ internal sealed class TogetherNode(string name, string folder, params string[] p
 
     public string[] Topics { get; init; } = [];
 
+    public MessageIdMode IdMode { get; init; } = MessageIdMode.Sequence;
+
     public bool IsTraced { get; init; }
 
     /// <summary>Changes the settings after the other properties have been applied.</summary>
@@ -52,7 +54,7 @@ internal sealed class TogetherNode(string name, string folder, params string[] p
             """).WithFallback(FloodRemoting.Config()));
         Flood = Flood.Start(_system, configure: settings => Configure(settings with
         {
-            NodeName = name, StorePath = Path.Combine(folder, $"{name}.db"), MessageId = MessageIdMode.Sequence,
+            NodeName = name, StorePath = Path.Combine(folder, $"{name}.db"), MessageId = IdMode,
             Peers = peers, Validator = Validator, MaxMessageSize = MaxMessageSize ?? settings.MaxMessageSize,
             StoreKeepBytes = KeepBytes, StoreKeepFor = KeepFor, Trace = IsTraced, Topics = Topics,
         }));

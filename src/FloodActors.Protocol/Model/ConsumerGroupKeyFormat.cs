@@ -53,6 +53,23 @@ internal static class ConsumerGroupKeyFormat
     public static ulong? MemberIn(string key) =>
         IsCheckpoint(key) && key.Length == 35 && TryParse(key, 19, out var member) ? member : null;
 
+    /// <summary>Concatenates the content ids of a completion record.</summary>
+    public static byte[] PackIds(IReadOnlyList<MessageId> ids)
+    {
+        var packed = new byte[ids.Count * MessageId.Size];
+        for (var i = 0; i < ids.Count; i++) ids[i].WriteTo(packed.AsSpan(i * MessageId.Size));
+        return packed;
+    }
+
+    /// <exception cref="InvalidDataException">The bytes are not a result of <see cref="PackIds"/>.</exception>
+    public static MessageId[] UnpackIds(byte[] packed)
+    {
+        if (packed.Length % MessageId.Size != 0) throw new InvalidDataException("a content id is truncated");
+        var ids = new MessageId[packed.Length / MessageId.Size];
+        for (var i = 0; i < ids.Length; i++) ids[i] = MessageId.Read(packed.AsSpan(i * MessageId.Size));
+        return ids;
+    }
+
     private static bool TryParse(string key, int start, out ulong number) =>
         ulong.TryParse(key.AsSpan(start, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out number);
 }

@@ -21,7 +21,7 @@ public static partial class FloodTogether
     /// dead-lettered after <see cref="ConsumerOptions{T}.MaxAttempts"/>. The handler can also throw
     /// <see cref="RetryAfterException"/> or <see cref="DeadLetterException"/>.
     /// </remarks>
-    /// <param name="topic">The topic. Its flood needs a store and <c>message-id = sequence</c>.</param>
+    /// <param name="topic">The topic. Its flood needs a store.</param>
     /// <param name="group">The name of the group: 1 to 100 characters. Each group receives every message.</param>
     /// <param name="handler">Handles one message. The message is finished when the task completes.</param>
     /// <param name="options">The options; null for the defaults.</param>
@@ -30,7 +30,7 @@ public static partial class FloodTogether
     /// The member, once its node has caught up with its peers, or has reached none of them for 30 seconds.
     /// </returns>
     /// <exception cref="InvalidOperationException">
-    /// The flood has no store or uses content ids, or this node already has a member of the group.
+    /// The flood has no store, or this node already has a member of the group.
     /// </exception>
     public static async Task<GroupConsumer> ConsumeAsync<T>(
         this FloodTopic<T> topic, string group, Func<MessageContext<T>, Task> handler,
@@ -54,7 +54,7 @@ public static partial class FloodTogether
     /// </summary>
     /// <inheritdoc cref="ConsumeAsync{T}(FloodTopic{T}, string, Func{MessageContext{T}, Task},
     /// ConsumerOptions{T}?, CancellationToken)"/>
-    /// <param name="topic">The topic. Its flood needs a store and <c>message-id = sequence</c>.</param>
+    /// <param name="topic">The topic. Its flood needs a store.</param>
     /// <param name="group">The name of the group: 1 to 100 characters. Each group receives every message.</param>
     /// <param name="actor">A local actor or router.</param>
     /// <param name="options">The options; null for the defaults.</param>
@@ -79,7 +79,7 @@ public static partial class FloodTogether
     /// can stop a paused process from resuming, so guard external writes with
     /// <see cref="SingletonContext.FencingToken"/>.
     /// </remarks>
-    /// <param name="flood">A flood with a store and <c>message-id = sequence</c>.</param>
+    /// <param name="flood">A flood with a store.</param>
     /// <param name="name">The name of the task: 1 to 100 characters.</param>
     /// <param name="run">
     /// One round of the task: it waits until there is something to do, and does it. The next round starts 100 ms after
@@ -92,7 +92,7 @@ public static partial class FloodTogether
     /// none of them for 30 seconds.
     /// </returns>
     /// <exception cref="InvalidOperationException">
-    /// The flood has no store or uses content ids, or this node already runs the task.
+    /// The flood has no store, or this node already runs the task.
     /// </exception>
     public static async Task<SingletonTask> RunSingletonAsync(
         this Flood flood, string name, Func<SingletonContext, Task> run, SingletonOptions? options = null,
@@ -190,14 +190,12 @@ public static partial class FloodTogether
                 $"The name must have at most {MaxGroupNameLength} printable characters.", nameof(name));
         var settings = flood.Settings;
         var what = topic is null ? $"The singleton task '{name}'" : $"The consumer group '{name}'";
-        if (settings.StorePath.Length == 0 || settings.MessageId != MessageIdMode.Sequence)
+        if (settings.StorePath.Length == 0)
         {
             var section = flood.Name == Flood.DefaultName ? "flood" : $"flood.instances.{flood.Name}";
             throw new InvalidOperationException(
-                $"{what} needs a store and sequence ids, but this flood "
-                + (settings.StorePath.Length == 0 ? "has no store" : "uses content ids, which merge equal messages")
-                + ". Set both on every node of the flood:\n"
-                + $"{section}.message-id = sequence\n{section}.store.path = \"data/flood.db\"");
+                $"{what} needs a store, but this flood has no store. Give every node its own file:\n"
+                + $"{section}.store.path = \"data/flood.db\"");
         }
         if (topic is not null && settings.WhyNotStored(topic) is { } reason)
             throw new InvalidOperationException($"{what} needs a stored topic: {reason}.");

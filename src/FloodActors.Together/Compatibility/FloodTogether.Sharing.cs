@@ -22,7 +22,7 @@ public static partial class FloodTogether
     /// fires their cancellation tokens after 30 seconds.
     /// </returns>
     /// <exception cref="InvalidOperationException">
-    /// The flood has no store or uses content ids, or this node already has a member of the group.
+    /// The flood has no store, or this node already has a member of the group.
     /// </exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static async Task<IAsyncDisposable> ShareAsync<T>(
@@ -80,7 +80,7 @@ public static partial class FloodTogether
     }
 
     /// <summary>Runs a singleton task. This is the earlier form of <see cref="RunSingletonAsync"/>.</summary>
-    /// <param name="flood">A flood with a store and <c>message-id = sequence</c>.</param>
+    /// <param name="flood">A flood with a store.</param>
     /// <param name="name">The name of the task: 1 to 100 characters.</param>
     /// <param name="run">One round of the task.</param>
     /// <param name="quorum">See <see cref="SingletonOptions.Quorum"/>; null for none.</param>
@@ -89,7 +89,7 @@ public static partial class FloodTogether
     /// end.
     /// </returns>
     /// <exception cref="InvalidOperationException">
-    /// The flood has no store or uses content ids, or this node already runs the task.
+    /// The flood has no store, or this node already runs the task.
     /// </exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static async Task<IAsyncDisposable> RunOnOneAsync(

@@ -39,13 +39,10 @@ internal sealed class ConsumerGroupRetentionGuard
 
     private ConsumerGroupRetentionGuard(Flood flood) => _flood = flood;
 
-    /// <summary>
-    /// Starts tracking the progress of consumer groups, if the node's settings allow consumer groups: a store and
-    /// sequence-based message ids.
-    /// </summary>
+    /// <summary>Starts tracking the progress of consumer groups, if the node has a store.</summary>
     public static void Start(Flood flood)
     {
-        if (flood.Settings is { StorePath.Length: > 0, MessageId: MessageIdMode.Sequence }) Of(flood);
+        if (flood.Settings.StorePath.Length > 0) Of(flood);
     }
 
     public static ConsumerGroupRetentionGuard Of(Flood flood)
@@ -58,6 +55,11 @@ internal sealed class ConsumerGroupRetentionGuard
             return retention;
         }
     }
+
+    /// <summary>Whether an exception from reading a group's JSON record means that the record is invalid.</summary>
+    public static bool IsMalformedRecord(Exception e) =>
+        e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException
+            or InvalidDataException;
 
     public IAsyncDisposable RegisterMember(string topic, string group) =>
         _members[(topic, group)] = new LocalGroupMemberRegistration(this, (topic, group));
@@ -112,11 +114,11 @@ internal sealed class ConsumerGroupRetentionGuard
         foreach (var (key, progress) in _groups.Where(group => !_members.ContainsKey(group.Key)))
         {
             long? offset = offsets.TryGetValue(key, out var known) ? known : null;
-            if (offset == logEnd || (offset is not null && offset == progress.BlockedAt)) continue;
-            var range =
-                new FloodRange { Topic = key.Topic, From = offset ?? 0, Before = logEnd, Where = progress.IsOpen };
-            progress.BlockedAt = (await _flood.ReadAsync(range).FirstOrDefaultAsync().ConfigureAwait(false))?.Position;
-            var position = progress.BlockedAt ?? logEnd;
+            // Start again if the offset is new, or if an operator has moved it.
+            if (progress.Scanner is not { } scanner || scanner.Oldest != offset)
+                progress.Scanner = scanner = new UnfinishedMessageScanner(_flood, key.Topic, key.Group, offset ?? 0);
+            await scanner.AdvanceAsync(progress.Done.Contains, progress.StartFrom, logEnd).ConfigureAwait(false);
+            var position = scanner.Oldest;
             if (position == offset) continue;
             var refusal = await _flood.Read(node => node.State.Subscribers.Durable.SetOffset(
                 ConsumerGroupOffsets.Prefix + key.Group, key.Topic, position)).ConfigureAwait(false);
@@ -172,7 +174,7 @@ internal sealed class ConsumerGroupRetentionGuard
             && (rows.Count > progress.DeadLetters || rows.Values.Contains(DeadLetterCause.Asked)) ? queue.Name : null;
     }
 
-    private static Dictionary<(string Topic, string Group), ConsumerGroupProgress> Load(FloodMessage[] values)
+    private Dictionary<(string Topic, string Group), ConsumerGroupProgress> Load(FloodMessage[] values)
     {
         var groups = new Dictionary<(string Topic, string Group), ConsumerGroupProgress>();
         foreach (var value in values.Where(value => ConsumerGroupKeyFormat.IsCheckpoint(value.Key!)))
@@ -183,6 +185,9 @@ internal sealed class ConsumerGroupRetentionGuard
             progress.Done.UnionWith(finished);
             if (startFrom < progress.StartFrom) progress.StartFrom = startFrom;
         }
+        foreach (var (key, progress) in groups)
+            if (_groups.TryGetValue(key, out var earlier) && earlier.StartFrom == progress.StartFrom)
+                progress.Scanner = earlier.Scanner;
         // Count dead-lettered messages as done. The group's dead-letter queue has its own copy, so the log need not
         // retain them.
         var byHash =
@@ -216,9 +221,7 @@ internal sealed class ConsumerGroupRetentionGuard
                 topic, group, MessageIdRangeSet.Decode(checkpoint.GetProperty("finished").GetBytesFromBase64()),
                 checkpoint.TryGetProperty("startFrom", out var startFrom) ? startFrom.GetDateTimeOffset() : default);
         }
-        catch (Exception e) when (
-            e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException
-                or InvalidDataException)
+        catch (Exception e) when (IsMalformedRecord(e))
         {
             return null;
         }
@@ -240,14 +243,9 @@ internal sealed class ConsumerGroupRetentionGuard
 
         public int DeadLetters { get; set; }
 
-        /// <summary>
-        /// The log position of the group's oldest unfinished message. It is cached until the checkpoints change.
-        /// </summary>
-        public long? BlockedAt { get; set; }
+        public UnfinishedMessageScanner? Scanner { get; set; }
 
         public DateTimeOffset StartFrom { get; set; } = DateTimeOffset.MaxValue;
-
-        public bool IsOpen(FloodMessage message) => !Done.Contains(message.Id) && !(message.Appended < StartFrom);
     }
 
     private sealed class LocalGroupMemberRegistration(

@@ -25,7 +25,13 @@ internal sealed class MessageIdRangeSet
     /// </summary>
     public const int MaxRanges = 40_000;
 
-    private readonly Dictionary<ulong, ProducerSequenceRanges> _origins = [];
+    /// <summary>
+    /// The maximum number of content ids in an encoded set. Each is stored like an origin with one number, but they
+    /// have their own limit so that they cannot displace a producer.
+    /// </summary>
+    public const int MaxContentIds = 1_024;
+
+    private Dictionary<ulong, ProducerSequenceRanges> _origins = [];
     private long _generation; // a Lamport clock that orders origins by their last use
 
     public int RangeCount => _origins.Values.Sum(origin => origin.Ranges.Count);
@@ -38,6 +44,10 @@ internal sealed class MessageIdRangeSet
         var index = origin.FirstEndingAtOrAfter(id.Low);
         return index < origin.Ranges.Count && origin.Ranges[index].First <= id.Low;
     }
+
+    /// <summary>Whether the set has a message's id or its sequence id, whose number is 0 if it is unknown.</summary>
+    public bool Contains(MessageId id, MessageId sequenceId) =>
+        Contains(id) || (sequenceId != id && sequenceId.Low != 0 && Contains(sequenceId));
 
     /// <summary>Adds a message id. Returns true if the id was not already in the set.</summary>
     public bool Add(MessageId id) => Add(id.High, id.Low, id.Low);
@@ -67,20 +77,17 @@ internal sealed class MessageIdRangeSet
     }
 
     /// <summary>
-    /// Encodes the set, up to <see cref="MaxOrigins"/> and <see cref="MaxRanges"/>. Also removes the least recently
-    /// used origins from memory if there are more than four times the limit.
+    /// Encodes the set, up to <see cref="MaxOrigins"/>, <see cref="MaxContentIds"/> and <see cref="MaxRanges"/>.
     /// </summary>
     public byte[] Encode()
     {
         _generation++;
-        var origins = _origins.OrderByDescending(one => one.Value.Generation).ThenBy(one => one.Key).ToList();
-        foreach (var (id, _) in origins.Skip(4 * MaxOrigins)) _origins.Remove(id);
+        var origins = MostRecent(limitFactor: 1);
         using var bytes = new MemoryStream();
         using var writer = new BinaryWriter(bytes);
-        var count = Math.Min(origins.Count, MaxOrigins);
-        var share = RangesPerOrigin(origins.Take(count).Select(one => one.Value));
-        writer.Write7BitEncodedInt64(count);
-        foreach (var (id, origin) in origins.Take(count))
+        var share = RangesPerOrigin(origins.Select(one => one.Value));
+        writer.Write7BitEncodedInt64(origins.Count);
+        foreach (var (id, origin) in origins)
         {
             var ranges = origin.MostUseful(share);
             writer.Write7BitEncodedInt64((long)id);
@@ -97,9 +104,10 @@ internal sealed class MessageIdRangeSet
         return bytes.ToArray();
     }
 
-    /// <summary>Forgets ranges as <see cref="Encode"/> leaves them out, once there are four times the limit.</summary>
+    /// <summary>Forgets what <see cref="Encode"/> leaves out, once the set has four times its limits.</summary>
     public void Trim()
     {
+        if (_origins.Count > 4 * (MaxOrigins + MaxContentIds)) _origins = new(MostRecent(limitFactor: 4));
         if (RangeCount <= 4 * MaxRanges) return;
         var share = RangesPerOrigin(_origins.Values);
         foreach (var origin in _origins.Values) origin.Ranges = origin.MostUseful(share);
@@ -133,6 +141,13 @@ internal sealed class MessageIdRangeSet
         ulong Next() => (ulong)reader.Read7BitEncodedInt64();
     }
 
+    private List<KeyValuePair<ulong, ProducerSequenceRanges>> MostRecent(int limitFactor) =>
+    [
+        .. _origins.OrderByDescending(one => one.Value.Generation).ThenBy(one => one.Key)
+            .GroupBy(one => one.Value.IsContentId)
+            .SelectMany(kind => kind.Take(limitFactor * (kind.Key ? MaxContentIds : MaxOrigins))),
+    ];
+
     /// <summary>
     /// Divides <see cref="MaxRanges"/> by max-min fairness, so that an origin with many gaps takes no ranges from one
     /// with few. Returns the most ranges that one origin may keep.
@@ -151,6 +166,9 @@ internal sealed class MessageIdRangeSet
         public List<(ulong First, ulong Last)> Ranges { get; set; } = [];
 
         public long Generation { get; set; }
+
+        /// <summary>Whether the one number is too high for a counter. A wrong guess picks the other limit.</summary>
+        public bool IsContentId => Ranges is [{ First: > 1UL << 48 }];
 
         /// <summary>
         /// Returns at most <paramref name="limit"/> ranges in ascending order. Half are the newest, which retention on

@@ -77,7 +77,7 @@ public sealed class DeliveryRuleTests
     public void A_message_already_dead_lettered_by_another_node_is_not_delivered_when_it_arrives()
     {
         var node = new GroupMemberTestHarness();
-        node.Member.OnDeadLetterValue(new MessageId(7, 1), "failed", attempts: 3, payload: 1UL);
+        node.Member.OnDeadLetterValue(new(new(7, 1), new(7, 1)), "failed", attempts: 3, payload: 1UL);
         var id = node.Run(3_000).Publish();
 
         Assert.Empty(node.Run(3_000).Calls);

@@ -16,7 +16,7 @@ public sealed class GroupDeadLetterTrackerTests
 
     public GroupDeadLetterTrackerTests() => _table = new GroupDeadLetterTracker(_context);
 
-    private int Replications => CallsOf<MessageId>(_context, nameof(IGroupDriver.ReplicateDeadLetter)).Count;
+    private int Replications => CountOf(_context, nameof(IGroupDriver.ReplicateDeadLetter));
 
     [Fact]
     public void Dead_lettered_message_is_retained_in_the_log_and_replication_is_retried_until_it_succeeds()
@@ -31,7 +31,7 @@ public sealed class GroupDeadLetterTrackerTests
         TickAfter(5_000);
         Assert.Equal((2, 1), (Replications, _table.UnreplicatedCount));
 
-        _table.OnValue(Id, "failed", 3, 1UL);
+        _table.OnValue(new(Id, Id), "failed", 3, 1UL);
         TickAfter(60_000);
         Assert.Equal((2, long.MaxValue), (Replications, _table.OldestNeededPosition()));
         Assert.Equal([Id], _table.Ids);
@@ -128,7 +128,7 @@ public sealed class GroupDeadLetterTrackerTests
 
     private void Replicated()
     {
-        _table.OnValue(Id, "failed", 3, 1UL);
+        _table.OnValue(new(Id, Id), "failed", 3, 1UL);
         _table.OnCopied(Id, keyHash: 1);
     }
 

@@ -167,9 +167,9 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
     public void CopyDeadLetter(DeadLetterWriteRequest copy) =>
         _pending.Enqueue(() => Member.OnDeadLetterCopied(copy.Id, 1));
 
-    public void ReplicateDeadLetter(MessageId id)
+    public void ReplicateDeadLetter(ReplicatedDeadLetter letter)
     {
-        if (HasRoomForDeadLetterValues) _pending.Enqueue(() => Member.OnDeadLetterValue(id, "", 1, 1UL));
+        if (HasRoomForDeadLetterValues) _pending.Enqueue(() => Member.OnDeadLetterValue(letter, "", 1, 1UL));
     }
 
     public void Start(MessageHandlerInvocation call)

@@ -124,13 +124,12 @@ public sealed class ShareAsyncTests : InFolder
     }
 
     [Fact]
-    public async Task ShareAsync_without_sequence_ids_and_a_store_throws_an_error_that_names_both_settings()
+    public async Task ShareAsync_without_a_store_throws_an_error_that_names_the_setting()
     {
         using var system = Akka.Actor.ActorSystem.Create("plain", "akka { loglevel = OFF, stdout-loglevel = OFF }");
         var orders = Flood.Get(system).Topic("orders", OrderJson.Default.Order);
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(
             () => orders.ShareAsync("billing", _ => Task.CompletedTask));
-        Assert.Contains("flood.message-id = sequence", refused.Message, StringComparison.Ordinal);
         Assert.Contains("flood.store.path", refused.Message, StringComparison.Ordinal);
     }
 

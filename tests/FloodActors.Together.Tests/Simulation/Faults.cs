@@ -77,6 +77,12 @@ public enum Faults
 
     /// <summary>A process is paused except for its dedicated threads, as when its thread pool is blocked.</summary>
     Starvation = 1 << 21,
+
+    /// <summary>
+    /// A configuration, not a fault: messages have content ids. Two nodes append some of the jobs, which then have two
+    /// numbers, and some copies lose their number.
+    /// </summary>
+    ContentIds = 1 << 22,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.
@@ -99,4 +105,5 @@ public enum InjectedGroupDefect
     AgesAreIgnored,
     RetryDelaysAreDropped,
     CallsAreNotSupervised,
+    ContentIdsAreDropped,
 }

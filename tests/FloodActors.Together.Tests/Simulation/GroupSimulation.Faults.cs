@@ -246,8 +246,12 @@ internal sealed partial class GroupSimulation
             if (value.Body is SimCheckpoint checkpoint) done.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
             if (value.Body is SimDeadLetter dead) done.Add(dead.Job.Id);
         }
+        foreach (var stored in store.Retained)
+            if (stored.Message.Body is SimCoordinationRecord { Payload: WorkCompleted completed })
+                foreach (var id in completed.ContentIds) done.Add(id);
         var oldest = store.Log.FindIndex(
-            store.First, stored => stored.Message.Body is SimWorkMessage job && !done.Contains(job.Id));
+            store.First,
+            stored => stored.Message.Body is SimWorkMessage job && !done.Contains(job.Id, stored.Message.SequenceId));
         return oldest < 0 ? store.Log.Count : oldest;
     }
 

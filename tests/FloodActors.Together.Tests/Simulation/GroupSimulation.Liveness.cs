@@ -62,7 +62,7 @@ internal sealed partial class GroupSimulation
     private static IEnumerable<SimWorkMessage> UnreportedSuccessesOf(SimProcess process, View view)
     {
         var reported = process.Node.Store.Log.Select(stored => (stored.Message.Body as SimCoordinationRecord)?.Payload)
-            .OfType<WorkCompleted>().SelectMany(record => record.Ids).ToHashSet();
+            .OfType<WorkCompleted>().SelectMany(record => record.Ids.Concat(record.ContentIds)).ToHashSet();
         return process.Node.Store.Retained.Select(stored => stored.Message.Body).OfType<SimWorkMessage>()
             .Where(job => job.HasSucceeded && !reported.Contains(job.Id) && process.KeyHashOf(job) is { } hash
                 && view.OwnerOf(PartitionSet.PartitionOf(hash)) == process.Self);

@@ -114,6 +114,9 @@ internal sealed partial class GroupSimulation
     /// <summary>Versions rise with time, as those of a hybrid logical clock do, and leave room for expiry.</summary>
     public long NextVersion() => 2 * ++_sequence;
 
+    /// <summary>Decides whether a copy of a message arrives without its number, as from an earlier release.</summary>
+    public bool LosesNumber() => Has(Faults.ContentIds) && Random.Next(50) == 0;
+
     public SimWorkMessage JobOf(MessageId id) => _jobs[id];
 
     /// <summary>With long jobs, the hashes fall into eight partitions, so that other keys share theirs.</summary>
@@ -129,7 +132,8 @@ internal sealed partial class GroupSimulation
     {
         View view => $"view {view.Id.Number >> 16} of {string.Join(",", view.Members.Select(member => member.Node))}",
         ViewAck ack => $"ack {ack.View.Number >> 16}, in flight {ack.InFlight.Count()}, left {ack.HasLeft}",
-        WorkCompleted done => $"done {string.Join(",", done.Ids.Select(id => $"{id.High}:{id.Low}"))}",
+        WorkCompleted done =>
+            $"done {string.Join(",", done.Ids.Concat(done.ContentIds).Select(id => $"{id.High}:{id.Low}"))}",
         AttemptsRecorded recorded =>
             string.Join(",", recorded.Attempts.Select(one => $"{one.Id.High}:{one.Id.Low} {one.State} {one.Count}")),
         WorkDeadLettered dead => $"dead {dead.Id.High}:{dead.Id.Low} {dead.Reason} {dead.Attempts}",
@@ -187,13 +191,27 @@ internal sealed partial class GroupSimulation
     private void Publish(SimNode node, int key, SimHandlerBehavior kind)
     {
         if (node.Process is not { IsPaused: false, IsLeaving: false } process) return;
-        var job = new SimWorkMessage(_jobs.Count, process.NextId(), key, kind)
+        var sequenceId = process.NextId();
+        var id = Has(Faults.ContentIds) ? new((ulong)Random.NextInt64(), (ulong)Random.NextInt64()) : sequenceId;
+        var job = new SimWorkMessage(_jobs.Count, id, key, kind)
         {
             Predecessor = _lastJobs.GetValueOrDefault((process.Origin, key)),
         };
         _jobs[job.Id] = _lastJobs[(process.Origin, key)] = job;
         Trace?.Invoke($"{process} publishes {job} as {job.Id.High}:{job.Id.Low}");
-        process.Publish(job.Id, job);
+        process.Publish(sequenceId, job);
+        if (Has(Faults.ContentIds) && job.Predecessor is null && Random.Next(4) == 0)
+            After(Random.Next(2) == 0 ? 0 : Random.Next(500), () => AppendAgain(job));
+    }
+
+    /// <summary>Appends an equal value on a node that lacks the job, as a second outbox relay does.</summary>
+    private void AppendAgain(SimWorkMessage job)
+    {
+        var node = _nodes[Random.Next(_nodes.Length)];
+        if (node.Process is not { IsPaused: false, IsLeaving: false } process || node.Store.Seen.Contains(job.Id))
+            return;
+        Trace?.Invoke($"{process} appends {job} again");
+        process.Publish(process.NextId(), job);
     }
 
     private SimHandlerBehavior ChooseKind()

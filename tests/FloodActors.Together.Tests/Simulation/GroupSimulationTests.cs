@@ -49,14 +49,18 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     public void Every_guarantee_holds_under_random_schedules(Faults faults)
     {
         var seeds = Enumerable.Range(Setting("FLOOD_GROUP_FIRST_SEED", 0), Setting("FLOOD_GROUP_SCHEDULES", 20));
-        var failures = seeds.Select(seed => (Seed: seed, Error: ViolationOf(new GroupSimulation(seed, faults))))
+        var failures = seeds.Select(seed => (Seed: seed, Error: ViolationOf(Create(seed))))
             .Where(run => run.Error is not null).Take(5).ToList();
         if (failures.Count == 0) return;
 
-        var replay = new GroupSimulation(failures[0].Seed, faults);
+        var replay = Create(failures[0].Seed);
         replay.Trace = line => output.WriteLine($"{replay.Now} {line}");
         ViolationOf(replay);
         Assert.Fail(string.Join('\n', failures.Select(run => $"Seed {run.Seed}: {run.Error}")));
+
+        // Half of the seeds use content ids, which members of the earlier release do not support.
+        GroupSimulation Create(int seed) => new(
+            seed, seed / 5 % 2 == 0 || faults.HasFlag(Faults.MixedReleases) ? faults : faults | Faults.ContentIds);
     }
 
     [Fact]
@@ -119,6 +123,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(InjectedGroupDefect.AgesAreIgnored, Faults.SkewedClocks)]
     [InlineData(InjectedGroupDefect.RetryDelaysAreDropped, Faults.Deployments)]
     [InlineData(InjectedGroupDefect.CallsAreNotSupervised, Faults.Singleton | Faults.Quorum | Faults.Starvation)]
+    [InlineData(InjectedGroupDefect.ContentIdsAreDropped, Faults.ContentIds | Faults.Deployments)]
     public void Group_simulation_detects_each_injected_defect_within_500_seeds(
         InjectedGroupDefect mutation, Faults faults) =>
         Assert.Contains(

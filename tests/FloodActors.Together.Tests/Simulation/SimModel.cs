@@ -28,6 +28,9 @@ internal sealed class SimWorkMessage(int index, MessageId id, int key, SimHandle
 
     public SimHandlerBehavior Kind { get; } = kind;
 
+    /// <summary>The sequence ids of the job's copies.</summary>
+    public HashSet<MessageId> SequenceIds { get; } = [];
+
     /// <summary>The previous job with the same key and publisher.</summary>
     public SimWorkMessage? Predecessor { get; init; }
 
@@ -73,14 +76,17 @@ internal sealed class SimHandlerCall(
 /// A message in the flood: a job, a member's record, or a message of another topic. <c>PublishedAt</c> includes the
 /// skew of the publisher's clock.
 /// </summary>
-internal sealed record SimMessage(MessageId Id, long PublishedAt, object? Body);
+internal sealed record SimMessage(MessageId Id, long PublishedAt, object? Body, MessageId SequenceId);
 
 internal sealed record SimCoordinationRecord(
     Member Author, GroupMessage? Payload, long ResumePosition, long ViewPosition, bool IsCheckpointed);
 
 internal sealed record SimCheckpoint(ulong Member, byte[] Finished, long Generation, int InFlight);
 
-internal sealed record SimDeadLetter(SimWorkMessage Job, string Reason, int Attempts);
+internal sealed record SimDeadLetter(SimWorkMessage Job, string Reason, int Attempts)
+{
+    public ReplicatedDeadLetter Replicated { get; init; }
+}
 
 /// <summary>A version of a keyed value. A null body is a tombstone.</summary>
 internal sealed record SimKeyedValue(string Key, long Version, object? Body);
@@ -118,14 +124,18 @@ internal sealed class SimStore
     public bool Holds(SimWorkMessage job) => Retained.Any(stored => stored.Message.Body == job)
         || Values.Values.Any(one => one.Value.Body is SimDeadLetter dead && dead.Job == job);
 
-    /// <summary>Since when the store has recorded the completion of a job; null if it does not.</summary>
+    /// <summary>
+    /// Since when the store has recorded the completion of a job; null if it does not. A checkpoint must cover every
+    /// copy of the job.
+    /// </summary>
     public long? KnowsSince(SimWorkMessage job) => Retained
         .Where(stored => stored.Message.Body is SimCoordinationRecord { Payload: WorkCompleted done }
-            && done.Ids.Contains(job.Id))
+            && done.Ids.Concat(done.ContentIds).Contains(job.Id))
         .Select(stored => (long?)stored.ReceivedAt)
         .Concat(Values.Values
             .Where(one => one.Value.Body is SimCheckpoint checkpoint
-                && MessageIdRangeSet.Decode(checkpoint.Finished).Contains(job.Id))
+                && MessageIdRangeSet.Decode(checkpoint.Finished) is var finished
+                && job.SequenceIds.All(copy => finished.Contains(job.Id, copy)))
             .Select(one => (long?)one.ReceivedAt))
         .Min();
 }

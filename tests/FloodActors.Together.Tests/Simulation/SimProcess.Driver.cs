@@ -25,6 +25,8 @@ internal sealed partial class SimProcess : IGroupDriver
         if ((IsOldRelease && !IsKnownToOldRelease(record))
             || (record is WorkCompleted && Has(InjectedGroupDefect.CompletionsAreDropped))
             || (record is AttemptsRecorded && Has(InjectedGroupDefect.AttemptsAreDropped))) return;
+        if (record is WorkCompleted done && Has(InjectedGroupDefect.ContentIdsAreDropped))
+            record = done with { ContentIds = [] };
         if (record is ViewAck ack && Has(InjectedGroupDefect.AckHidesInFlight))
             record = ack with { InFlight = default, Keys = [] };
         if (record is ViewAck named && (IsOldRelease || Has(InjectedGroupDefect.AckHidesKeys)))
@@ -98,13 +100,13 @@ internal sealed partial class SimProcess : IGroupDriver
 
     public void DeleteDeadLetterCopy(MessageId id) => InOrder(() => Store.DeadLetters.Remove(id));
 
-    public void ReplicateDeadLetter(MessageId id) => InOrder(() =>
+    public void ReplicateDeadLetter(ReplicatedDeadLetter letter) => InOrder(() =>
     {
-        if (!Store.DeadLetters.TryGetValue(id, out var stored)) return;
+        if (!Store.DeadLetters.TryGetValue(letter.Id, out var stored)) return;
+        var copy = stored.Copy with { Replicated = letter };
         // The old release relies on its local copy, and lets its offset pass the message.
-        if (IsOldRelease)
-            Enter(member => member.OnDeadLetterValue(id, stored.Copy.Reason, stored.Copy.Attempts, stored.Copy.Job));
-        else Set(ConsumerGroupKeyFormat.DeadLetter(KeyHash, id), stored.Copy);
+        if (IsOldRelease) Enter(member => member.OnDeadLetterValue(letter, copy.Reason, copy.Attempts, copy.Job));
+        else Set(ConsumerGroupKeyFormat.DeadLetter(KeyHash, letter.Id), copy);
     });
 
     public void RemoveReplicatedDeadLetter(MessageId id) =>

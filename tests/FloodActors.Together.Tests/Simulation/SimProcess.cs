@@ -129,12 +129,15 @@ internal sealed partial class SimProcess
 
     public MessageId NextId() => new(Origin, ++_lastNumber);
 
-    public void Publish(MessageId id, object? body) =>
-        Ingest(new SimMessage(id, _world.Now + Node.ClockSkewMs, body), from: null);
+    public void Publish(MessageId sequenceId, object? body) => Ingest(
+        new SimMessage((body as SimWorkMessage)?.Id ?? sequenceId, _world.Now + Node.ClockSkewMs, body, sequenceId),
+        from: null);
 
     public void Ingest(SimMessage message, SimNode? from)
     {
         if (!Store.Seen.Add(message.Id)) return;
+        if (_world.LosesNumber()) message = message with { SequenceId = message.SequenceId with { Low = 0 } };
+        (message.Body as SimWorkMessage)?.SequenceIds.Add(message.SequenceId);
         Store.Log.Add(new StoredMessage(message, _world.Now, from));
         _world.WakeLinks(this);
         PlanRead(_world.Random.Next(3));
@@ -208,6 +211,7 @@ internal sealed partial class SimProcess
         var isLate = ageMs >= 3_000 && !Has(InjectedGroupDefect.SyncIsIgnored);
         return new LogEntry(position, message.Id, from?.Name, isLate, message.Body as SimWorkMessage, 100)
         {
+            SequenceId = message.SequenceId,
             AgeMs = Has(InjectedGroupDefect.AgesAreIgnored) ? position * 1_000 : ageMs,
         };
     }
@@ -248,7 +252,7 @@ internal sealed partial class SimProcess
             }
             else if (value.Body is SimDeadLetter dead)
             {
-                member.OnDeadLetterValue(dead.Job.Id, dead.Reason, dead.Attempts, dead.Job);
+                member.OnDeadLetterValue(dead.Replicated, dead.Reason, dead.Attempts, dead.Job);
             }
             else if (ConsumerGroupKeyFormat.MessageIn(key) is { } id)
             {

@@ -85,7 +85,11 @@ internal sealed record ViewAck(ViewId View, string Rule, PartitionSet InFlight, 
 /// <summary>
 /// Reports that messages have been handled or discarded, or that retry requests have been carried out.
 /// </summary>
-internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessage;
+internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessage
+{
+    /// <summary>The messages' content ids, which checkpoints omit. See <see cref="FinishedMessageSet"/>.</summary>
+    public IReadOnlyList<MessageId> ContentIds { get; init; } = [];
+}
 
 /// <summary>Moves a message to the dead-letter queue.</summary>
 /// <param name="Id">The message.</param>

@@ -49,7 +49,11 @@ internal static class GroupMessageCodec
                 Keys = ack.Keys ?? [],
             });
         }
-        if (record.Completed is { } completed) Set(new WorkCompleted(Decode(completed)));
+        if (record.Completed is { } completed)
+        {
+            var contentIds = ConsumerGroupKeyFormat.UnpackIds(record.CompletedContentIds ?? []);
+            Set(new WorkCompleted(Decode(completed)) { ContentIds = contentIds });
+        }
         if (record.DeadLettered is { } dead)
         {
             Require(dead.Attempts is >= 0 and <= MaxAttempts, "the attempt count is out of range");
@@ -84,7 +88,11 @@ internal static class GroupMessageCodec
                 Keys = ack.Keys.Count > 0 ? ack.Keys : null,
             },
         },
-        WorkCompleted completed => envelope with { Completed = Encode(completed.Ids) },
+        WorkCompleted done => envelope with
+        {
+            Completed = Encode(done.Ids),
+            CompletedContentIds = done.ContentIds.Count > 0 ? ConsumerGroupKeyFormat.PackIds(done.ContentIds) : null,
+        },
         WorkDeadLettered dead => envelope with
         {
             DeadLettered = new WorkDeadLetteredDto(
@@ -114,6 +122,9 @@ internal static class GroupMessageCodec
     {
         return Decode(record) switch
         {
+            WorkCompleted { Ids.Count: 0 } done => Halve(done.ContentIds, half => done with { ContentIds = half }),
+            WorkCompleted { ContentIds.Count: > 0 } done =>
+                [Encode(record, done with { Ids = [] }), Encode(record, done with { ContentIds = [] })],
             WorkCompleted completed => Halve(completed.Ids, half => new WorkCompleted(half)),
             RetryRequested retry => Halve(retry.Requests, half => new RetryRequested(half)),
             AttemptsRecorded recorded => Halve(recorded.Attempts, half => new AttemptsRecorded(half)),

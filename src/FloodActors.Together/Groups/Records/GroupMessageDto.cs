@@ -45,6 +45,10 @@ internal sealed record GroupMessageDto(
     [JsonPropertyName("done")]
     public IReadOnlyList<MessageIdsDto>? Completed { get; init; }
 
+    /// <summary>The packed <see cref="WorkCompleted.ContentIds"/>, which accompany <see cref="Completed"/>.</summary>
+    [JsonPropertyName("doneIds")]
+    public byte[]? CompletedContentIds { get; init; }
+
     [JsonPropertyName("aside")]
     public WorkDeadLetteredDto? DeadLettered { get; init; }
 
@@ -64,7 +68,7 @@ internal sealed record GroupMessageDto(
     public OverdueQueryDto? Overdue { get; init; }
 
     public static FloodTopic<GroupMessageDto> TopicOf(Flood flood) =>
-        flood.Topic(Topic, GroupMessageJsonContext.Default.GroupMessageDto);
+        flood.Topic(Topic, GroupMessageJsonContext.Default.GroupMessageDto).MayRepeat();
 }
 
 /// <inheritdoc cref="Groups.View"/>

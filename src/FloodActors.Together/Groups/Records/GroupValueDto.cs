@@ -48,7 +48,7 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
         if (value.DeadLetter is { } dead)
         {
             GroupMessageCodec.Require(
-                key == ConsumerGroupKeyFormat.DeadLetter(hash, new MessageId(dead.Origin, dead.Number)),
+                key == ConsumerGroupKeyFormat.DeadLetter(hash, dead.Id),
                 "the key does not match the dead-lettered message");
         }
         return value;
@@ -100,4 +100,16 @@ internal sealed record DeadLetterDto(
     [property: JsonPropertyName("reason")] string Reason,
     [property: JsonPropertyName("attempts")] int Attempts,
     [property: JsonPropertyName("since")] DateTimeOffset Since,
-    [property: JsonPropertyName("message")] byte[] Message);
+    [property: JsonPropertyName("message")] byte[] Message)
+{
+    /// <summary>The origin and number of a message with a content id, as two numbers.</summary>
+    [JsonPropertyName("sequence")]
+    public IReadOnlyList<ulong>? Sequence { get; init; }
+
+    [JsonIgnore]
+    public MessageId Id => new(Origin, Number);
+
+    /// <inheritdoc cref="ReplicatedDeadLetter.SequenceId"/>
+    [JsonIgnore]
+    public MessageId SequenceId => Sequence is [var origin, var number] ? new MessageId(origin, number) : Id;
+}

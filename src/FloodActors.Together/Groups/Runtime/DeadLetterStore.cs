@@ -55,11 +55,10 @@ internal sealed class DeadLetterStore(
     /// <exception cref="InvalidDataException">The payload is not the message with the dead letter's id.</exception>
     public static FloodMessage Import(Flood flood, DeadLetterDto value, long? position = null)
     {
-        var id = new MessageId(value.Origin, value.Number);
         var message = flood.ImportMessage(
-            value.Message, position ?? (SyntheticPositions | (long)(PartitionSet.KeyHashOf(id) >> 3)));
+            value.Message, position ?? (SyntheticPositions | (long)(PartitionSet.KeyHashOf(value.Id) >> 3)));
         GroupMessageCodec.Require(
-            message.Id == id && message is { Key: null, Topic: not null }, "the payload is another message");
+            message.Id == value.Id && message is { Key: null, Topic: not null }, "the payload is another message");
         return message;
     }
 
@@ -180,13 +179,17 @@ internal sealed class DeadLetterStore(
     /// Writes a dead letter as a keyed value, unless the value would exceed the size or count limits. There is no
     /// callback: the state machine sees success when the value arrives, and reports a problem if no value arrives.
     /// </summary>
-    public void Replicate(MessageId id) => Post(async () =>
+    public void Replicate(ReplicatedDeadLetter letter) => Post(async () =>
     {
+        var (id, sequenceId) = (letter.Id, letter.SequenceId);
         if (await FindCopyAsync(id).ConfigureAwait(false) is not { Message.Body.Length: <= MaxMessageBytes } copy)
             return;
         var reason = Volatile.Read(ref _valueBytes) < MaxValueBytesWithExceptions ? copy.StoredReason : copy.Reason;
         var value = new DeadLetterDto(
-            id.High, id.Low, reason, copy.Attempts, copy.Since, Flood.ExportMessage(copy.Message));
+            id.High, id.Low, reason, copy.Attempts, copy.Since, Flood.ExportMessage(copy.Message))
+        {
+            Sequence = sequenceId == id ? null : [sequenceId.High, sequenceId.Low],
+        };
         var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
         var size = (value.Message.Length * 4 / 3) + reason.Length + ValueOverhead;
         lock (_valueSizes)

@@ -74,10 +74,15 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
             })).ConfigureAwait(false);
     }
 
-    public Task RetryAsync(IEnumerable<MessageId> ids) => AppendRecordsAsync(
-        ids.OrderBy(id => (id.High, id.Low)),
-        (author, batch) => new RetryRequested([.. batch.Select((id, index) =>
-            new RetryRequest(new MessageId(author, (ulong)index + 1), id, PartitionSet.KeyHashOf(id)))]));
+    public async Task RetryAsync(IEnumerable<MessageId> ids)
+    {
+        var state = await LoadAsync().ConfigureAwait(false);
+        await AppendRecordsAsync(
+            ids.OrderBy(id => (state.SequenceIdOf(id).High, state.SequenceIdOf(id).Low)),
+            (author, batch) => new RetryRequested([.. batch.Select((id, index) =>
+                new RetryRequest(new MessageId(author, (ulong)index + 1), id, PartitionSet.KeyHashOf(id)))]))
+            .ConfigureAwait(false);
+    }
 
     public async Task SynchronizeStoreAsync()
     {
@@ -126,7 +131,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         Func<byte[], (string Key, GroupValueDto Value)> describe)
     {
         await AppendRecordsAsync(ids, (_, batch) => new WorkCompleted(batch)).ConfigureAwait(false);
-        foreach (var id in ids) state.Finished.Add(id);
+        foreach (var id in ids.Concat(ids.Select(state.SequenceIdOf))) state.Finished.Add(id);
         var (key, value) = describe(state.Finished.Encode());
         var options = new AppendOptions { Key = key, Lifetime = CheckpointLifetime(flood.Settings) };
         // A checkpoint would bring back a group that has been deleted, or whose checkpoints have expired.

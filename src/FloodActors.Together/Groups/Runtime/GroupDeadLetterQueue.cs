@@ -19,7 +19,7 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
         // ones are finished.
         var (runner, localIds) = (GroupRunner.Find(flood, _id), EnterMember(message: null, (_, _) => { }));
         var values = (await LoadAsync(cancellation).ConfigureAwait(false))
-            .ToDictionary(value => new MessageId(value.Origin, value.Number));
+            .ToDictionary(value => value.Id);
         // List the dead letters that are not replicated last. They are either new or did not fit the replication quota,
         // so they are normally the most recent.
         var ids = (localIds ?? [.. values.Keys])
@@ -54,8 +54,7 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
         cancellation.ThrowIfCancellationRequested();
         if (EnterMember(message, withMember) is { } changed) return changed.Count;
         var ids = (await LoadAsync(cancellation).ConfigureAwait(false))
-            .Select(dead => new MessageId(dead.Origin, dead.Number)).Where(id => message is null || id == message)
-            .ToList();
+            .Select(dead => dead.Id).Where(id => message is null || id == message).ToList();
         await withoutMember(ids).WaitAsync(cancellation).ConfigureAwait(false);
         return ids.Count;
     }

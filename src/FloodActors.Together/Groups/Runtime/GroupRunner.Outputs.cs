@@ -96,7 +96,7 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     void IGroupDriver.DeleteDeadLetterCopy(MessageId id) => _deadLetters.DeleteCopy(id);
 
-    void IGroupDriver.ReplicateDeadLetter(MessageId id) => _deadLetters.Replicate(id);
+    void IGroupDriver.ReplicateDeadLetter(ReplicatedDeadLetter letter) => _deadLetters.Replicate(letter);
 
     void IGroupDriver.RemoveReplicatedDeadLetter(MessageId id) => _deadLetters.RemoveReplicated(id);
 

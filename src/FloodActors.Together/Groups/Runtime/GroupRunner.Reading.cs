@@ -1,4 +1,5 @@
 using Akka.Event;
+using FloodActors.Storage;
 using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Groups;
@@ -218,7 +219,7 @@ internal sealed partial class GroupRunner
             message.Position, message.Id, message.From, message.Received - message.Appended >= LateAfter,
             isOfTopic && !isSkipped ? message : null, message.Body.Length)
         {
-            IsSkipped = isSkipped,
+            SequenceId = message.SequenceId(), IsSkipped = isSkipped,
             AgeMs = (long)((message.Received - message.Appended)?.TotalMilliseconds ?? 0),
         };
     }
@@ -296,7 +297,8 @@ internal sealed partial class GroupRunner
         else if (value.DeadLetter is { } dead && !_definition.IsSingleton)
         {
             var payload = DeadLetterStore.Import(_flood, dead);
-            Enter(member => member.OnDeadLetterValue(payload.Id, dead.Reason, dead.Attempts, payload));
+            var letter = new ReplicatedDeadLetter(dead.Id, dead.SequenceId);
+            Enter(member => member.OnDeadLetterValue(letter, dead.Reason, dead.Attempts, payload));
         }
     }
 

@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using FloodActors.Nodes;
+using FloodActors.Storage;
 
 namespace FloodActors.Together.Groups;
 
@@ -133,12 +134,13 @@ internal sealed class LogTail(string? topic, Action signal) : IAsyncDisposable
             lock (Gate)
             {
                 if (_tails.Count == 0) return;
+                var (origin, number) = message.SequenceId();
                 var runFirst = isInLog ? Extend(message) : 0;
                 if (_byTopic.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out var consumers))
                 {
                     foreach (var tail in consumers)
                     {
-                        if (isInLog) tail.Report(message.Id.High, runFirst, message.Id.Low, message.Id.Low + 1);
+                        if (isInLog) tail.Report(origin, runFirst, number, number + 1);
                         tail.Enqueue(message, events);
                     }
                 }
@@ -156,8 +158,8 @@ internal sealed class LogTail(string? topic, Action signal) : IAsyncDisposable
                 Runs.Clear();
                 foreach (var tail in _tails) tail._nextNumbers.Clear();
             }
-            var number = (Newest = message).Id.Low;
-            ref var run = ref CollectionsMarshal.GetValueRefOrAddDefault(Runs, message.Id.High, out var exists);
+            var (origin, number) = (Newest = message).SequenceId();
+            ref var run = ref CollectionsMarshal.GetValueRefOrAddDefault(Runs, origin, out var exists);
             run = (exists && run.Last + 1 == number && number > 0 ? run.First : number, number);
             return run.First;
         }

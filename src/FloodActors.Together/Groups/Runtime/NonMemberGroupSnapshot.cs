@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
+using FloodActors.Storage;
 using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Groups;
@@ -33,7 +34,10 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
     public IReadOnlyCollection<MessageId> DeadLetterIds => _deadLetters.Keys;
 
     public IEnumerable<DeadLetterDto> DeadLetters =>
-        _deadLetters.Where(dead => !Finished.Contains(dead.Key)).Select(dead => dead.Value);
+        _deadLetters.Values.Where(dead => !Finished.Contains(dead.Id, dead.SequenceId));
+
+    /// <summary>The origin and number of a dead letter, or its id if they are unknown.</summary>
+    public MessageId SequenceIdOf(MessageId id) => _deadLetters.GetValueOrDefault(id)?.SequenceId ?? id;
 
     /// <summary>Loads groups from the replicated checkpoints and dead letters.</summary>
     /// <param name="flood">The flood.</param>
@@ -99,7 +103,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
     private void Add(GroupValueDto value, MessageId version)
     {
         _version ^= version.GetHashCode();
-        if (value.DeadLetter is { } dead) _deadLetters[new MessageId(dead.Origin, dead.Number)] = dead;
+        if (value.DeadLetter is { } dead) _deadLetters[dead.Id] = dead;
         if (value.Checkpoint is not { } checkpoint) return;
         Finished.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
         _checkpoints.Add(checkpoint);
@@ -112,19 +116,21 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
     private async Task<long> CountLagAsync(Flood flood, CancellationToken cancellation)
     {
         if (topic is null) return 0;
-        var startFrom = StartFrom;
         var counts = LagCounts.GetOrCreateValue(flood);
         var (next, lag) = counts.TryGetValue(Id, out var known) && known.Version == _version
             ? (known.Next, known.Lag) : (0, 0);
-        await foreach (var message in flood.ReadAsync(new FloodRange { From = next, Topic = topic }, cancellation)
-            .ConfigureAwait(false))
+        var logEnd = await flood.Read(node => node.State.Log.Next).WaitAsync(cancellation).ConfigureAwait(false);
+        var scanner = new UnfinishedMessageScanner(flood, topic, name, next);
+        while (scanner.Oldest < logEnd)
         {
-            if (!Finished.Contains(message.Id) && !_deadLetters.ContainsKey(message.Id)
-                && !(message.Appended < startFrom)) lag++;
-            next = message.Position + 1;
+            await scanner.AdvanceAsync(IsDone, StartFrom, logEnd, cancellation).ConfigureAwait(false);
+            lag += scanner.SkipBatch();
         }
-        counts[Id] = new CachedGroupLag(_version, next, lag);
+        counts[Id] = new CachedGroupLag(_version, logEnd, lag);
         return lag;
+
+        bool IsDone(MessageId id, MessageId sequenceId) =>
+            Finished.Contains(id, sequenceId) || _deadLetters.ContainsKey(id);
     }
 
     private readonly record struct CachedGroupLag(int Version, long Next, long Lag);

@@ -74,7 +74,7 @@ internal sealed class CheckpointPublisher(
         (_written, _writtenAt, _mustWrite, _pendingResumePosition) = (status, context.Now, false, oldestNeeded);
         progress.OnCovered();
         foreach (var foreign in _foreign.Values) foreign.IsInPendingWrite = true;
-        var finished = context.Finished.Encode();
+        var finished = context.Finished.Ranges.Encode();
         _nextWriteAt += finished.Length / BytesPerMs;
         context.Driver.WriteCheckpoint(finished, status);
     }

@@ -32,7 +32,7 @@ internal sealed class GroupContext
     /// entry are lost.
     /// </para>
     /// </summary>
-    public MessageIdRangeSet Finished { get; } = new();
+    public FinishedMessageSet Finished { get; } = new();
 
     /// <summary>The ids of earlier members that used this node's store, for example before a restart.</summary>
     public HashSet<ulong> Predecessors { get; } = [];

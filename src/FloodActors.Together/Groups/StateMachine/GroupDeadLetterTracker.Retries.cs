@@ -21,10 +21,9 @@ internal sealed partial class GroupDeadLetterTracker
     public void RequestRetry(IEnumerable<MessageId> messages)
     {
         var requests = new List<RetryRequest>();
-        // Retries of one ordering key run in the order of their requests, so restore each publisher's order.
-        foreach (var id in messages.OrderBy(id => (id.High, id.Low)))
+        foreach (var entry in InPublishOrder(messages.Where(_entries.ContainsKey).Select(id => _entries[id])))
         {
-            if (!_entries.TryGetValue(id, out var entry)) continue;
+            var id = entry.Id;
             if (entry.IsDead)
                 requests.Add(new RetryRequest(NewRequestId(), id, entry.KeyHash ?? PartitionSet.KeyHashOf(id)));
             else if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);
@@ -131,6 +130,10 @@ internal sealed partial class GroupDeadLetterTracker
         _requestsByMessage.Remove(message);
         if (context.Queues.Find(message) is { IsDeadLetterRetry: true } item) context.Queues.Close(item);
     }
+
+    /// <summary>Restores each publisher's order, because retries of one ordering key run in request order.</summary>
+    private static IEnumerable<TrackedDeadLetter> InPublishOrder(IEnumerable<TrackedDeadLetter> entries) =>
+        entries.OrderBy(entry => (entry.SequenceId.High, entry.SequenceId.Low, entry.Position));
 
     private MessageId NewRequestId() => new(context.Self.Id, ++_lastRequestNumber);
 

@@ -101,20 +101,24 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     {
         var entry = _entries[found.Id];
         if (!entry.IsDead) MarkDead(entry);
-        entry.Position = found.Position;
+        (entry.Position, entry.SequenceId) = (found.Position, found.SequenceId);
         if (!entry.HasCopy) entry.Payload ??= found.Payload;
         Copy(entry);
     }
 
-    public void OnValue(MessageId id, string reason, int attempts, object payload)
+    public void OnValue(ReplicatedDeadLetter value, string reason, int attempts, object payload)
     {
-        if (context.Finished.Contains(id))
+        var id = value.Id;
+        if (context.Finished.Match(id, value.SequenceId))
         {
+            ReportFinished(id);
+            OnFinished(id, isOwn: false);
             _obsoleteValues[id] = context.Now + ReplicationTurnMs;
             return;
         }
         var entry = GetOrAdd(id);
         if (!entry.IsValueStale) Describe(entry, reason, attempts);
+        if (entry.SequenceId == id) entry.SequenceId = value.SequenceId;
         entry.IsReplicated = true;
         MarkDead(entry);
         if (!entry.HasCopy) entry.Payload ??= payload;
@@ -153,6 +157,8 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     {
         if (_requests.Count > 0) OnRequestOrMessageFinished(id);
         if (_entries.Count == 0 || !_entries.TryGetValue(id, out var entry)) return;
+        if (entry.SequenceId.Low != 0) context.Finished.Add(entry.SequenceId);
+        ReportFinished(id);
         Remove(entry);
         if (entry.HasCopy || entry.IsCopying) context.Driver.DeleteDeadLetterCopy(id);
         if (!entry.IsReplicated) return;
@@ -162,8 +168,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
 
     public void RemoveFinished()
     {
-        foreach (var id in _entries.Keys.Concat(_requests.Keys).Where(context.Finished.Contains).ToList())
-            OnFinished(id, isOwn: false);
+        var finished = _entries.Values.Where(entry => context.Finished.Match(entry.Id, entry.SequenceId))
+            .Select(entry => entry.Id).Concat(_requests.Keys.Where(context.Finished.Contains));
+        foreach (var id in finished.ToList()) OnFinished(id, isOwn: false);
     }
 
     /// <summary>Performs the pending copies, replications and removals.</summary>
@@ -201,6 +208,17 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     /// </summary>
     public long Head { get; set; }
 
+    /// <summary>
+    /// Makes all checkpoints list a finished dead letter under its id, if they have only its sequence id. The members'
+    /// dead-letter tables hold no sequence ids, so a copy there would otherwise bring the dead letter back.
+    /// </summary>
+    private void ReportFinished(MessageId id)
+    {
+        if (!context.Finished.Add(id)) return;
+        context.Outbox.AddCompleted(id);
+        if (context.Queues.Find(id) is { } item) context.Queues.Close(item);
+    }
+
     private TrackedDeadLetter GetOrAdd(MessageId id)
     {
         if (!_entries.TryGetValue(id, out var entry))
@@ -230,7 +248,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         _unsettled.Add(entry);
         _nextRetryCheckAt = long.MinValue;
         if (context.Queues.Find(entry.Id) is not { IsDeadLetterRetry: false } item) return;
-        entry.Position = item.Position;
+        (entry.Position, entry.SequenceId) = (item.Position, item.SequenceId);
         if (!entry.HasCopy) entry.Payload ??= item.Payload;
         context.Queues.Close(item);
     }
@@ -250,12 +268,15 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
             || (entry.IsReplicated && !entry.IsValueStale) || context.Now < entry.ReplicateAt) return;
         (entry.IsValueStale, entry.ReplicateAt) = (false, context.Now + ReplicationRetryMs);
         entry.ReplicationAttempts++;
-        context.Driver.ReplicateDeadLetter(entry.Id);
+        context.Driver.ReplicateDeadLetter(new ReplicatedDeadLetter(entry.Id, entry.SequenceId));
     }
 
     private sealed class TrackedDeadLetter(MessageId id, long createdAt, long seenAtPosition)
     {
         public MessageId Id { get; } = id;
+
+        /// <inheritdoc cref="ReplicatedDeadLetter.SequenceId"/>
+        public MessageId SequenceId { get; set; } = id;
 
         public long CreatedAt { get; } = createdAt;
 

@@ -145,8 +145,8 @@ internal sealed partial class GroupMemberStateMachine
 
     public void OnCheckpointWritten(bool isAccepted) => _checkpoints.OnWritten(isAccepted);
 
-    public void OnDeadLetterValue(MessageId id, string reason, int attempts, object payload) =>
-        _deadLetters.OnValue(id, reason, attempts, payload);
+    public void OnDeadLetterValue(ReplicatedDeadLetter value, string reason, int attempts, object payload) =>
+        _deadLetters.OnValue(value, reason, attempts, payload);
 
     public void OnDeadLetterValueRemoved(MessageId id) => _deadLetters.OnValueRemoved(id);
 

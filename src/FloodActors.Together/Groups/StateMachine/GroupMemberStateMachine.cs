@@ -212,7 +212,7 @@ internal sealed partial class GroupMemberStateMachine
 
     public void DiscardDeadLetters(IEnumerable<MessageId> ids)
     {
-        foreach (var id in ids.Where(_deadLetters.HasCopyOf).ToList()) _progress.Complete(id);
+        foreach (var id in ids.Where(_deadLetters.HasCopyOf).ToList()) _progress.Complete(id, id);
         _context.Outbox.SendPending();
     }
 
@@ -266,7 +266,8 @@ internal sealed partial class GroupMemberStateMachine
         {
             // Trim the set of finished message ids only when the backlog is empty. A message that is still to be loaded
             // from the log may be finished, and would be delivered again if its id were forgotten.
-            if (_intake is { Pending: 0, IsSyncing: false, IsReplaying: false }) _context.Finished.Trim();
+            if (_intake is { Pending: 0, IsSyncing: false, IsReplaying: false })
+                _context.Finished.Ranges.Trim();
             _checkpoints.Write(Status, OldestNeededPosition(), isFinal: false, HasOwnWork);
         }
         if (_context.Now < _nextRetainAt || ResumePosition == _retainedFrom || _context.Definition.IsSingleton) return;

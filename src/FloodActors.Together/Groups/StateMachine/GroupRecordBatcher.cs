@@ -6,21 +6,31 @@ namespace FloodActors.Together.Groups;
 /// </summary>
 internal sealed class GroupRecordBatcher(GroupContext context)
 {
-    /// <summary>The most ids in one record.</summary>
+    /// <summary>The most messages in one record.</summary>
     public const int MaxBatch = 500;
 
     private readonly List<MessageId> _completed = [];
+    private readonly List<MessageId> _contentIds = [];
     private readonly List<AttemptRecord> _attempts = [];
     private long _batchStartedAt;
     private long _lastTicket;
 
-    public bool HasPending => _completed.Count + _attempts.Count > 0;
+    public bool HasPending => _completed.Count + _contentIds.Count + _attempts.Count > 0;
 
     public void AddCompleted(MessageId id)
     {
         if (!HasPending) _batchStartedAt = context.Now;
         _completed.Add(id);
         if (_completed.Count >= MaxBatch) SendPending();
+    }
+
+    /// <summary>Reports a message under its content id and, if it has a number, its sequence id.</summary>
+    public void AddCompleted(MessageId contentId, MessageId sequenceId)
+    {
+        if (!HasPending) _batchStartedAt = context.Now;
+        _contentIds.Add(contentId);
+        if (sequenceId.Low != 0) AddCompleted(sequenceId);
+        if (_contentIds.Count >= MaxBatch) SendPending();
     }
 
     public void AddAttempt(AttemptRecord attempt)
@@ -55,8 +65,10 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     public void SendPending()
     {
         if (_attempts.Count > 0) context.Driver.Append(new AttemptsRecorded([.. _attempts]));
-        if (_completed.Count > 0) context.Driver.Append(new WorkCompleted([.. _completed]));
+        if (_completed.Count + _contentIds.Count > 0)
+            context.Driver.Append(new WorkCompleted([.. _completed]) { ContentIds = [.. _contentIds] });
         _attempts.Clear();
         _completed.Clear();
+        _contentIds.Clear();
     }
 }

@@ -62,7 +62,7 @@ internal interface IGroupDriver
     /// Replicates this node's copy of a dead-lettered message to all nodes as a key-value entry, if the size limits
     /// allow it.
     /// </summary>
-    void ReplicateDeadLetter(MessageId id);
+    void ReplicateDeadLetter(ReplicatedDeadLetter letter);
 
     void RemoveReplicatedDeadLetter(MessageId id);
 
@@ -82,6 +82,11 @@ internal interface IGroupDriver
 /// <param name="Position">The message's position in the log, if known.</param>
 internal sealed record DeadLetterWriteRequest(
     MessageId Id, string Reason, int Attempts, object? Payload, long? Position);
+
+/// <summary>What a replicated dead letter holds in addition to the row in a node's dead-letter table.</summary>
+/// <param name="Id">The message.</param>
+/// <param name="SequenceId">The message's origin and number; equal to <paramref name="Id"/> if unknown.</param>
+internal readonly record struct ReplicatedDeadLetter(MessageId Id, MessageId SequenceId);
 
 /// <summary>A failure or health change in a consumer group, which the driver logs or counts in a metric.</summary>
 internal sealed record GroupDiagnosticEvent(GroupDiagnosticEventKind Kind, string Text, Exception? Error = null);

@@ -28,12 +28,19 @@ internal sealed class MessageOutcomeRecorder(
     }
 
     /// <summary>Marks a message as finished after this member has handled or discarded it.</summary>
-    public void Complete(MessageId id)
+    public void Complete(MessageId id, MessageId sequenceId)
     {
         // Also complete any retry requests for the message. Another member may have dead-lettered it while this one was
         // handling it.
         foreach (var request in deadLetters.RequestsFor(id)) Finish(request, isOwn: true);
-        Finish(id, isOwn: true);
+        if (sequenceId == id)
+        {
+            Finish(id, isOwn: true);
+            return;
+        }
+        context.Outbox.AddCompleted(id, sequenceId);
+        if (sequenceId.Low != 0) AddProgress(sequenceId, isOwn: true);
+        FinishContentId(id, isOwn: true);
     }
 
     /// <summary>Dead-letters a message, and announces that to the other members.</summary>
@@ -47,6 +54,7 @@ internal sealed class MessageOutcomeRecorder(
     public void OnCompleted(WorkCompleted record)
     {
         foreach (var id in record.Ids) Finish(id, isOwn: false);
+        foreach (var id in record.ContentIds) FinishContentId(id, isOwn: false);
     }
 
     public void OnDeadLettered(WorkDeadLettered record, bool isOwn)
@@ -61,9 +69,13 @@ internal sealed class MessageOutcomeRecorder(
     {
         if (!HasOwnProgress && _uncovered.RemoveAll(finished.Contains) > 0 && _uncovered.Count == 0)
             UncoveredSince = null;
-        if (!context.Finished.UnionWith(finished)) return;
-        foreach (var item in context.Queues.Items.Where(item => context.Finished.Contains(item.Id)).ToList())
+        if (!context.Finished.Ranges.UnionWith(finished)) return;
+        var covered = context.Queues.Items.Where(item => context.Finished.Match(item.Id, item.SequenceId)).ToList();
+        foreach (var item in covered)
+        {
+            if (item.SequenceId != item.Id) context.Finished.AddContentId(item.Id);
             context.Queues.Close(item);
+        }
         attempts.RemoveFinished();
         deadLetters.RemoveFinished();
     }
@@ -73,14 +85,36 @@ internal sealed class MessageOutcomeRecorder(
     /// </summary>
     public void Adopt(MessageId id) => Finish(id, isOwn: false);
 
-    public void Finish(MessageId id, bool isOwn)
+    private void Finish(MessageId id, bool isOwn)
     {
         if (isOwn) context.Outbox.AddCompleted(id);
-        if (!context.Finished.Add(id)) return;
+        if (AddProgress(id, isOwn)) Close(id, isOwn);
+    }
+
+    private void FinishContentId(MessageId id, bool isOwn)
+    {
+        context.Finished.AddContentId(id);
+        Close(id, isOwn);
+    }
+
+    /// <summary>Adds an id for the next checkpoint. Returns false if the id is not new.</summary>
+    private bool AddProgress(MessageId id, bool isOwn)
+    {
+        if (!context.Finished.Add(id)) return false;
         HasOwnProgress |= isOwn || _uncovered.Count >= MaxTrackedUncovered;
         if (!HasOwnProgress) _uncovered.Add(id);
         UncoveredSince ??= context.Now;
-        if (context.Queues.Find(id) is { } item) context.Queues.Close(item);
+        return true;
+    }
+
+    private void Close(MessageId id, bool isOwn)
+    {
+        if (context.Queues.Find(id) is { } item)
+        {
+            // This node's copy may have another number than the one that was reported.
+            if (item.SequenceId != id && item.SequenceId.Low != 0) AddProgress(item.SequenceId, isOwn);
+            context.Queues.Close(item);
+        }
         attempts.Remove(id);
         deadLetters.OnFinished(id, isOwn);
     }

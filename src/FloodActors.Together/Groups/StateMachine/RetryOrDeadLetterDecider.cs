@@ -121,7 +121,7 @@ internal sealed class RetryOrDeadLetterDecider(
             attempts.Remove(item.Id);
             return context.Now + SingletonRoundGapMs;
         }
-        progress.Complete(item.Id);
+        progress.Complete(item.Id, item.SequenceId);
         // A success shows that there is no outage. Retry some messages that have used up their attempts, so that they
         // are dead-lettered if they fail again.
         _deadLetteredSinceSuccess = 0;

@@ -12,6 +12,9 @@ namespace FloodActors.Together.Groups;
 internal readonly record struct LogEntry(
     long Position, MessageId Id, string? From, bool IsLate, object? Payload, int Size)
 {
+    /// <summary>The origin and number of this node's copy of the message. The number is 0 if it is unknown.</summary>
+    public MessageId SequenceId { get; init; } = Id;
+
     /// <summary>
     /// Whether the message belongs to the group's topic but was published before this member's configured start time.
     /// It is not marked as finished, because another member may have an earlier start time.
@@ -118,9 +121,9 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
             _lastLateAt = context.Now;
         }
         if (_publishers.Count >= 4 * MessageIdRangeSet.MaxOrigins) _publishers.Clear();
-        if (entry.Payload is not null) _publishers.Add(entry.Id.High);
-        else if (!entry.IsSkipped) OnOtherTopic(entry.Id.High, entry.Id.Low, entry.Id.Low);
-        var isOpen = entry.Payload is not null && !context.Finished.Contains(entry.Id);
+        if (entry.Payload is not null) _publishers.Add(entry.SequenceId.High);
+        else if (!entry.IsSkipped) OnOtherTopic(entry.SequenceId.High, entry.SequenceId.Low, entry.SequenceId.Low);
+        var isOpen = entry.Payload is not null && !context.Finished.Match(entry.Id, entry.SequenceId);
         if (wasBuffering && (!isOpen || (_buffer.Count < BufferSize && _bufferBytes < MaxBufferBytes)))
         {
             if (isOpen) Buffer(entry);
@@ -139,8 +142,8 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// </summary>
     public void OnOtherTopic(ulong origin, ulong first, ulong last)
     {
-        if (_publishers.Contains(origin) || context.Finished.HasOrigin(origin))
-            context.Finished.Add(origin, first, last);
+        if (_publishers.Contains(origin) || context.Finished.Ranges.HasOrigin(origin))
+            context.Finished.Ranges.Add(origin, first, last);
     }
 
     public void OnLogEnd(PeerSyncSnapshot links)
@@ -159,7 +162,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     public void OnBacklog(IReadOnlyList<LogEntry> entries, long next)
     {
         foreach (var entry in entries)
-            if (!context.Finished.Contains(entry.Id)) Buffer(entry);
+            if (!context.Finished.Match(entry.Id, entry.SequenceId)) Buffer(entry);
         (_bufferedUpTo, _isBacklogRequested) = (next, false);
         _unbuffered = Math.Max(0, _unbuffered - entries.Count);
         if (_bufferedUpTo < Head || _unbuffered == 0) return;
@@ -185,7 +188,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         HeldForPeer = null;
         while (_buffer.TryPeek(out var entry))
         {
-            if (!context.Finished.Contains(entry.Id))
+            if (!context.Finished.Match(entry.Id, entry.SequenceId))
             {
                 if (!IsCompletionKnown(entry)) break;
                 if (!tryDismiss(entry))
@@ -214,10 +217,10 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// </summary>
     private bool HasAgeChanged(in LogEntry entry)
     {
-        if (_lateAges.TryGetValue(entry.Id.High, out var age) && Math.Abs(entry.AgeMs - age) < AgeToleranceMs)
+        if (_lateAges.TryGetValue(entry.SequenceId.High, out var age) && Math.Abs(entry.AgeMs - age) < AgeToleranceMs)
             return false;
         if (_lateAges.Count >= MessageIdRangeSet.MaxOrigins) _lateAges.Clear();
-        _lateAges[entry.Id.High] = entry.AgeMs;
+        _lateAges[entry.SequenceId.High] = entry.AgeMs;
         return true;
     }
 
@@ -235,7 +238,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         var keepsPayload = context.Queues.PayloadBytes < MaxWindowPayloadBytes;
         context.Queues.Add(new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))
         {
-            IsUnreadable = keyHash is null, AdmittedAt = context.Now,
+            SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
             Payload = keepsPayload ? entry.Payload : null, PayloadSize = keepsPayload ? entry.Size : 0,
         });
     }

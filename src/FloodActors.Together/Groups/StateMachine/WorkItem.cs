@@ -8,6 +8,9 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
 {
     public MessageId Id { get; } = id;
 
+    /// <inheritdoc cref="LogEntry.SequenceId"/>
+    public MessageId SequenceId { get; init; } = id;
+
     public long Position { get; } = position;
 
     public ulong KeyHash { get; } = keyHash;

@@ -1,0 +1,100 @@
+using System.Text.Json;
+
+namespace FloodActors.Storage;
+
+/// <summary>
+/// Finds a consumer group's unfinished messages in the log of a node that runs no member, one batch at a time.
+/// </summary>
+/// <remarks>
+/// Checkpoints are not enough: they omit the oldest publishers, and may list a message under another number than this
+/// node's copy has. The scanner therefore also reads the completion records, which follow their messages in the log.
+/// </remarks>
+/// <param name="flood">The node.</param>
+/// <param name="topic">The topic that the group consumes.</param>
+/// <param name="group">The name of the group.</param>
+/// <param name="start">The log position from which to scan.</param>
+internal sealed class UnfinishedMessageScanner(Flood flood, string topic, string group, long start)
+{
+    private const int BatchSize = 30_000;
+
+    private readonly string _groupId = $"{topic}/{group}";
+    private readonly Dictionary<MessageId, (MessageId SequenceId, long Position)> _batch = [];
+    private long _nextMessage = start;
+    private long _nextRecord;
+
+    /// <summary>The position of the oldest unfinished message, or the end of the scan if there is none.</summary>
+    public long Oldest => _batch.Count > 0 ? _batch.Values.Min(message => message.Position) : _nextMessage;
+
+    /// <summary>Continues the scan until a batch has unfinished messages, or the log ends.</summary>
+    /// <param name="isDone">Tells from an id and a sequence id whether a checkpoint or dead letter covers them.</param>
+    /// <param name="startFrom">The group skips messages that were published before this time.</param>
+    /// <param name="logEnd">The position before which the scan stops.</param>
+    /// <param name="cancellation">Cancels the scan.</param>
+    public async Task AdvanceAsync(
+        Func<MessageId, MessageId, bool> isDone, DateTimeOffset? startFrom, long logEnd,
+        CancellationToken cancellation = default)
+    {
+        foreach (var (id, message) in _batch)
+            if (isDone(id, message.SequenceId)) _batch.Remove(id);
+        await RemoveCompletedAsync(logEnd, cancellation).ConfigureAwait(false);
+        while (_batch.Count == 0 && _nextMessage < logEnd)
+        {
+            var range = new FloodRange { Topic = topic, From = _nextMessage, Before = logEnd };
+            await foreach (var message in flood.ReadAsync(range, cancellation).ConfigureAwait(false))
+            {
+                _nextMessage = message.Position + 1;
+                if (message.Appended < startFrom || isDone(message.Id, message.SequenceId())) continue;
+                if (_batch.Count == 0) _nextRecord = message.Position;
+                _batch.TryAdd(message.Id, (message.SequenceId(), message.Position));
+                if (_batch.Count == BatchSize) break;
+            }
+            if (_batch.Count < BatchSize) _nextMessage = logEnd;
+            await RemoveCompletedAsync(logEnd, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Moves past the unfinished messages of the current batch, and returns their number.</summary>
+    public int SkipBatch()
+    {
+        var count = _batch.Count;
+        _batch.Clear();
+        return count;
+    }
+
+    private async Task RemoveCompletedAsync(long logEnd, CancellationToken cancellation)
+    {
+        if (_batch.Count == 0 || _nextRecord >= logEnd) return;
+        var range = new FloodRange { Topic = ConsumerGroupKeyFormat.Topic, From = _nextRecord, Before = logEnd };
+        await foreach (var record in flood.ReadAsync(range, cancellation).ConfigureAwait(false))
+        {
+            foreach (var id in CompletedIn(record)) _batch.Remove(id);
+            if (_batch.Count == 0) break;
+        }
+        _nextRecord = logEnd;
+    }
+
+    /// <summary>Returns the ids in a completion record of the group, and none for any other record.</summary>
+    private List<MessageId> CompletedIn(FloodMessage record)
+    {
+        try
+        {
+            using var json = JsonDocument.Parse(record.Body);
+            var root = json.RootElement;
+            if (!root.GetProperty("name").ValueEquals(_groupId) || !root.TryGetProperty("done", out var done))
+                return [];
+            var contentIds = root.TryGetProperty("doneIds", out var packed) ? packed.GetBytesFromBase64() : [];
+            return
+            [
+                .. from origin in done.EnumerateArray()
+                from number in origin.GetProperty("numbers").EnumerateArray()
+                select new MessageId(origin.GetProperty("origin").GetUInt64(), number.GetUInt64()),
+                .. ConsumerGroupKeyFormat.UnpackIds(contentIds),
+            ];
+        }
+        catch (Exception e) when (ConsumerGroupRetentionGuard.IsMalformedRecord(e))
+        {
+            // The group's members count and log invalid records.
+            return [];
+        }
+    }
+}
