@@ -84,7 +84,8 @@ internal sealed class NodeActorSystem
                 : view.Failure is { } failure ? $"the node has no links, and peer discovery is failing: {failure}"
                 : "the node has no links";
         }
-        return Flood.Settings.Peers.Count == 0 ? null : "the node has no links";
+        var mayBeAlone = Flood.Settings.Seeds.Count > 0 ? stats.IsCaughtUp : Flood.Settings.Peers.Count == 0;
+        return mayBeAlone ? null : "the node has no links";
     }
 
     /// <summary>Starts a node.</summary>

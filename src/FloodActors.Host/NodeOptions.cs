@@ -41,8 +41,8 @@ internal sealed record NodeOptions
     public bool Cluster { get; init; }
 
     /// <summary>
-    /// The HOST:PORT addresses of the cluster's seed nodes. If null, the seeds in the configuration are used. The node
-    /// starts a new cluster if there are no seeds, or if the seed is its own address.
+    /// The HOST:PORT addresses of the seed nodes: the cluster's for a clustered node, and otherwise
+    /// <c>flood.seeds</c>. A clustered node starts a new cluster if it has no seeds, or if it is the seed.
     /// </summary>
     public IReadOnlyList<string>? Seeds { get; init; }
 
@@ -79,8 +79,6 @@ internal sealed record NodeOptions
             config = Override(config, $"{Tcp}.hostname = \"{Hostname}\"");
         }
         config = WithPublicHostname(config);
-        if (Seeds is not null && !Cluster)
-            throw HostException.Usage("--seed requires --cluster; to link with a node without a cluster, use --peer.");
         foreach (var seed in Seeds ?? []) CheckPeer(seed, "--seed");
         if (Cluster) config = Override(config, "akka.actor.provider = cluster");
         if (Discover is not null)
@@ -94,6 +92,7 @@ internal sealed record NodeOptions
         }
         if (Hocon is not null) config = Override(config, Hocon);
         if (IsClustered(config)) config = WithSeeds(config);
+        else if (Seeds is not null) config = Override(config, $"flood.seeds = {HoconList(Seeds)}");
         if (!IsClustered(config)) return config.WithFallback(FloodHardening.Config());
         // Add the flood's defaults now, because they define CoordinatedShutdown phases, which Akka.Cluster reads before
         // the flood starts.
@@ -154,10 +153,11 @@ internal sealed record NodeOptions
             throw HostException.Usage($"{where} '{seed}' cannot be joined: the address of a seed begins with "
                 + $"{scheme}:// when akka.remote.dot-netty.tcp.enable-ssl is {(scheme == "akka.tcp" ? "off" : "on")}.");
         }
-        if (seeds is null) return config;
-        var list = string.Join(", ", seeds.Select(seed => $"\"{seed}\""));
-        return Override(config, $"{Key} = [{list}]");
+        return seeds is null ? config : Override(config, $"{Key} = {HoconList(seeds)}");
     }
+
+    private static string HoconList(IEnumerable<string> addresses) =>
+        $"[{string.Join(", ", addresses.Select(address => $"\"{address}\""))}]";
 
     /// <summary>
     /// Returns true if the configuration enables Akka.Cluster. Such a node does not use <see cref="FloodHardening"/>,

@@ -1,4 +1,3 @@
-using System.Net;
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Sections;
@@ -44,7 +43,7 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
         if ((options.Configuration ?? options.InstanceSection) is not { } section) return;
         if (section is IConfigurationSection { Path: var path } named && !named.Exists() && settings.Peers.Count == 0
             && options is not (ClusteredFloodHostingOptions or DiscoveredFloodHostingOptions)
-            && options.Name == Flood.DefaultName)
+            && settings.Seeds.Count == 0 && options.Name == Flood.DefaultName)
             _log.Warning(
                 "The configuration section '{Section}' does not exist, so the node dials no peers. Check the name of "
                     + "the section, and that the content root has the appsettings.json with it",
@@ -60,14 +59,11 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
             CheckPublicHostname();
     }
 
-    private static bool IsLoopback(string host) => host.Equals("localhost", StringComparison.OrdinalIgnoreCase)
-        || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
-
     private void CheckPublicHostname()
     {
         var transport = system.Settings.Config.GetConfig(NodeAddressSettings.Section);
-        if (transport.GetString("public-hostname", "") is { Length: > 0 } name && !IsLoopback(name)
-            && IsLoopback(transport.GetString("hostname", "")))
+        if (transport.GetString("public-hostname", "") is { Length: > 0 } name && !HostPatterns.IsLoopback(name)
+            && HostPatterns.IsLoopback(transport.GetString("hostname", "")))
             _log.Warning(
                 "PublicHostname is {PublicHostname}, but the node listens only on 127.0.0.1, so other machines cannot "
                     + "connect. Add this line next to PublicHostname: \"Hostname\": \"0.0.0.0\"",

@@ -68,7 +68,8 @@ internal static class FloodHealthChecks
             return HealthCheckResult.Degraded(
                 $"appends are rejected, because store writes are failing: {full}", data: Data(stats));
         }
-        if (settings.AloneAfter > TimeSpan.Zero && stats.IsCaughtUp)
+        // Of the nodes with seeds, only the first seed catches up without a peer.
+        if ((settings.AloneAfter > TimeSpan.Zero || (settings.Seeds.Count > 0 && stats.Peers == 0)) && stats.IsCaughtUp)
             return HealthCheckResult.Healthy(
                 $"{Plural.Count(stats.Peers, "peer")}; no peers are required", Data(stats));
         if (stats.Peers >= options.ReadyPeers)

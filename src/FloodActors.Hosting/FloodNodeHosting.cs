@@ -25,7 +25,7 @@ public static class FloodNodeHosting
     /// </summary>
     /// <param name="services">The services.</param>
     /// <param name="configuration">
-    /// A section with the flood's settings, such as <c>Peers</c> and <c>Store:Path</c>, and with these keys:
+    /// A section with the flood's settings, such as <c>Seeds</c> and <c>Store:Path</c>, and with these keys:
     /// <c>Hostname</c> (the address to listen on, by default 127.0.0.1), <c>Port</c> (by default a free port),
     /// <c>PublicHostname</c> and <c>PublicPort</c> (what other nodes dial, if that differs), and <c>Hardened</c> (by
     /// default true). With <c>Discovery:ServiceName</c>, the node finds its peers through Akka.Discovery. Each

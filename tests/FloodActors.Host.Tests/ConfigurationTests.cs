@@ -26,8 +26,7 @@ public sealed class ConfigurationTests : IDisposable
     {
         var ports = new[] { "a", "b", "c" }.ToDictionary(name => name, _ => FreePort.Next());
         string[] Arguments(string name) =>
-            ["--config", $"hocon/node-{name}.conf", "--port", $"{ports[name]}",
-                .. ports.Where(p => p.Key != name).SelectMany(p => new[] { "--peer", $"127.0.0.1:{p.Value}" })];
+            ["--config", $"hocon/node-{name}.conf", "--port", $"{ports[name]}", "--seed", $"127.0.0.1:{ports["a"]}"];
         await using var c = await NodeProcess.StartWith(Arguments("c"));
         await using var a = await NodeProcess.StartWith(Arguments("a"));
         await using var b = await NodeProcess.StartWith(Arguments("b"));
@@ -62,12 +61,12 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public async Task Three_node_sample_files_each_mention_all_three_ports()
+    public async Task Three_node_sample_files_each_name_the_first_node_as_their_seed()
     {
         foreach (var name in new[] { "a", "b", "c" })
         {
             var text = await File.ReadAllTextAsync($"hocon/node-{name}.conf");
-            foreach (var port in new[] { 4061, 4062, 4063 }) Assert.Contains($"{port}", text, StringComparison.Ordinal);
+            Assert.Contains("seeds = [\"127.0.0.1:4061\"]", text, StringComparison.Ordinal);
         }
     }
 

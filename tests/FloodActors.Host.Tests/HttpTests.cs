@@ -141,7 +141,7 @@ public sealed class HttpTests
     [InlineData("--http", "8080")]
     [InlineData("--http", "127.0.0.1:65536")]
     [InlineData("--http", "nowhere.invalid:0")]
-    [InlineData("--seed", "127.0.0.1:4053")]
+    [InlineData("--seed", "4053")]
     [InlineData("--cluster", "--seed", "4053")]
     [InlineData("--cluster", "--discover", "chat")]
     [InlineData("--discover", " ")]

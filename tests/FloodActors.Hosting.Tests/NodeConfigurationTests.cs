@@ -228,7 +228,8 @@ public sealed class NodeConfigurationTests : IDisposable
         while (!File.Exists(Path.Combine(root.FullName, "FloodActors.sln"))) root = root.Parent!;
         var file = await File.ReadAllTextAsync(Path.Combine(root.FullName, "hocon", $"{name}.conf"));
         using var system = ActorSystem.Create(
-            "flood", $"{file}\nakka {{ loglevel = OFF, remote.dot-netty.tcp.port = 0 }}\nflood.peers = []");
+            "flood",
+            $"{file}\nakka {{ loglevel = OFF, remote.dot-netty.tcp.port = 0 }}\nflood {{ peers = [], seeds = [] }}");
 
         Assert.False(Flood.Get(system).Completion.IsCompleted);
         Assert.Equal("127.0.0.1", ((ExtendedActorSystem)system).Provider.DefaultAddress.Host);

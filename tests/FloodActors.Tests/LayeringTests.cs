@@ -17,7 +17,7 @@ public sealed class LayeringTests
     private static readonly string[] Folders =
     [
         "Model", "Wire", "Links", "Deduplication", "Log", "Storage", "Keys", "Peers", "Scheduling", "Subscriptions",
-        "Routing", "Retention", "Ingest", "Replication", "Core", "Durability", "Nodes",
+        "Routing", "Retention", "Ingest", "Replication", "Core", "Durability", "Overlays", "Nodes",
     ];
 
     private static readonly string Sources = Path.Combine(Root(), "src");

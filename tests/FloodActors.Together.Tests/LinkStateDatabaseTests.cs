@@ -31,6 +31,21 @@ public sealed class LinkStateDatabaseTests
         Assert.InRange(Enumerable.Range(0, 1_000).Sum(flood.BytesOf), 200_000, 500_000);
     }
 
+    [Theory]
+    [InlineData("jobs", "hub", "hub"), InlineData("jobs", "hub fellow", null)]
+    [InlineData("jobs", "hub relay", null), InlineData("other", "hub", null)]
+    public void Peer_is_a_single_point_of_failure_only_on_the_sole_path_to_a_member_of_the_same_group(
+        string group, string peers, string? expected)
+    {
+        var database = new LinkStateDatabase(Member("self", "jobs"));
+        database.OnAdvertisement("fellow", Member("fellow", group) with { Links = ["hub", "relay"] }, now: 0);
+        database.OnLinks(peers.Split(' ').Select(peer => new LocalNodeLink(peer, IsDialled: true)), now: 0);
+        Assert.Equal(expected, database.FindSinglePointOfFailure()?.Node);
+
+        static NodeAdvertisement Member(string address, string group) =>
+            new(address, address, default, [], []) { Shares = [new GroupMembershipDto(group, 1, "", true)] };
+    }
+
     [Fact]
     public void Dead_node_becomes_unreachable_on_all_nodes()
     {

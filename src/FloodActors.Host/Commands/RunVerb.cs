@@ -40,7 +40,8 @@ internal static class RunVerb
             "--store", "FILE", "The file in which the node persists its messages and keys across restarts.");
         var cluster = command.AddFlag(
             "--cluster", "Use the members of an Akka cluster as peers. Without --seed, starts a new cluster.");
-        var seeds = command.AddRepeatable("--seed", "HOST:PORT", "A member of the cluster to join.");
+        var seeds = command.AddRepeatable(
+            "--seed", "HOST:PORT", "A node through which to find all others, or a member of the cluster to join.");
         var discover = command.AddText(
             "--discover", "NAME",
             "Discover peers under this service name with Akka.Discovery: in DNS, or by the configured method.");

@@ -34,11 +34,26 @@ internal sealed class Dialer(NodeContext node)
         }
     }
 
+    /// <summary>True if the <see cref="SeedOverlay"/> knows other nodes, or still waits for them to dial.</summary>
+    public bool ExpectsMembers
+    {
+        get;
+        set
+        {
+            if (value && !field) _triedSince = node.At.Now;
+            field = value;
+            _hasDiscovery = true;
+        }
+    }
+
+    /// <summary>The value that applies if <c>alone-after</c> is not set.</summary>
+    public TimeSpan DefaultAloneAfter { get; set; }
+
     /// <summary>True if the node dials an address or has peer discovery, even one that has found nothing.</summary>
     public bool HasPeerSource => _targets.Count > 0 || _hasDiscovery;
 
     /// <summary>True if other nodes are configured or expected.</summary>
-    public bool HasOtherNodes => _targets.Count > 0 || ExpectsPeers;
+    public bool HasOtherNodes => _targets.Count > 0 || ExpectsPeers || ExpectsMembers;
 
     /// <summary>
     /// True if this node cannot report itself ready until it has a link to another node. If the <c>alone-after</c>
@@ -47,7 +62,7 @@ internal sealed class Dialer(NodeContext node)
     /// </summary>
     public bool MustWaitForOthers()
     {
-        var alone = node.Settings.AloneAfter;
+        var alone = node.Settings.AloneAfter > TimeSpan.Zero ? node.Settings.AloneAfter : DefaultAloneAfter;
         if (alone == TimeSpan.Zero || !HasOtherNodes) return HasOtherNodes;
         _isReadyAlone |= node.At.Now - _triedSince >= alone.TotalMilliseconds;
         return !_isReadyAlone;
@@ -118,6 +133,7 @@ internal sealed class Dialer(NodeContext node)
             Refuse(text, LinkEnd.IdTaken, $"{address} is already a peer {known}: disconnect it first", answer);
             return;
         }
+        target.IsForOverlay = false;
         if (LinkTo(target) is { } link)
         {
             target.LastConnectRequest = (link, link.Probes.Request());
@@ -125,6 +141,16 @@ internal sealed class Dialer(NodeContext node)
         }
         else if (target.Current is null) Dial(target);
         if (answer is not null) target.Callers.Add(answer);
+    }
+
+    /// <summary>Dials a new address for the <see cref="SeedOverlay"/>. Returns null, or why it cannot.</summary>
+    public string? AddNeighbour(string text)
+    {
+        if (!FloodAddress.TryResolve(text, node.Address, out var address, out var problem)) return problem;
+        if (_targets.Count >= node.Settings.MaxPeers) return "this node dials too many addresses (flood.max-peers)";
+        _targets.Add(new DialledAddress(address, null) { IsForOverlay = true });
+        Dial(_targets[^1]);
+        return null;
     }
 
     /// <summary>Records that the node has a link to another node.</summary>

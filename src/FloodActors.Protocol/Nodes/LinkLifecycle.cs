@@ -159,7 +159,12 @@ internal sealed class LinkLifecycle(
         // Stop dialling a peer that asked to disconnect, unless Connect has been called again since. The request is
         // trusted on an outbound link, or on an inbound link that was up, because the peer's address is then verified.
         if (end.Cause == LinkEnd.Disconnected && (wasUp || link.IsDialled))
-            dialer.Remove(target => target.IsReachedBy(link) && !target.WasRequestedAfterClose(link), end.Reason);
+        {
+            dialer.Remove(
+                target => target.IsReachedBy(link) && !target.WasRequestedAfterClose(link)
+                    && (target.IsForOverlay || end.Reason != SeedOverlay.ReleaseReason),
+                end.Reason);
+        }
     }
 
     /// <summary>Removes a link whose driver has stopped. Returns false if the link was unknown.</summary>

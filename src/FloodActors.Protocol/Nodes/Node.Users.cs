@@ -75,6 +75,7 @@ internal sealed partial class Node
     public void Leave(ICompletion<FlushResult> answer, MonotonicAndWallTime at)
     {
         if (!Begin(at, answer) || !GracefulLeave.Begin(answer)) return;
+        _overlay?.Members.Leave();
         RunPendingWork();
         _context.Links.RequestAcks();
         ContinueLeaving();

@@ -30,6 +30,7 @@ internal sealed partial class Node
     private const long MaxIdleMs = 5000;
 
     private readonly NodeContext _context;
+    private SeedOverlay? _overlay;
     private long _wakeAt = long.MaxValue;
     private long _idleUntil; // ticks before this time are skipped; any call resets it
     private string _stopReason = "This node has left the flood.";
@@ -118,6 +119,7 @@ internal sealed partial class Node
         State.Gaps.OnStarted(at);
         State.ExpireKeys(at);
         foreach (var address in Settings.Peers) Dialer.Connect(address, null, null);
+        if (Settings.Seeds.Count > 0) _overlay = new SeedOverlay(_context, Dialer);
         PendingCalls.CheckCaughtUp();
         AppendProcessor.Process();
         RunPendingWork();
@@ -142,6 +144,7 @@ internal sealed partial class Node
         _context.ReportReceivedFrom(before);
         AppendProcessor.ReportRejections();
         LinkLifecycle.EndLagging();
+        _overlay?.Tick();
         Dialer.Redial();
         PendingCalls.CheckCaughtUp();
         RunPendingWork();

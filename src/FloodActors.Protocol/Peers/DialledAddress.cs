@@ -26,6 +26,9 @@ internal sealed class DialledAddress(FloodAddress address, string? id)
     /// <summary>The local id for the peer, or null to use its node name.</summary>
     public string? Id { get; } = id;
 
+    /// <summary>True if only the overlay of <c>flood.seeds</c> needs the address, and may therefore drop it.</summary>
+    public bool IsForOverlay { get; set; }
+
     /// <summary>The peer's id on the last link, or null if there has been none.</summary>
     public string? LinkedAs { get; private set; }
 

@@ -173,6 +173,25 @@ internal sealed class LinkStateDatabase(NodeAdvertisement own)
             : [];
     }
 
+    /// <summary>
+    /// Finds a peer without which this node could not reach another member of one of its groups (a cut vertex).
+    /// </summary>
+    public (string Group, string Node)? FindSinglePointOfFailure()
+    {
+        var fellows = Present.Skip(1).SelectMany(
+            node => node.Shares.Where(share => _own.Shares.Any(mine => mine.Name == share.Name)),
+            (node, share) => (node.Address, Group: share.Name)).ToList();
+        fellows.RemoveAll(fellow => _links.ContainsKey(fellow.Address));
+        if (fellows.Count == 0) return null;
+        foreach (var node in _links.Keys)
+        {
+            var reachable = Search(deadEnd: node);
+            foreach (var (address, group) in fellows)
+                if (!reachable.Contains(address)) return (group, node);
+        }
+        return null;
+    }
+
     private void OnChange(long now)
     {
         (_reachable, _paths) = (null, null);
@@ -214,7 +233,7 @@ internal sealed class LinkStateDatabase(NodeAdvertisement own)
         return paths;
     }
 
-    /// <summary>Builds the link graph and searches it breadth-first from this node.</summary>
+    /// <summary>Builds the link graph and returns the nodes that this node can reach.</summary>
     private HashSet<string> FindReachable()
     {
         var neighbours = _neighbours = [];
@@ -233,22 +252,28 @@ internal sealed class LinkStateDatabase(NodeAdvertisement own)
             AddEdge(_self, address);
             if (!_remote.ContainsKey(address)) AddEdge(PassiveHub, address);
         }
-        var reachable = new HashSet<string> { _self };
-        var frontier = new Queue<string>(reachable);
-        while (frontier.TryDequeue(out var address))
-        {
-            if (!neighbours.TryGetValue(address, out var others)) continue;
-            foreach (var other in others)
-                if (reachable.Add(other)) frontier.Enqueue(other);
-        }
-        reachable.Remove(PassiveHub);
-        return reachable;
+        return Search(deadEnd: null);
 
         void AddEdge(string one, string other)
         {
             (neighbours.TryGetValue(one, out var ones) ? ones : neighbours[one] = []).Add(other);
             (neighbours.TryGetValue(other, out var others) ? others : neighbours[other] = []).Add(one);
         }
+    }
+
+    /// <summary>Searches the link graph breadth-first from this node, without passing through one node.</summary>
+    private HashSet<string> Search(string? deadEnd)
+    {
+        var reachable = new HashSet<string> { _self };
+        var frontier = new Queue<string>(reachable);
+        while (frontier.TryDequeue(out var address))
+        {
+            if (address == deadEnd || !_neighbours.TryGetValue(address, out var others)) continue;
+            foreach (var other in others)
+                if (reachable.Add(other)) frontier.Enqueue(other);
+        }
+        reachable.Remove(PassiveHub);
+        return reachable;
     }
 
     private sealed class AdvertisedRemoteNode(NodeAdvertisement advertisement)

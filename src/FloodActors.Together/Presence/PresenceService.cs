@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Actor;
+using Akka.Event;
 
 namespace FloodActors.Together.Presence;
 
@@ -32,6 +33,8 @@ internal sealed class PresenceService
     private long _notifiedVersion = -1;
     private long _linkQueriesSent;
     private long _linkQueryApplied;
+    private long? _checkTopologyAt;
+    private bool _hasWarnedAboutTopology;
     private bool _isRunning;
 
     private PresenceService(Flood flood)
@@ -340,12 +343,28 @@ internal sealed class PresenceService
                 _notifiedVersion = _database.Version;
                 _changed.TrySetResult();
                 _changed = NewSignal();
+                // Wait until the links have settled, because nodes that join through a seed briefly form a star.
+                if (!_hasWarnedAboutTopology) _checkTopologyAt = now + (2 * _flood.Settings.PeerTimeoutMs);
             }
+            if (now >= _checkTopologyAt) CheckTopology();
+            else if (_checkTopologyAt is { } checkAt) Schedule(checkAt - now);
             List<Task> appends = _database.NextAdvertisement(now) is { } record ? [AppendAsync(record)] : [];
             if (_database.DueAt is { } due) Schedule(Math.Max(1, due - now));
             appends.AddRange(_database.FindExpired(now).Select(NodeAdvertisement.KeyOf).Select(_topic.RemoveAsync));
             return Task.WhenAll(appends);
         }
+    }
+
+    private void CheckTopology()
+    {
+        _checkTopologyAt = null;
+        if (_database.FindSinglePointOfFailure() is not var (group, node)) return;
+        _hasWarnedAboutTopology = true;
+        _flood.Log.Warning(
+            "The members of the group '{Group}' are connected only through {Node}, so they repeat each other's work "
+                + "while that node is down. Give every node Seeds (flood.seeds) instead of Peers, and an address that "
+                + "the others can dial",
+            group, node);
     }
 
     /// <summary>

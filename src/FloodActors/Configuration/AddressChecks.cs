@@ -8,17 +8,18 @@ namespace FloodActors;
 internal static class AddressChecks
 {
     /// <exception cref="FloodConfigurationException">
-    /// This node, or a peer in the settings, can never be dialled.
+    /// This node, or a peer or seed in the settings, can never be dialled.
     /// </exception>
     public static void CheckPeers(FloodSettings settings, ExtendedActorSystem system, string actorName)
     {
         if (!system.Provider.DefaultAddress.HasLocalScope) NodeAddressSettings.Check(system.Settings.Config);
         var own = $"{system.Provider.DefaultAddress}/system/{actorName}";
-        if (settings.Peers.Count == 0 || !FloodAddress.TryParse(own, "/", out var self)) return;
-        foreach (var peer in settings.Peers)
+        if (!FloodAddress.TryParse(own, "/", out var self)) return;
+        foreach (var peer in settings.Peers.Concat(settings.Seeds))
         {
-            if (!FloodAddress.TryResolve(peer, self, out _, out var problem))
-                throw new FloodConfigurationException($"flood.peers: '{peer}' cannot be dialled: {problem}.");
+            if (FloodAddress.TryResolve(peer, self, out _, out var problem)) continue;
+            var key = settings.Peers.Contains(peer) ? "peers" : "seeds";
+            throw new FloodConfigurationException($"flood.{key}: '{peer}' cannot be dialled: {problem}.");
         }
     }
 

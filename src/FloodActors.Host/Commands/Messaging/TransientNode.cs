@@ -123,6 +123,7 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
         {
             NodeName = "",
             Peers = [],
+            Seeds = [],
             StorePath = "",
             Capacity = Math.Max(settings.Capacity, Capacity),
             MessageId = mode ?? settings.MessageId,

@@ -38,6 +38,7 @@ internal static class ReservedTopics
         new("$flood.votes", IsKeyed: true, 64 * KiB, RecordsPerSecond: 10_000, BytesPerSecond: 8 * MiB),
         new("$flood.nodes", IsKeyed: true, MiB, RecordsPerSecond: 2_000, BytesPerSecond: 16 * MiB),
         new("$flood.letters", IsKeyed: true, 512 * KiB, RecordsPerSecond: 10_000, BytesPerSecond: 16 * MiB),
+        new("$flood.members", IsKeyed: true, KiB, RecordsPerSecond: 2_000, BytesPerSecond: MiB),
     ];
 
     /// <summary>True if the message belongs to a reserved topic, whether or not this release uses it.</summary>

@@ -77,6 +77,12 @@ public sealed partial record FloodSettings
     /// <summary>The addresses of the peers that the node connects to when it starts.</summary>
     public IReadOnlyList<string> Peers { get; init; } = [];
 
+    /// <summary>The addresses through which the node finds the other members. Use one list on all nodes.</summary>
+    public IReadOnlyList<string> Seeds { get; init; } = [];
+
+    /// <summary>The networks, domains and hosts in which learned addresses may be dialled. Empty allows all.</summary>
+    public IReadOnlyList<string> MemberHosts { get; init; } = [];
+
     /// <summary>
     /// How long a node waits for its first peer before it reports itself ready without one. Zero waits indefinitely.
     /// <para>With a non-zero value, a ready node also stays ready when its peers leave.</para>
@@ -309,6 +315,7 @@ public sealed partial record FloodSettings
     {
         foreach (var setting in SettingsTable.Rows) setting.Check(this);
         TopicRules.Of(this);
+        foreach (var pattern in MemberHosts) HostPatterns.Validate(pattern);
         if (Peers.Count > MaxPeers)
         {
             throw new FloodConfigurationException(

@@ -23,6 +23,8 @@ internal static class SettingsTable
         Text("node-name", 0, 256),
         Text("label", 0, 128),
         new("peers", SettingKind.Texts),
+        new("seeds", SettingKind.Texts),
+        new("member-hosts", SettingKind.Texts),
         Duration("alone-after", TimeSpan.Zero, Minutes(60)),
         new("topics", SettingKind.Texts),
         Number("capacity", "messages", 1, MaxCapacity),

@@ -1,0 +1,86 @@
+using System.IO.Hashing;
+using System.Text;
+using FloodActors.Keys;
+
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// Knows the addresses of the members, which are the nodes that have <c>flood.seeds</c>. Each member keeps its address
+/// in a keyed value of <see cref="Topic"/>. It removes the value when it leaves, and the TTL removes it after a crash.
+/// </summary>
+internal sealed class MemberDirectory(NodeContext node)
+{
+    public const string Topic = "$flood.members";
+
+    /// <summary>The maximum number of learned addresses.</summary>
+    internal const int MaxMembers = 1000;
+
+    internal const long RenewIntervalMs = 60_000;
+
+    internal static readonly TimeSpan Ttl = TimeSpan.FromMilliseconds(3 * RenewIntervalMs);
+
+    private static readonly TopicCodecAndKey Subject = TopicCodecAndKey.Of(Topic, "text");
+
+    private readonly Dictionary<string, KeyEntry> _members = [];
+    private readonly HashSet<string> _reportedProblems = [];
+    private readonly string _ownKey = KeyOf(node.Address.Text);
+    private long _renewAt;
+
+    /// <summary>The addresses of the other members that this node may dial, as of <see cref="Refresh"/>.</summary>
+    public IEnumerable<string> Addresses => _members.Keys;
+
+    /// <summary>Returns a member's key. The key is a hash, because an address may be longer than a key.</summary>
+    public static string KeyOf(string address) =>
+        Convert.ToHexStringLower(XxHash128.Hash(Encoding.UTF8.GetBytes(address)));
+
+    /// <summary>Learns an address from a received or restored keyed value. Other topics are ignored.</summary>
+    public void OnValue(FloodMessage value)
+    {
+        if (!Ascii.Equals(MessageHeader.TopicOf(value.Header), Topic) || value.IsRemoval || value.Key == _ownKey)
+            return;
+        var text = Encoding.UTF8.GetString(value.Encoded.Span);
+        if (!FloodAddress.TryResolve(text, node.Address, out var address, out _) || address.Path != node.Address.Path
+            || text.Any(char.IsControl) || value.Key != KeyOf(address.Text) || value.Lifetime is null)
+            ReportOnce(value.Origin, $"its record in {Topic} is invalid, or names another flood");
+        else if (FindProblem(address) is { } problem) ReportOnce(address.Text, problem);
+        else if (node.State.Keys.EntryOf(value.Header) is { } entry) _members[address.Text] = entry;
+    }
+
+    /// <summary>Forgets the members that are gone, and writes this node's record if it is missing or due.</summary>
+    public void Refresh()
+    {
+        foreach (var (address, entry) in _members)
+            if (entry.IsRemoved) _members.Remove(address);
+        if (node.At.Now < _renewAt && node.State.Keys.LatestOf(Topic, _ownKey) is not null) return;
+        _renewAt = node.At.Now + RenewIntervalMs;
+        Write(Subject.WithKey(_ownKey, Ttl), PayloadKind.Text, Encoding.UTF8.GetBytes(node.Address.Text));
+    }
+
+    /// <summary>Removes this node's record, so that its neighbours replace it while it is still draining.</summary>
+    public void Leave() => Write(Subject.WithKey(_ownKey, removes: true), PayloadKind.Bytes, []);
+
+    /// <summary>Reports why a member is not dialled. Each problem is reported for the first member only.</summary>
+    public void ReportOnce(string member, string problem)
+    {
+        if (_reportedProblems.Add(problem))
+            node.Raise(new PeerRefused(member, $"{problem}. Further occurrences are not reported", LinkEnd.Failure));
+    }
+
+    private string? FindProblem(FloodAddress address)
+    {
+        if (!HostPatterns.Allow(node.Settings.MemberHosts, address.Host))
+            return "the member is not dialled, because its host is not in flood.member-hosts";
+        if (HostPatterns.IsLoopback(address.Host) && !HostPatterns.IsLoopback(node.Address.Host))
+            return "the member is not dialled, because it has a loopback address; give it a public host name";
+        return _members.Count >= MaxMembers && !_members.ContainsKey(address.Text)
+            ? $"the member is not dialled, because {MaxMembers} are known; use service discovery for a larger flood"
+            : null;
+    }
+
+    private void Write(TopicCodecAndKey subject, PayloadKind kind, byte[] body)
+    {
+        var request = new AppendRequest(kind, body, default, null) { Header = MessageHeader.Create(default, subject) };
+        if (node.State.SetKey(request, node.At, out _) is { } rejection)
+            ReportOnce("other members", $"this node cannot write its address to {Topic} ({rejection.Reason})");
+    }
+}

@@ -1,0 +1,226 @@
+using FloodActors.Links;
+using FloodActors.Nodes;
+using FloodActors.Peers;
+using FloodActors.Storage;
+using FloodActors.Wire;
+
+namespace FloodActors.Tests;
+
+/// <summary>
+/// Complete nodes that choose their own links, on a manual clock and without sockets. A node is identified by its port.
+/// Links lose nothing, and end as soon as a node is killed or cut off.
+/// </summary>
+internal sealed class InMemoryNodeNetwork(int seed)
+{
+    private readonly Queue<Action> _events = [];
+    private readonly Random _random = new(seed);
+    private long _now = 10_000;
+
+    public Dictionary<int, Instance> Running { get; } = [];
+
+    /// <summary>The nodes on one side of a partition.</summary>
+    public HashSet<int> CutOff { get; } = [];
+
+    public MonotonicAndWallTime At => new(_now, 638_000_000_000_000_000 + (_now * TimeSpan.TicksPerMillisecond));
+
+    public static FloodAddress AddressOf(int port, string host = "127.0.0.1") =>
+        FloodAddress.TryParse($"akka.tcp://f@{host}:{port}", "/flood", out var address)
+            ? address : throw new ArgumentException("not a host", nameof(host));
+
+    public Instance Start(int port, FloodSettings settings)
+    {
+        Running.Add(port, new Instance(this, AddressOf(port), settings));
+        Running[port].Node.Start(At);
+        return Running[port];
+    }
+
+    public void Kill(int port)
+    {
+        Running[port].Node.Fail("killed");
+        Running.Remove(port);
+    }
+
+    public void Leave(int port)
+    {
+        Running[port].Node.Leave(new CallResultRecorder<FlushResult>(), At);
+        while (Running.ContainsKey(port)) Advance(0.25);
+    }
+
+    public void Advance(double seconds, int tickMs = 250)
+    {
+        for (var end = _now + (seconds * 1000); _now < end;)
+        {
+            _now += tickMs;
+            foreach (var instance in Running.Values.ToList())
+            {
+                instance.Node.Tick(At);
+                foreach (var link in instance.Node.Links) _events.Enqueue(((Endpoint)link.Driver).Poll);
+                while (_events.TryDequeue(out var next)) next();
+            }
+        }
+    }
+
+    /// <summary>Returns the number of running nodes to which a node has a path, including itself.</summary>
+    public int CountReachable(int from)
+    {
+        List<int> reached = [from];
+        for (var i = 0; i < reached.Count; i++)
+            reached.AddRange([.. Running[reached[i]].Linked.Where(Running.ContainsKey).Except(reached)]);
+        return reached.Count;
+    }
+
+    internal sealed class Instance : INodeDriver
+    {
+        private readonly InMemoryNodeNetwork _network;
+
+        public Instance(InMemoryNodeNetwork network, FloodAddress address, FloodSettings settings)
+        {
+            (_network, Address) = (network, address);
+            var queue = new AppendQueue(settings.AppendQueue, settings.AppendQueueBytes);
+            var setup = new NodeCreationParameters(
+                settings, $"n{address.Port}", address, queue, new RejectedAppendCounters())
+            {
+                Incarnation = Random(), Salt = Random(),
+            };
+            Node = new Node(setup, this);
+        }
+
+        public Node Node { get; }
+
+        public FloodAddress Address { get; }
+
+        public List<FloodEvent> Events { get; } = [];
+
+        /// <summary>The port of every dial since the start.</summary>
+        public List<int> Dials { get; } = [];
+
+        public int RecordsSent { get; set; }
+
+        public int[] Linked => [.. Node.Links.Where(link => link.IsUp).Select(link => link.Address!.Port).Order()];
+
+        /// <summary>The ports that the node is dialling without an answer.</summary>
+        public int[] Awaited => [.. Node.Dialer.Targets.Select(target => target.Address.Port).Except(Linked)];
+
+        public ulong Random() => (ulong)_network._random.NextInt64();
+
+        public ILinkDriver Dial(Link link, LinkSetup setup, string address)
+        {
+            Dials.Add(link.Address!.Port);
+            return new Endpoint(_network, this, link, setup);
+        }
+
+        public ILinkDriver Accept(Link link, LinkSetup setup, IHandshakeInitiator dialler) =>
+            new Endpoint(_network, this, link, setup).Welcome((Endpoint)dialler);
+
+        public void Raised(FloodEvent @event) => Events.Add(@event);
+
+        public (string? Hint, bool IsFault) DiagnoseUnreachable(Link link) => default;
+
+        public void OnStillUnreachable(FloodAddress address, string? hint)
+        {
+        }
+
+        public void Received(long from)
+        {
+        }
+
+        public void ReceivedKey(FloodMessage message)
+        {
+        }
+
+        public void WakeAt(long time)
+        {
+        }
+
+        public void Write(WriteBatch writeBatch) => throw new NotSupportedException("The node has no store.");
+
+        public void Read(PendingRangeRead range) => throw new NotSupportedException("The node has no store.");
+
+        public void Left() => _network.Running.Remove(Address.Port);
+    }
+
+    /// <summary>One end of a link.</summary>
+    private sealed class Endpoint(InMemoryNodeNetwork network, Instance owner, Link link, LinkSetup setup)
+        : ILinkDriver, IHandshakeInitiator
+    {
+        private readonly RecordReader _reader = new(1 << 20, null) { Capabilities = ProtocolCapabilities.Own };
+        private Endpoint? _other;
+        private long _sentUpTo;
+
+        public string Path => owner.Address.Text;
+
+        private Node Node => owner.Node;
+
+        /// <summary>Repeats an unanswered hello, or ends a link whose other end is unreachable.</summary>
+        public void Poll()
+        {
+            if (link.HasEnded) return;
+            var port = link.Address!.Port;
+            var isCut = network.CutOff.Contains(port) != network.CutOff.Contains(owner.Address.Port);
+            if (_other is null && !isCut && network.Running.TryGetValue(port, out var remote))
+                remote.Node.OnHello(new Hello(setup.Session, LinkMessage.Version, setup.Self), this, network.At);
+            else if (_other is not null && (isCut || _other.Node.HasEnded)) Close(LinkEnd.Timeout, "unreachable");
+        }
+
+        public Endpoint Welcome(Endpoint dialler)
+        {
+            (_other, dialler._other) = (dialler, this);
+            dialler.Ready(setup.Self);
+            return this;
+        }
+
+        public void Refuse(Refused refusal) => Close(refusal.Cause, refusal.Reason);
+
+        public void Open()
+        {
+            if (link.IsDialled) _other!.Ready(setup.Self);
+            Demand();
+        }
+
+        public void End(LinkEnd cause, string reason)
+        {
+            _other?.Close(cause, reason);
+            Close(cause, reason);
+        }
+
+        public void Send(LinkBatchDemand demand)
+        {
+            owner.RecordsSent += demand.Records.Count;
+            _sentUpTo = demand.UpTo;
+            _other!.Receive([.. demand.Records]);
+        }
+
+        public void OnProcessed(ReceivedBatch batch) => _other!.Demand();
+
+        public void OnHeld(ReceivedBatch batch)
+        {
+        }
+
+        public void RequestAck()
+        {
+        }
+
+        public void ResendWelcome()
+        {
+        }
+
+        private void Ready(NodeHandshakeInfo peer) =>
+            network._events.Enqueue(() => Node.OnReady(link, peer, network.At));
+
+        private void Demand() => network._events.Enqueue(
+            () => Node.OnDemand(link, new LinkBatchDemand { Bytes = 60_000, Acked = _sentUpTo }, network.At));
+
+        private void Receive(LinkRecord[] records) => network._events.Enqueue(() =>
+        {
+            var batch = new ReceivedBatch();
+            Assert.Null(_reader.Read(records, batch));
+            if (link.IsUp) Node.OnBatch(link, batch, network.At);
+        });
+
+        private void Close(LinkEnd cause, string reason) => network._events.Enqueue(() =>
+        {
+            Node.OnEnded(link, cause, reason, network.At);
+            Node.OnGone(link, network.At);
+        });
+    }
+}
