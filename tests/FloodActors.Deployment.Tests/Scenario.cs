@@ -1,0 +1,95 @@
+using System.Security.Cryptography;
+
+namespace FloodActors.Deployments;
+
+internal enum EventKind
+{
+    /// <summary>A node stops gracefully, and starts again under its name.</summary>
+    Restart,
+
+    /// <summary>Every node restarts in turn.</summary>
+    RollingRestart,
+
+    /// <summary>A node stops gracefully, and one of its peers restarts before it returns.</summary>
+    OverlappingRestarts,
+
+    Kill,
+    Freeze,
+    CutOff,
+    ScaleOut,
+
+    /// <summary>A process starts, publishes and stops at once.</summary>
+    ShortJob,
+}
+
+/// <summary>One disturbance of a deployment.</summary>
+/// <param name="Kind">The kind of disturbance.</param>
+/// <param name="Node">The affected node.</param>
+/// <param name="Seconds">The minimum length of the node's outage.</param>
+/// <param name="BurstMegabytes">The size of a burst that another node publishes meanwhile, on another topic.</param>
+internal sealed record DeploymentEvent(EventKind Kind, int Node, int Seconds, int BurstMegabytes)
+{
+    public const int BurstWithinWindow = 20, BurstBeyondWindow = 40;
+
+    public static DeploymentEvent Draw(Random random, EventKind kind) => kind switch
+    {
+        EventKind.RollingRestart => new(kind, Node: 0, Seconds: 0, BurstMegabytes: 0),
+        EventKind.ShortJob => new(kind, Deployment.JobNode, Seconds: 0, BurstMegabytes: 0),
+        EventKind.ScaleOut => new(kind, Deployment.AddedNode, Seconds: 0, random.Pick(0, BurstWithinWindow)),
+        // Six seconds exceed peer-timeout.
+        _ => new(
+            kind, random.Next(Deployment.InitialNodes), kind == EventKind.Freeze ? random.Pick(2, 6) : 2,
+            random.Pick(0, 0, BurstWithinWindow, BurstWithinWindow, BurstBeyondWindow)),
+    };
+}
+
+/// <summary>A deployment and its events, drawn from a seed.</summary>
+internal sealed record Scenario(int Seed, Deployment Deployment, IReadOnlyList<DeploymentEvent> Events)
+{
+    public static Scenario Draw(int seed)
+    {
+        // Random gives correlated sequences for consecutive seeds.
+        var random = new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed))));
+        var deployment = Deployment.Draw(random);
+        var kinds = Enum.GetValues<EventKind>().Where(kind => IsPossible(kind, deployment)).ToArray();
+        random.Shuffle(kinds);
+        return new Scenario(seed, deployment, [.. kinds.Take(3).Select(kind => DeploymentEvent.Draw(random, kind))]);
+    }
+
+    /// <summary>
+    /// Selects a few scenarios in which every possible pair of options occurs, and every kind of event with each way of
+    /// hosting and consuming. The selection is a greedy set cover of the first seeds.
+    /// </summary>
+    public static IEnumerable<Scenario> PairwiseSample()
+    {
+        var candidates = Enumerable.Range(1, 2_000).Select(Draw).ToDictionary(one => one, one => one.Pairs().ToList());
+        var uncovered = candidates.Values.SelectMany(pairs => pairs).ToHashSet();
+        while (uncovered.Count > 0)
+        {
+            var (best, pairs) = candidates.MaxBy(candidate => candidate.Value.Count(uncovered.Contains));
+            uncovered.ExceptWith(pairs);
+            yield return best;
+        }
+    }
+
+    public IEnumerable<(string, string)> Pairs()
+    {
+        var options = typeof(Deployment).GetProperties()
+            .Select(option => $"{option.Name} = {option.GetValue(Deployment)}").ToList();
+        return options.SelectMany((first, index) => options.Skip(index + 1).Select(second => (first, second)))
+            .Concat(Events.Select(one => ($"{one.Kind}", $"{Deployment.Host}")))
+            .Concat(Events.Select(one => ($"{one.Kind}", $"{Deployment.Consumption}")));
+    }
+
+    public override string ToString() => $"Seed {Seed}: {Deployment}\n  {string.Join("\n  ", Events)}";
+
+    private static bool IsPossible(EventKind kind, Deployment deployment) => kind switch
+    {
+        // A process that stops at once never becomes a member.
+        EventKind.ShortJob => deployment.Host != HostKind.Cluster,
+        // The peer must have a store or another peer, because its messages would otherwise end with its process.
+        EventKind.OverlappingRestarts =>
+            deployment.Stores == StorePlacement.AllNodes || deployment.HasRedundantLinks(),
+        _ => true,
+    };
+}
