@@ -143,8 +143,7 @@ public static class FloodHostingExtensions
         builder.AddMeter(FloodDiagnostics.MeterName);
 
     /// <summary>
-    /// Exports the library's traces. A trace includes the other nodes if the node that appends the message has
-    /// <c>flood.trace = on</c>.
+    /// Exports the library's traces. Messages then carry the publisher's trace context and baggage to their handlers.
     /// </summary>
     public static TracerProviderBuilder AddFloodInstrumentation(this TracerProviderBuilder builder) =>
         builder.AddSource(FloodDiagnostics.ActivitySourceName);

@@ -17,7 +17,20 @@ await withNodes(180, async () => {
   page.on("request", request => {
     if (!request.url().startsWith(url) && !request.url().startsWith("data:")) problems.push("reached " + request.url());
   });
+
+  // Until the node answers, the dashboard claims neither an empty log nor a rate.
+  let connect;
+  const mayConnect = new Promise(done => connect = done);
+  await page.route("**/api/page", async route => { await mayConnect; await route.continue(); }, { times: 1 });
   await page.goto(url);
+  assert.equal(await page.locator("#empty").textContent(), "Connecting…");
+  assert.doesNotMatch(await page.locator("#rates").textContent(), /0\/s/);
+  connect();
+  await page.getByText("No messages yet.").waitFor();
+  assert.equal(
+    await page.evaluate(() => payload({ payload: "", headers: { tenant: "<b>", id: "7" } }).textContent),
+    "tenant=<b>, id=7");
+
   const status = page.locator("#status");
   await page.getByRole("heading", { name: "north" }).waitFor();
 
@@ -146,6 +159,15 @@ await withNodes(180, async () => {
       height: document.documentElement.scrollHeight,
       tables: [...document.querySelectorAll(".scroll")].map(e => e.scrollWidth - e.clientWidth),
     }));
+    const clipped = await page.locator("#author").evaluate(select => {
+      const copy = document.body.appendChild(select.cloneNode());
+      copy.append(select.options[0].cloneNode(true));
+      copy.style.width = "max-content";
+      const missing = copy.offsetWidth - select.offsetWidth;
+      copy.remove();
+      return missing;
+    });
+    assert.ok(clipped <= 0, `${width}: the publisher filter lacks ${clipped} pixels`);
     assert.ok(sizes.document <= width, `${width}: the page is ${sizes.document} wide`);
     // On a desktop screen only the lists scroll.
     assert.ok(width < 1000 || sizes.height <= 900, `${width}: the page is ${sizes.height} high`);

@@ -51,7 +51,7 @@ async function readEvents() {
     const reason = type.startsWith("application/json") && (await response.json()).reason;
     return reason || "node not responding (HTTP " + response.status + ")";
   }
-  stream.needsReset = true; stream.passedOver = 0; samples = []; previousAuthorCounts = null;
+  stream.needsReset = stream.changed = true; stream.passedOver = 0; samples = []; previousAuthorCounts = null;
   const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
   for (let rest = "", read; !(read = await reader.read()).done;) {
     const blocks = (rest + read.value).split("\n\n");

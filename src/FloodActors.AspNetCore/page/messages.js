@@ -66,7 +66,7 @@ function matchesFilters(line) {
   const search = byId("search").value.trim().toLowerCase(), author = byId("author").value, topic = byId("topic").value;
   if (line.notice) return !search && !author && !topic;
   return (!author || line.author === author) && (!topic || line.topic === topic)
-    && (!search || [line.text, line.author, line.topic, line.key]
+    && (!search || [line.text, line.author, line.topic, line.key, headersOf(line)]
       .some(part => part && part.toLowerCase().includes(search)));
 }
 

@@ -4,7 +4,7 @@ const rates = [
   ["New messages", s => s.delivered + s.appended], ["Published", s => s.appended],
   ["Sent to peers", s => s.forwarded], ["Duplicates", s => s.duplicates],
 ].map(([label, read]) => {
-  const figure = make("figure"), caption = make("figcaption"), value = make("b", "0/s"), path = makeSvg("path", {});
+  const figure = make("figure"), caption = make("figcaption"), value = make("b", "–"), path = makeSvg("path", {});
   const svg = makeSvg("svg", {
     viewBox: "0 0 " + minutes * 60 + " 40", preserveAspectRatio: "none", role: "img",
     "aria-label": label + ", messages per second over the last " + minutes + " minutes",

@@ -28,15 +28,17 @@ const visible = text => text
 const oneLine = value => JSON.stringify(value, null, 1)
   .replace(/([[{])\n */g, "$1").replace(/\n *([\]}])/g, "$1").replace(/\n */g, " ");
 
-/** Renders a payload: text verbatim, and long JSON as an expandable one-line summary. */
+const headersOf = data => Object.entries(data.headers || {}).map(header => header.join("=")).join(", ");
+
+/** Renders a payload and its headers: text verbatim, and long JSON as an expandable one-line summary. */
 function payload(data) {
   const { payload: value, size } = data, isText = typeof value === "string";
   const text = visible(isText ? value : oneLine(value)) + (size ? "… (" + number(size) + " bytes)" : "");
   const e = make("span", undefined, "text");
   e.dir = "auto";
-  if (isText || text.length <= 80) { e.textContent = text; return e; }
-  const details = make("details");
-  details.append(make("summary", text.slice(0, 200)), make("pre", visible(JSON.stringify(value, null, 2))));
-  e.append(details);
+  if (isText || text.length <= 80) e.textContent = text;
+  else e.appendChild(make("details"))
+    .append(make("summary", text.slice(0, 200)), make("pre", visible(JSON.stringify(value, null, 2))));
+  if (data.headers) e.append(make("small", visible(headersOf(data)), "headers"));
   return e;
 }

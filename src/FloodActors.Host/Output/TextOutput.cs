@@ -285,7 +285,9 @@ internal sealed class TextOutput(BufferedLineWriter sink, TerminalCapabilities t
         message.OriginStream is { } stream ? $"{message.Origin}/{stream}" : message.Origin;
 
     private static string Subject(FloodMessage message) =>
-        message.Topic is not { } topic ? "" : message.Key is { } key ? $"[{topic}: {key}] " : $"[{topic}] ";
+        message.Topic is not { } topic ? ""
+        : message.Key is { } key ? $"[{topic}: {key}] "
+        : $"[{topic}{string.Concat(message.Headers.Select(header => $", {header.Key}={header.Value}"))}] ";
 
     /// <summary>Returns the display text of a message. The caller must sanitize it.</summary>
     private static string TextOf(FloodMessage message)

@@ -23,7 +23,7 @@ internal sealed record DroppedJson(string Event, PayloadJson Payload, int? Size)
 internal sealed record MessageJson(
     string Event, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Peer, string Origin,
     string? Stream, string? Topic, string? Key, bool? Removed, PayloadJson Payload, int? Size, int Hops, long? Position,
-    string? Time);
+    string? Time, IReadOnlyDictionary<string, string>? Headers);
 
 /// <summary>The statistics that follow the node's counters.</summary>
 internal sealed record StatsJson(

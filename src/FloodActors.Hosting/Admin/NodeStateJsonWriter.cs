@@ -125,7 +125,8 @@ internal static class NodeStateJsonWriter
         return new MessageJson(
             JsonEventNames.Message, message.From, message.Origin, message.OriginStream, message.Topic, message.Key,
             message.IsRemoval ? true : null, payload, payload.FullSize, message.Hops,
-            message.Position >= 0 ? message.Position : null, AdminJson.Time(message.Received));
+            message.Position >= 0 ? message.Position : null, AdminJson.Time(message.Received),
+            message.Headers is { Count: > 0 } headers ? headers : null);
     }
 
     private static string ErrorTextOf(FloodEvent floodEvent) => floodEvent switch

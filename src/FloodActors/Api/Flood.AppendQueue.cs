@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Akka.Actor;
 using FloodActors.Actors;
 using FloodActors.Nodes;
@@ -24,25 +23,21 @@ public sealed partial class Flood
         return start;
     }
 
-    /// <summary>Creates the request for an encoded payload.</summary>
-    /// <param name="encoded">The payload.</param>
-    /// <param name="subject">The topic, codec and key, or null.</param>
-    /// <param name="addsNonce">Whether to make the content id unique. The request then has a copy of the body.</param>
-    /// <param name="request">The request.</param>
-    /// <returns>Null on success; otherwise the rejection, which has been counted.</returns>
-    internal FloodRejection? CreateRequest(
-        EncodedPayload encoded, TopicCodecAndKey? subject, bool addsNonce, out AppendRequest request)
+    /// <exception cref="FloodRejectedException">Hyperion cannot encode the object. The caller counts that.</exception>
+    internal EncodedPayload EncodeObject(object value) =>
+        _shared.Codec.TryEncode(FloodPayload.Object(value), out var encoded, out var rejection)
+            ? encoded : throw new FloodRejectedException(rejection);
+
+    /// <summary>Creates the request for a new message. The request has its own copy of the body.</summary>
+    /// <exception cref="FloodRejectedException">The body or the headers are too large.</exception>
+    internal AppendRequest CreatePublishRequest(
+        EncodedPayload encoded, TopicCodecAndKey subject, PublishOptions? options)
     {
-        (request, var padding) = (default, (byte)0);
-        if (addsNonce && !_shared.Codec.TryMakeUnique(ref encoded, ref subject, out padding, out var rejection))
-            return Reject(rejection);
-        var header = Settings.Trace ? MessageHeader.Create(Activity.Current?.Context ?? default, subject, padding)
-            : subject?.Header(padding > 0) ?? (padding > 0 ? MessageHeader.Create(default, null, padding) : null);
-        var id = Settings.MessageId == MessageIdMode.Content
-            ? _shared.Codec.ContentId(encoded.Kind, encoded.Body.Span, header)
-            : default;
-        request = new AppendRequest(encoded.Kind, encoded.Body, id, null) { Header = header };
-        return null;
+        // Adding a nonce copies the body.
+        var addsNonce = Settings.MessageId == MessageIdMode.Content;
+        if (!addsNonce) encoded = encoded with { Body = encoded.Body.ToArray() };
+        return CreateRequest(encoded, subject, addsNonce, options?.Headers, out var request) is { } rejection
+            ? throw new FloodRejectedException(rejection) : request with { Until = options?.Durability };
     }
 
     /// <inheritdoc cref="AppendQueue.TryAccept"/>
@@ -54,15 +49,20 @@ public sealed partial class Flood
     }
 
     /// <summary>Queues a request, and completes with the node's result.</summary>
-    internal Task<AppendResult> EnqueueAsync(in AppendRequest request, Saved? until = null)
+    internal Task<AppendResult> EnqueueAsync(in AppendRequest request)
     {
-        if (until is null)
+        if (request.Until is null)
         {
             var completion = new TaskCompletion<AppendResult>(Name);
             return EnqueueAsync(request with { Completion = completion }, completion.Task);
         }
+        if (Settings.StorePath.Length == 0)
+        {
+            return Task.FromResult<AppendResult>(new Rejected(
+                Reject(new FloodRejection(RejectReason.NoStore, "This node has no store: set flood.store.path."))));
+        }
         var durable = _durableAppends.CreateCompletion();
-        return EnqueueAsync(request with { Completion = durable, Until = until }, durable.Task);
+        return EnqueueAsync(request with { Completion = durable }, durable.Task);
     }
 
     /// <summary>
@@ -79,7 +79,7 @@ public sealed partial class Flood
 
     private Task<AppendResult> AppendUntracedAsync(FloodPayload payload, Saved? until = null) =>
         CreateRequest(payload, out var request) is { } rejection
-            ? Task.FromResult<AppendResult>(new Rejected(rejection)) : EnqueueAsync(request, until);
+            ? Task.FromResult<AppendResult>(new Rejected(rejection)) : EnqueueAsync(request with { Until = until });
 
     private FloodRejection? CreateRequest(FloodPayload payload, out AppendRequest request)
     {
@@ -87,7 +87,39 @@ public sealed partial class Flood
         var addsNonce = payload.MayBeRepeated && Settings.MessageId == MessageIdMode.Content
             && payload.Subject is not { HasKey: true };
         return _shared.Codec.TryEncode(payload, out var encoded, out var rejection)
-            ? CreateRequest(encoded, payload.Subject, addsNonce, out request) : Reject(rejection);
+            ? CreateRequest(encoded, payload.Subject, addsNonce, headers: null, out request) : Reject(rejection);
+    }
+
+    /// <summary>Creates the request for an encoded payload.</summary>
+    /// <param name="encoded">The payload.</param>
+    /// <param name="subject">The topic, codec and key, or null.</param>
+    /// <param name="addsNonce">Whether to make the content id unique.</param>
+    /// <param name="headers">The application's headers, which require a subject; or null.</param>
+    /// <param name="request">The request.</param>
+    /// <returns>Null on success; otherwise the rejection, which has been counted.</returns>
+    private FloodRejection? CreateRequest(
+        EncodedPayload encoded, TopicCodecAndKey? subject, bool addsNonce,
+        IReadOnlyDictionary<string, string>? headers, out AppendRequest request)
+    {
+        (request, var padding) = (default, (byte)0);
+        if (encoded.Body.Length > Settings.MaxMessageSize)
+            return Reject(PayloadCodec.TooLarge(encoded.Body.Length, Settings.MaxMessageSize));
+        if (addsNonce && !_shared.Codec.TryMakeUnique(ref encoded, ref subject, out padding, out var rejection))
+            return Reject(rejection);
+        var header = subject?.Header(padding > 0)
+            ?? (padding > 0 || Settings.Trace ? MessageHeader.Create(default, null, padding) : null);
+        if (headers is not null && (header = MessageHeader.WithHeaders(header!, headers)) is null)
+        {
+            return Reject(new FloodRejection(
+                RejectReason.TooLarge,
+                $"The topic name '{subject!.Topic}' and the headers exceed {MessageHeader.MaxTopicAndHeadersBytes} "
+                + "bytes of UTF-8, counting 3 more for each header: move long values into the message."));
+        }
+        var id = Settings.MessageId == MessageIdMode.Content
+            ? _shared.Codec.ContentId(encoded.Kind, encoded.Body.Span, header)
+            : default;
+        request = new AppendRequest(encoded.Kind, encoded.Body, id, null) { Header = WithTraceContext(header) };
+        return null;
     }
 
     private Task<AppendResult> EnqueueAsync(in AppendRequest request, Task<AppendResult> result)

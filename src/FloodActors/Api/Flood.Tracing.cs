@@ -8,9 +8,9 @@ public sealed partial class Flood
 {
     private async Task<AppendResult> AppendTracedAsync(FloodPayload payload, Saved? until = null)
     {
-        var activity = StartAppend(payload);
+        var activity = StartAppendSpan(payload.Subject?.Topic);
         var result = await AppendUntracedAsync(payload, until).ConfigureAwait(false);
-        EndAppend(activity, result);
+        EndSpan(activity, result);
         return result;
     }
 
@@ -20,10 +20,27 @@ public sealed partial class Flood
             ? StartSpan(static call => MessagingSpans.StartProcess(call.message, call.attempt, []), (message, attempt))
             : null;
 
-    internal void EndProcessSpan(Activity? span) => EndAppend(span, result: null);
+    /// <summary>Starts the span of an append, unless its topic is one of the library's own.</summary>
+    internal Activity? StartAppendSpan(string? topic) =>
+        FloodDiagnostics.IsTraced && topic?.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal) != true
+            ? StartSpan(MessagingSpans.StartAppend, topic)
+            : null;
 
-    private Activity? StartAppend(FloodPayload payload) =>
-        StartSpan(MessagingSpans.StartAppend, payload.Subject?.Topic);
+    /// <summary>
+    /// Adds the current activity's context and baggage to a header. As in <c>HttpClient</c>, they also travel when the
+    /// activity is not sampled, so that receivers follow the sampling decision.
+    /// </summary>
+    private byte[]? WithTraceContext(byte[]? header)
+    {
+        if (!(Settings.Trace || FloodDiagnostics.IsTraced) || Activity.Current is not { } activity
+            || ReservedTopics.Has(header))
+            return header;
+        header = MessageHeader.WithTrace(header ?? MessageHeader.Create(default), activity.Context);
+        if (MessagingSpans.BaggageOf(activity) is not { } baggage) return header;
+        if (MessageHeader.WithBaggage(header, baggage) is { } withBaggage) return withBaggage;
+        _shared.Diagnostics?.OnBaggageDropped(baggage.Length);
+        return header;
+    }
 
     // The application's activity listeners run here. Their exceptions must not affect the traced operation.
     private Activity? StartSpan<T>(Func<T, Activity?> start, T argument)
@@ -41,7 +58,7 @@ public sealed partial class Flood
         }
     }
 
-    private void EndAppend(Activity? activity, AppendResult? result)
+    internal void EndSpan(Activity? activity, AppendResult? result = null)
     {
         if (activity is null) return;
         try

@@ -149,10 +149,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
     public Task<AppendResult> AppendAsync(FloodPayload payload, Saved until)
     {
         ArgumentNullException.ThrowIfNull(payload);
-        if (Settings.StorePath.Length > 0)
-            return FloodDiagnostics.IsTraced ? AppendTracedAsync(payload, until) : AppendUntracedAsync(payload, until);
-        return Task.FromResult<AppendResult>(new Rejected(
-            Reject(new FloodRejection(RejectReason.NoStore, "This node has no store: set flood.store.path."))));
+        return FloodDiagnostics.IsTraced ? AppendTracedAsync(payload, until) : AppendUntracedAsync(payload, until);
     }
 
     /// <inheritdoc cref="AppendAsync(FloodPayload)"/>
@@ -176,9 +173,9 @@ public sealed partial class Flood : EarlierFlood, IExtension
     public FloodRejection? Append(FloodPayload payload)
     {
         ArgumentNullException.ThrowIfNull(payload);
-        var activity = FloodDiagnostics.IsTraced ? StartAppend(payload) : null;
+        var activity = FloodDiagnostics.IsTraced ? StartAppendSpan(payload.Subject?.Topic) : null;
         var rejection = CreateRequest(payload, out var request) ?? Enqueue(request);
-        if (activity is not null) EndAppend(activity, rejection is null ? null : new Rejected(rejection));
+        if (activity is not null) EndSpan(activity, rejection is null ? null : new Rejected(rejection));
         return rejection;
     }
 

@@ -126,6 +126,9 @@ public static class FloodDiagnostics
             "flood.messages.mismatched", () => Each(node => node.Mismatched()), "{message}",
             "JSON messages delivered with default values, because their members do not fit the subscriber's type.");
         Meter.CreateObservableCounter(
+            "flood.baggage.dropped", () => Each(node => node.BaggageDropped()), "{message}",
+            "Messages published without their trace baggage, because it did not fit in the message header.");
+        Meter.CreateObservableCounter(
             "flood.appends.rejected", () => Each(node => node.RejectedAppends()), "{message}",
             "Appends not accepted, by reason.");
         return

@@ -11,6 +11,8 @@ internal static class MessagingSpans
     public const string MessageIdTag = "messaging.message.id";
     public const string ClientIdTag = "messaging.client.id";
 
+    private const string BaggageField = "baggage";
+
     /// <param name="topic">The message's topic, or null if it has none.</param>
     public static Activity? StartAppend(string? topic) => FloodDiagnostics.Source?.StartActivity(
         "flood append", ActivityKind.Producer, default(ActivityContext), Tags("append", "send", topic));
@@ -31,10 +33,29 @@ internal static class MessagingSpans
         var publisher = message?.Trace;
         if (message is not null)
             tags = [.. tags.Concat(Tags("process", "process", message.Topic)).DistinctBy(tag => tag.Key)];
-        return FloodDiagnostics.Source?.StartActivity(
+        var span = FloodDiagnostics.Source?.StartActivity(
                 "flood process", message is null ? ActivityKind.Internal : ActivityKind.Consumer, publisher ?? default,
                 tags, publisher is { } context ? [new ActivityLink(context)] : null)
             ?.SetTag(MessageIdTag, message?.Id.ToString()).SetTag("flood.attempt", attempt);
+        if (span is null || MessageHeader.BaggageOf(message?.Header) is not { } baggage) return span;
+        var items = DistributedContextPropagator.Current.ExtractBaggage(
+            baggage, static (text, field, out value, out values) =>
+                (value, values) = (field == BaggageField ? (string?)text : null, null));
+        foreach (var (key, value) in items ?? []) span.AddBaggage(key, value);
+        return span;
+    }
+
+    /// <summary>Returns the baggage that <c>HttpClient</c> would send for an activity, or null.</summary>
+    public static string? BaggageOf(Activity activity)
+    {
+        if (!activity.Baggage.Any()) return null;
+        string? baggage = null;
+        DistributedContextPropagator.Current.Inject(activity, carrier: null, (_, field, value) =>
+        {
+            // The propagator that was the default before .NET 10 uses the second name.
+            if (field is BaggageField or "Correlation-Context") baggage = value;
+        });
+        return baggage;
     }
 
     public static void SetRejected(Activity activity, FloodRejection rejection) => activity

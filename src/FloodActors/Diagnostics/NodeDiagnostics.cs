@@ -42,6 +42,7 @@ internal sealed class NodeDiagnostics(
     private readonly ConcurrentDictionary<(string? Topic, Type Type), bool> _loggedMismatches = new();
     private NodeGauges? _gauges;
     private long _mismatched;
+    private long _baggageDropped;
     private long _spared;
     private int _failures;
     private int _loggedRejections; // one bit per RejectReason
@@ -148,6 +149,18 @@ internal sealed class NodeDiagnostics(
     }
 
     public IEnumerable<Measurement<long>> Mismatched() => [new(Volatile.Read(ref _mismatched), _tags)];
+
+    /// <summary>Counts a message that is sent without its baggage, and logs the first. Thread-safe.</summary>
+    public void OnBaggageDropped(int bytes)
+    {
+        if (Interlocked.Increment(ref _baggageDropped) > 1) return;
+        log.Warning(
+            "A message was published without its trace baggage, because those {Bytes} bytes do not fit in the message "
+                + "header. Shorten the baggage or the headers. Further occurrences are counted in "
+                + "flood.baggage.dropped and not logged", bytes);
+    }
+
+    public IEnumerable<Measurement<long>> BaggageDropped() => [new(Volatile.Read(ref _baggageDropped), _tags)];
 
     // The counters are read without a lock. That is safe because only the node's actor writes them, and each write is
     // atomic.
@@ -272,7 +285,7 @@ internal sealed class NodeDiagnostics(
         // Skip negative latencies, which result from clock skew between the nodes. Smaller skews cannot be detected.
         if (MessageHeader.AppendedAt(message.Header) is { } appended && message.ReceivedTicks >= appended)
             FloodDiagnostics.DeliveryTime?.Record(new TimeSpan(message.ReceivedTicks - appended).TotalSeconds, _tags);
-        if (traced && message.Trace is { } trace) Trace(message, trace);
+        if (traced && message.Trace is { } trace && !ReservedTopics.Has(message.Header)) Trace(message, trace);
     }
 
     private void Trace(FloodMessage message, ActivityContext parent)

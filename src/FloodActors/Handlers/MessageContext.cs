@@ -6,6 +6,9 @@ namespace FloodActors;
 /// <typeparam name="T">The type of the topic's values.</typeparam>
 public sealed record MessageContext<T>(T Value, FloodMessage Message)
 {
+    /// <inheritdoc cref="FloodMessage.Headers"/>
+    public IReadOnlyDictionary<string, string> Headers => Message.Headers;
+
     /// <summary>The number of this attempt to handle the message, starting at 1.</summary>
     public int Attempt { get; init; } = 1;
 

@@ -87,7 +87,7 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
         finally
         {
             if (IsCancellable) ResetToken();
-            flood.EndProcessSpan(span);
+            flood.EndSpan(span);
         }
     }
 

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using FloodActors.Diagnostics;
 using FloodActors.Payloads;
 
 namespace FloodActors;
@@ -24,15 +23,44 @@ public sealed partial class FloodTopic<T>
 
     /// <inheritdoc cref="PublishAsync(T, CancellationToken)"/>
     /// <param name="value">The value.</param>
-    /// <param name="options">The durability to wait for.</param>
+    /// <param name="options">The message's headers, and the durability to wait for.</param>
     /// <param name="cancellation">Cancels the wait. The message may still be published.</param>
     /// <exception cref="FloodDurabilityException">The requested durability was not reached.</exception>
+    /// <exception cref="ArgumentException">A header has an empty name, or text that is not printable.</exception>
     [OverloadResolutionPriority(1)] // makes a call that passes `new() { ... }` bind to this overload
-    public Task<MessageId> PublishAsync(T value, PublishOptions? options, CancellationToken cancellation = default) =>
-        options?.Durability is null && Flood.Settings.MessageId == MessageIdMode.Content && !FloodDiagnostics.IsTraced
-            && Codec is not HyperionMarkerCodec<T> && !cancellation.IsCancellationRequested
-            ? PublishDirectlyAsync(value, cancellation)
-            : WriteAsync(value, new AppendOptions { MayRepeat = true, Until = options?.Durability }, cancellation);
+    public async Task<MessageId> PublishAsync(
+        T value, PublishOptions? options, CancellationToken cancellation = default)
+    {
+        ThrowIfPattern("publish to");
+        if (value is null) throw new ArgumentNullException(nameof(value));
+        cancellation.ThrowIfCancellationRequested();
+        var span = Flood.StartAppendSpan(Name);
+        AppendResult? result = null;
+        try
+        {
+            var request = CreateRequest(value, options);
+            var (id, durability) = (request.ContentId, request.Until);
+            if (!Flood.TryAccept(request))
+            {
+                result = await Flood.EnqueueAsync(request).WaitAsync(cancellation).ConfigureAwait(false);
+                var appended = result as Appended ?? throw new FloodRejectedException(((Rejected)result).Rejection);
+                FloodDurabilityException.ThrowIfNotReached(appended, durability, Name);
+                id = appended.Id;
+            }
+            if (span is not null) result ??= new Appended(id, true);
+            await Flood.PublishPause.ConfigureAwait(false);
+            return id;
+        }
+        catch (FloodRejectedException e)
+        {
+            result = new Rejected(e.Rejection);
+            throw;
+        }
+        finally
+        {
+            Flood.EndSpan(span, result);
+        }
+    }
 
     /// <summary>Appends a value, and throws unless it was accepted with the requested durability.</summary>
     internal async Task<MessageId> WriteAsync(T value, AppendOptions options, CancellationToken cancellation)
@@ -43,37 +71,20 @@ public sealed partial class FloodTopic<T>
         return appended.Id;
     }
 
-    /// <summary>
-    /// The fast path for the common case. It allocates only the message's body and the task, and does not wait for the
-    /// node if the append queue accepts the message.
-    /// </summary>
-    private async Task<MessageId> PublishDirectlyAsync(T value, CancellationToken cancellation)
+    private AppendRequest CreateRequest(T value, PublishOptions? options)
     {
-        ThrowIfPattern("publish to");
-        var request = CreateRequest(value);
-        var id = request.ContentId;
-        if (!Flood.TryAccept(request))
-            await Flood.EnqueueAsync(request).WaitAsync(cancellation).OrThrow().ConfigureAwait(false);
-        await Flood.PublishPause.ConfigureAwait(false);
-        return id;
-    }
-
-    private AppendRequest CreateRequest(T value)
-    {
-        if (value is null) throw new ArgumentNullException(nameof(value));
         using var buffer = EncodeBuffer.Rent(Flood.Settings.MaxMessageSize);
         EncodedPayload encoded;
         try
         {
-            encoded = new EncodedPayload(_kind, buffer.Encode(Codec, value));
+            encoded = Codec is HyperionMarkerCodec<T>
+                ? Flood.EncodeObject(value!) : new EncodedPayload(_kind, buffer.Encode(Codec, value));
         }
         // A codec is application code and may throw any exception.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             throw new FloodRejectedException(RejectUnencodable(e));
         }
-        // Adding the nonce copies the body out of the buffer.
-        return Flood.CreateRequest(encoded, _subject, addsNonce: true, out var request) is { } rejection
-            ? throw new FloodRejectedException(rejection) : request;
+        return Flood.CreatePublishRequest(encoded, _subject, options);
     }
 }

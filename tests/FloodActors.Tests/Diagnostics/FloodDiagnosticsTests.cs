@@ -136,7 +136,7 @@ public sealed class FloodDiagnosticsTests
     }
 
     [Fact]
-    public async Task Trace_context_propagates_through_relays_that_do_not_trace()
+    public async Task Listener_alone_makes_the_trace_context_propagate_through_relays()
     {
         var stopped = new ConcurrentQueue<Activity>();
         using var listener = new ActivityListener
@@ -147,7 +147,7 @@ public sealed class FloodDiagnosticsTests
         };
         ActivitySource.AddActivityListener(listener);
         using var source = new ActivitySource("the test");
-        await using var a = TestNode.Start("trace-a", configure: s => s with { Trace = true });
+        await using var a = TestNode.Start("trace-a");
         await using var b = TestNode.Start("trace-b");
         await using var c = TestNode.Start("trace-c");
         await a.Flood.ConnectAsync(b.Address);
@@ -159,6 +159,7 @@ public sealed class FloodDiagnosticsTests
             traceId = request!.TraceId;
             Assert.IsType<Appended>(await a.Flood.AppendAsync("traced"));
         }
+        await Eventually.Holds(() => c.Received.Count == 1, "c has received the first message");
         using (var request = source.StartActivity("a key"))
         {
             Assert.IsType<Appended>(await a.Flood.Topic<string>("t").AppendAsync("traced, too", key: "k"));
@@ -167,7 +168,8 @@ public sealed class FloodDiagnosticsTests
                     activity.OperationName == "flood deliver" && activity.TraceId == request!.TraceId) == 2,
                 "b and c have recorded a delivery span for the keyed value");
         }
-        Assert.IsType<Appended>(await b.Flood.AppendAsync("not traced"));
+        listener.Dispose();
+        using (new Activity("no listener").Start()) Assert.IsType<Appended>(await b.Flood.AppendAsync("not traced"));
         await Eventually.Holds(() => c.Received.Count == 3, "c has received all messages");
 
         var append = Assert.Single(stopped, activity =>

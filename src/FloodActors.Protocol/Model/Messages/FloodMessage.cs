@@ -109,8 +109,8 @@ public sealed class FloodMessage
     }
 
     /// <summary>
-    /// The trace context of the append, if the origin traced it with <c>flood.trace = on</c>. Use this context as the
-    /// parent of activities that the message causes.
+    /// The trace context of the append, if the origin traced it. Use this context as the parent of activities that the
+    /// message causes.
     /// </summary>
     public System.Diagnostics.ActivityContext? Trace => Header is null ? null : MessageHeader.TraceOf(Header);
 
@@ -124,6 +124,9 @@ public sealed class FloodMessage
     public DateTimeOffset? Appended =>
         Header is not null && MessageHeader.AppendedAt(Header) is { } ticks
             ? new DateTimeOffset(ticks, TimeSpan.Zero) : null;
+
+    /// <summary>The headers that the publisher set; empty if there are none. Each access decodes them.</summary>
+    public IReadOnlyDictionary<string, string> Headers => MessageHeader.HeadersOf(Header);
 
     /// <summary>The message's topic, or null.</summary>
     public string? Topic => Header is null ? null : MessageHeader.TextOf(MessageHeader.TopicOf(Header));

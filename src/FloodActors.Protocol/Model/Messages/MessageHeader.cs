@@ -5,8 +5,8 @@ using System.Text;
 namespace FloodActors;
 
 /// <summary>
-/// The optional header of a message: when it was appended, the trace it belongs to (<c>flood.trace = on</c>
-/// at its origin), and its <see cref="TopicCodecAndKey"/>. Relays change only the age and the original incarnation,
+/// The optional header of a message: when it was appended, the trace it belongs to, the application's headers, and its
+/// <see cref="TopicCodecAndKey"/>. Relays change only the age and the original incarnation,
 /// and forward other fields whatever they contain. At most <see cref="MaxLength"/> bytes of fields:
 /// <code>
 ///   tag     1 byte: see below; others are ignored, and of two with the same tag the first counts
@@ -25,10 +25,12 @@ namespace FloodActors;
 ///                        ElapsedTimeToLive
 ///            11 original 8, only with a lifetime: big-endian incarnation that wrote a reissued value; see
 ///                        ValueReissues
+///            12 header   one field for each of the application's headers: the name's length (1), name, value; UTF-8
+///            13 baggage  W3C baggage; left out when it does not fit
 /// </code>
-/// Time, trace, state, blanks, age and original incarnation are not part of the message's identity; the subject is.
+/// Of these fields, only the subject is part of the message's identity.
 /// </summary>
-internal static class MessageHeader
+internal static partial class MessageHeader
 {
     /// <summary>
     /// The maximum header size in bytes. A header of this size still fits in the smallest frame, together with the
@@ -57,8 +59,9 @@ internal static class MessageHeader
     private const byte TimeTag = 1;
     private const byte TraceTag = 2;
     private const byte StateTag = 3;
+    private const byte HeaderTag = 12;
+    private const byte BaggageTag = 13;
     private const int TimeField = 2 + 8;
-    private const int TraceField = 2 + 25;
     private const int PaddingField = 2 + 1;
 
     /// <summary>
@@ -69,32 +72,11 @@ internal static class MessageHeader
     /// <param name="blanks">The number of padding bytes added to the payload.</param>
     public static byte[] Create(ActivityContext trace, TopicCodecAndKey? subject = null, byte blanks = 0)
     {
-        var traced = trace.TraceId != default;
-        var fixedLength = TimeField + (subject?.Length ?? 0) + (traced ? TraceField : 0)
-            + (blanks > 0 ? PaddingField : 0);
-        var state = traced && trace.TraceState is { Length: > 0 } text
-            && Encoding.UTF8.GetByteCount(text) <= Math.Min(byte.MaxValue, MaxLength - fixedLength - 2)
-            ? Encoding.UTF8.GetBytes(text)
-            : [];
-        var header = new byte[fixedLength + (state.Length > 0 ? 2 + state.Length : 0)];
+        var header = new byte[TimeField + (subject?.Length ?? 0) + (blanks > 0 ? PaddingField : 0)];
         (header[0], header[1]) = (TimeTag, 8);
-        var at = TimeField;
-        if (subject is not null) at += subject.WriteTo(header.AsSpan(at));
-        if (blanks > 0)
-        {
-            (header[at], header[at + 1], header[at + 2]) = (PaddingTag, 1, blanks);
-            at += PaddingField;
-        }
-        if (!traced) return header;
-        (header[at], header[at + 1]) = (TraceTag, 25);
-        trace.TraceId.CopyTo(header.AsSpan(at + 2, 16));
-        trace.SpanId.CopyTo(header.AsSpan(at + 18, 8));
-        header[at + 26] = (byte)trace.TraceFlags;
-        if (state.Length == 0) return header;
-        at += TraceField;
-        (header[at], header[at + 1]) = (StateTag, (byte)state.Length);
-        state.CopyTo(header, at + 2);
-        return header;
+        subject?.WriteTo(header.AsSpan(TimeField));
+        if (blanks > 0) (header[^3], header[^2], header[^1]) = (PaddingTag, 1, blanks);
+        return WithTrace(header, trace);
     }
 
     /// <summary>Writes the time of the append into a header from <see cref="Create"/>.</summary>

@@ -115,7 +115,9 @@ internal sealed class TopicCodecAndKey
         return null;
     }
 
-    private static byte[] Checked(string fieldName, string text, int maxBytes)
+    /// <summary>Encodes a name as UTF-8.</summary>
+    /// <exception cref="ArgumentException">The name is too long, empty, or not printable.</exception>
+    public static byte[] Checked(string fieldName, string text, int maxBytes)
     {
         ArgumentNullException.ThrowIfNull(text, fieldName);
         var error = "";
