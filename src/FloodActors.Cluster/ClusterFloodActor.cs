@@ -10,7 +10,8 @@ namespace FloodActors.Cluster;
 /// <para>
 /// Before dialling a member, the actor sends it <c>Identify</c> to check that it runs the flood. When the neighbours
 /// change, new links are established before old links are closed. When a member is removed, the link is closed by
-/// either end, whichever dialled.
+/// either end, whichever dialled. A member that has exited gracefully first gets <c>leave-timeout</c> to hand over its
+/// messages and close the link itself.
 /// </para>
 /// </summary>
 internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
@@ -40,6 +41,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private readonly string _self;
     private readonly string _path;
     private readonly Dictionary<string, int> _removedMembers = [];
+    private readonly Dictionary<string, long> _exitDeadlinesMs = []; // removed members whose floods may be leaving
     private bool _isPeerQueryPending;
 
     public ClusterFloodActor(Flood flood, ClusterFloodSettings settings)
@@ -59,6 +61,11 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     public ITimerScheduler Timers { get; set; } = null!;
 
     private long Now => (long)Context.System.Scheduler.MonotonicClock.TotalMilliseconds;
+
+    /// <summary>True if this member has exited, and the coordinated shutdown makes its flood leave.</summary>
+    private bool HasExited => _cluster.IsTerminated
+        && CoordinatedShutdown.Get(Context.System).ShutdownReason
+            is not (null or CoordinatedShutdown.ClusterDowningReason);
 
     public static Props Props(Flood flood, ClusterFloodSettings settings) =>
         Akka.Actor.Props.Create(() => new ClusterFloodActor(flood, settings)).WithDeploy(Deploy.Local);
@@ -89,7 +96,9 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         switch (message)
         {
             case ClusterEvent.CurrentClusterState state: OnState(state); break;
-            case ClusterEvent.IMemberEvent changed: OnMember(changed.Member); break;
+            // When the cluster extension stops, it reports every member as removed. The leave still needs the links.
+            case ClusterEvent.MemberRemoved when HasExited: break;
+            case ClusterEvent.IMemberEvent changed: OnMember(changed); break;
             case ClusterEvent.ReachabilityEvent reached:
                 _members.SetReachable(reached.Member, reached is ClusterEvent.ReachableMember);
                 break;
@@ -131,11 +140,20 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         OnChanged();
     }
 
-    private void OnMember(Member member)
+    private void OnMember(ClusterEvent.IMemberEvent changed)
     {
-        var address = member.Address.ToString();
-        if (_members.Apply(member)) OnMemberRemoved(address);
-        else if (_members.IsMember(address)) _removedMembers.Remove(address);
+        var address = changed.Member.Address.ToString();
+        if (_members.Apply(changed.Member))
+        {
+            if (changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting })
+                _exitDeadlinesMs[address] = Now + (long)_flood.Settings.LeaveTimeout.TotalMilliseconds;
+            else OnMemberRemoved(address);
+        }
+        else if (_members.IsMember(address))
+        {
+            _removedMembers.Remove(address);
+            _exitDeadlinesMs.Remove(address);
+        }
         ScheduleMembershipUpdate();
     }
 
@@ -164,6 +182,9 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private void OnPeers(IReadOnlyList<PeerInfo> peers)
     {
         _isPeerQueryPending = false;
+        var linked = peers.Where(peer => peer.Connected).Select(peer => AddressOf(peer.Address)).ToHashSet();
+        foreach (var (address, deadlineMs) in _exitDeadlinesMs.ToList())
+            if (!linked.Contains(address) || Now >= deadlineMs) OnMemberRemoved(address);
         foreach (var peer in peers)
             if (AddressOf(peer.Address) is var address && _removedMembers.ContainsKey(address))
                 _dials.Disconnect(peer.Id, NotAMember(address));
@@ -173,7 +194,6 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
 
         // While this node is leaving the cluster, it keeps its current links and opens no new links.
         if (!_members.SelfIsActive) return;
-        var linked = peers.Where(peer => peer.Connected).Select(peer => AddressOf(peer.Address)).ToHashSet();
         var others = _members.Active.Where(address => address != _self).ToList();
         _flood.ExpectPeers(others.Exists(address => !_neighbours.WithoutFlood.Contains(address)));
         var nearby = IsFullMesh(others.Count)
@@ -184,7 +204,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
             Context.ActorSelection(address + _path).Tell(new Identify(address));
         foreach (var address in dial) _dials.Dial(address + _path);
         // Do not disconnect a member that is leaving the cluster, because it closes its own links.
-        foreach (var address in disconnect)
+        foreach (var address in disconnect.Except(_exitDeadlinesMs.Keys))
             if (_members.Active.Contains(address) || !_members.IsMember(address))
                 _dials.Disconnect(address + _path, "no longer neighbours in the cluster");
     }
@@ -224,6 +244,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     /// <summary>Closes the link to a removed or downed member, whichever node dialled.</summary>
     private void OnMemberRemoved(string address)
     {
+        _exitDeadlinesMs.Remove(address);
         if (address == _self) return;
         _dials.Disconnect(address + _path, NotAMember(address));
         _removedMembers[address] = DisconnectChecks;

@@ -41,12 +41,12 @@ internal sealed class BatchingPublishQueue(FloodTopic<SerializedBroadcast[]> top
     }
 
     /// <summary>
-    /// Completes a task when every earlier message has been published or dropped. After the final flush has begun, the
+    /// Completes a task when every earlier message has been published or dropped. After the flush has begun, the
     /// queue no longer waits for peers: the flood's leave does that, and reports what they lack.
     /// </summary>
-    public void Flush(bool isFinal, TaskCompletionSource completion)
+    public void Flush(TaskCompletionSource completion)
     {
-        if (isFinal) _isClosing = true;
+        _isClosing = true;
         Add(new(null, 0, _ => completion.TrySetResult()));
         StartPublishing();
     }

@@ -131,7 +131,7 @@ internal sealed class FloodMediator(
                 WaitForSubscriber(publish, sender);
                 break;
             case FlushRequest flush:
-                _queue.Flush(flush.IsFinal, flush.Completion);
+                _queue.Flush(flush.Completion);
                 break;
             default:
                 if (request is Put { Ref.Path.Address.HasLocalScope: true } put)
@@ -261,7 +261,7 @@ internal sealed class FloodMediator(
     }
 
     /// <summary>Completes a task when the mediator's earlier messages have been published to the flood.</summary>
-    public sealed record FlushRequest(bool IsFinal, TaskCompletionSource Completion)
+    public sealed record FlushRequest(TaskCompletionSource Completion)
         : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 
     /// <summary>

@@ -1,4 +1,3 @@
-using Akka;
 using Akka.Actor;
 using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Configuration;
@@ -37,19 +36,7 @@ public sealed class FloodPubSub : IExtension
             string.IsNullOrEmpty(role) ? "pubsub" : $"pubsub.{Uri.EscapeDataString(role)}", new BroadcastBatchCodec());
         _mediator = system.SystemActorOf(
             FloodMediator.Props(topic, serializer, _akka.Mediator, settings), "flood-pubsub-mediator");
-
-        // Sharded entities stop before the node leaves the cluster, and singletons while it exits. Both may publish and
-        // receive until then. The other members close their links once this node has exited, so the first flush waits
-        // for their acknowledgements while that is still possible.
-        CoordinatedShutdown.Get(system).AddTask(
-            CoordinatedShutdown.PhaseClusterExiting, "flood-pubsub-flush", async () =>
-            {
-                await FlushAsync(isFinal: false).ConfigureAwait(false);
-                if (!flood.Completion.IsCompleted) await flood.FlushAsync().ConfigureAwait(false);
-                return Done.Instance;
-            });
-        system.WithExtension<FloodExtension, FloodExtensionProvider>()
-            .DeferLeave(flood, CoordinatedShutdown.PhaseClusterExitingDone, () => FlushAsync(isFinal: true));
+        FloodExtension.Of(system).SetFinalFlush(flood, FlushAsync);
     }
 
     /// <summary>
@@ -74,9 +61,9 @@ public sealed class FloodPubSub : IExtension
     public static Config DefaultConfig() =>
         ConfigurationFactory.FromResource("FloodActors.PubSub.reference.conf", typeof(FloodPubSub).Assembly);
 
-    private async Task FlushAsync(bool isFinal)
+    private async Task FlushAsync()
     {
-        var flush = new FloodMediator.FlushRequest(isFinal, new(TaskCreationOptions.RunContinuationsAsynchronously));
+        var flush = new FloodMediator.FlushRequest(new(TaskCreationOptions.RunContinuationsAsynchronously));
         _mediator.Tell(flush);
         await Task.WhenAny(flush.Completion.Task, _mediator.WatchAsync()).ConfigureAwait(false);
     }

@@ -72,10 +72,12 @@ internal sealed class ClusterNode : IAsyncDisposable
 
     public static ClusterNode Start(
         string name, string hocon = "", Func<FloodSettings, FloodSettings>? configure = null,
-        Func<ClusterFloodSettings, ClusterFloodSettings>? cluster = null, string flood = Flood.DefaultName)
+        Func<ClusterFloodSettings, ClusterFloodSettings>? cluster = null, string flood = Flood.DefaultName,
+        bool hasFloodPhases = false)
     {
+        var config = ConfigurationFactory.ParseString(hocon).WithFallback(ConfigurationFactory.ParseString(Base));
         var system = ActorSystem.Create(
-            "clustered", ConfigurationFactory.ParseString(hocon).WithFallback(ConfigurationFactory.ParseString(Base)));
+            "clustered", hasFloodPhases ? config.WithFallback(FloodExtension.DefaultConfig()) : config);
         var events = new ConcurrentQueue<FloodEvent>();
         var clustered = ClusterFlood.Start(
             system, new FloodCallbacks { OnEvent = events.Enqueue },

@@ -43,7 +43,7 @@ public sealed class JsonListener : IAsyncDisposable
         // Stop the listener in a shutdown phase that follows the flood's graceful leave, because stopping it closes its
         // connections.
         CoordinatedShutdown.Get(system)
-            .AddTask(CoordinatedShutdown.PhaseServiceStop, listener._actor.Path.Name, async () =>
+            .AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, listener._actor.Path.Name, async () =>
             {
                 await listener.StopAsync().ConfigureAwait(false);
                 return Akka.Done.Instance;

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Event;
 using FloodActors.Actors;
 using FloodActors.Diagnostics;
+using FloodActors.Nodes;
 using FloodActors.Sections;
 
 namespace FloodActors;
@@ -46,8 +47,8 @@ public sealed class FloodExtension : IExtension
         ConfigurationFactory.FromResource("FloodActors.reference.conf", typeof(FloodExtension).Assembly);
 
     /// <summary>
-    /// Makes a flood leave in a later phase of <see cref="CoordinatedShutdown"/> than <c>flood-leave</c>. This method
-    /// is for adapters that must keep working while the rest of the actor system stops.
+    /// Makes a flood leave in the given phase of <see cref="CoordinatedShutdown"/>. This method is for adapters that
+    /// must keep working while the rest of the actor system stops.
     /// </summary>
     /// <param name="flood">A flood of this actor system.</param>
     /// <param name="phase">The name of the phase.</param>
@@ -60,6 +61,9 @@ public sealed class FloodExtension : IExtension
         ArgumentNullException.ThrowIfNull(beforeLeave);
         _leaveTask.Defer(flood, phase, beforeLeave);
     }
+
+    /// <inheritdoc cref="ShutdownLeaveTask.FinalFlushes"/>
+    internal void SetFinalFlush(Flood flood, Func<Task> flush) => _leaveTask.FinalFlushes[flood] = flush;
 
     internal static FloodExtension Of(ActorSystem system) =>
         system.WithExtension<FloodExtension, FloodExtensionProvider>();
@@ -75,7 +79,8 @@ public sealed class FloodExtension : IExtension
         {
             if (_floods.ContainsKey(name))
                 throw new InvalidOperationException(
-                    $"The flood '{name}' of system '{_system.Name}' is already running; use Flood.Get.");
+                    $"The flood '{name}' of system '{_system.Name}' "
+                    + (_leaveTask.HasBegun ? "cannot restart during shutdown." : "is already running; use Flood.Get."));
             return StartLocked(name, callbacks, configure);
         }
     }
@@ -106,6 +111,12 @@ public sealed class FloodExtension : IExtension
         _leaveTask.WarnIfPhaseTooShort(name, settings.LeaveTimeout);
         var flood = new Flood(name, actor, shared, _system);
         _floods.Add(name, flood);
+        if (_leaveTask.HasBegun)
+        {
+            // Nothing would hand this node's messages to its peers, so it must not accept any.
+            shared.Queue.Close(AppendQueue.Left);
+            _ = flood.LeaveAsync();
+        }
         PeerlessClusterNodeWarning.Schedule(_system, flood);
         flood.Released.ContinueWith(
             _ => Remove(name, flood), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
@@ -113,9 +124,13 @@ public sealed class FloodExtension : IExtension
         return flood;
     }
 
-    /// <summary>Unregisters a terminated flood, so that its name can be reused.</summary>
+    /// <summary>
+    /// Unregisters a terminated flood, so that its name can be reused. A flood that has left with the actor system
+    /// stays registered, so that <c>Get</c> returns it instead of starting another node.
+    /// </summary>
     private void Remove(string name, Flood flood)
     {
+        if (_leaveTask.HasBegun) return;
         lock (_gate)
             if (_floods.TryGetValue(name, out var known) && ReferenceEquals(known, flood)) _floods.Remove(name);
     }

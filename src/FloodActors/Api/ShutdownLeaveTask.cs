@@ -6,12 +6,11 @@ namespace FloodActors;
 
 /// <summary>
 /// Makes all floods of an actor system leave gracefully during <see cref="CoordinatedShutdown"/>. The task has a
-/// dedicated phase, so each flood can use its full <c>leave-timeout</c>.
+/// dedicated phase, so each flood can use its full <c>leave-timeout</c>. In a cluster, that phase follows
+/// <c>cluster-exiting</c>, so that sharded entities and singletons can publish and receive until they have stopped.
 /// </summary>
 internal sealed class ShutdownLeaveTask
 {
-    private const string OwnPhase = "flood-leave";
-
     /// <summary>
     /// How much longer than <c>flood.leave-timeout</c> the shutdown waits for a node. A node that has not stopped by
     /// then is stuck in application code.
@@ -22,19 +21,29 @@ internal sealed class ShutdownLeaveTask
     private readonly CoordinatedShutdown _shutdown;
     private readonly string _phase;
     private readonly ConcurrentBag<Flood> _deferred = new();
+    private volatile bool _hasBegun;
 
     public ShutdownLeaveTask(ExtendedActorSystem system, Func<Flood[]> floods)
     {
         _log = Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance);
         _shutdown = CoordinatedShutdown.Get(system);
-        _phase = PhaseOf(_shutdown);
+        _phase = system.Settings.HasCluster
+            ? KnownPhase("flood-cluster-leave", CoordinatedShutdown.PhaseClusterExitingDone)
+            : KnownPhase("flood-leave", CoordinatedShutdown.PhaseServiceRequestsDone);
         _shutdown.AddTask(_phase, "flood-leave", async () =>
         {
+            _hasBegun = true;
             await Task.WhenAll(floods().Except(_deferred).Select(flood => LeaveAsync(flood, _phase)))
                 .ConfigureAwait(false);
             return Akka.Done.Instance;
         });
     }
+
+    /// <summary>True once the floods have been told to leave. The task does not see floods that start later.</summary>
+    public bool HasBegun => _hasBegun;
+
+    /// <summary>Publishes the messages that an adapter still buffers. It runs just before its flood leaves.</summary>
+    public ConcurrentDictionary<Flood, Func<Task>> FinalFlushes { get; } = new();
 
     /// <inheritdoc cref="FloodExtension.DeferLeave"/>
     public void Defer(Flood flood, string phase, Func<Task> beforeLeave)
@@ -63,28 +72,32 @@ internal sealed class ShutdownLeaveTask
     }
 
     /// <summary>
-    /// Returns the shutdown phase to run in: <c>flood-leave</c> if Akka knows that phase, otherwise a built-in phase.
+    /// Returns the shutdown phase to run in: the dedicated phase if Akka knows it, otherwise the built-in phase.
     /// <para>
     /// Akka reads the list of phases only once, on the first use of <see cref="CoordinatedShutdown"/>. In a cluster,
     /// that happens before this library injects its default configuration, so the phase may be missing.
     /// </para>
     /// </summary>
-    private static string PhaseOf(CoordinatedShutdown shutdown)
+    private string KnownPhase(string dedicated, string builtIn)
     {
         try
         {
-            shutdown.Timeout(OwnPhase);
-            return OwnPhase;
+            _shutdown.Timeout(dedicated);
+            return dedicated;
         }
         catch (ArgumentException)
         {
-            return CoordinatedShutdown.PhaseServiceRequestsDone;
+            return builtIn;
         }
     }
 
     private async Task LeaveAsync(Flood flood, string phase)
     {
         await flood.DrainIfRequestedAsync(_shutdown.Timeout(phase)).ConfigureAwait(false);
+        // If the flush times out, the leave rejects its remaining messages, and the adapter reports them.
+        if (FinalFlushes.TryGetValue(flood, out var flush))
+            await flush().WaitAsync(flood.Settings.LeaveTimeout + Margin)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         try
         {
             var left = await flood.LeaveAsync().WaitAsync(flood.Settings.LeaveTimeout + Margin).ConfigureAwait(false);

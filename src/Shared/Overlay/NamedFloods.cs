@@ -48,6 +48,8 @@ internal sealed class NamedFloods<T, TSettings>(
         if (configure is not null) settings = configure(settings);
         var propsOf = prepare(settings);
         var flood = start();
+        // During the shutdown of the actor system, Flood.Get returns the node that has left.
+        if (_floods.TryGetValue(name, out var known) && known.Flood == flood) return known.Handle;
         flood.ExpectPeers(true);
         // Each actor gets a unique name, because the actor of an earlier flood with this name may still be stopping.
         var actor = system.SystemActorOf(

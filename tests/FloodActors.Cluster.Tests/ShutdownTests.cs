@@ -1,0 +1,113 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
+using Akka.Cluster.Sharding;
+using Akka.Cluster.Tools.Singleton;
+
+namespace FloodActors.Cluster.Tests;
+
+[Trait("Tier", "Integration")]
+public sealed class ShutdownTests
+{
+    private const string LongPhases =
+        """
+        akka.coordinated-shutdown {
+          default-phase-timeout = 1m
+          phases { cluster-sharding-shutdown-region.timeout = 1m, cluster-exiting.timeout = 1m }
+        }
+        """;
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task Entities_and_singletons_publish_until_they_have_stopped(bool hasFloodPhases)
+    {
+        await using var leaving = ClusterNode.Start("leaving", LongPhases, hasFloodPhases: hasFloodPhases);
+        await using var staying = ClusterNode.Start("staying");
+        var results = new ConcurrentQueue<Task<AppendResult>>();
+        await leaving.Cluster.JoinAsync(leaving.Address);
+        var region = await StartActorsAsync(leaving.System, results);
+        await region.Ask<string>("entity", Eventually.Limit);
+        await LinkAsync(leaving, staying);
+        await StartActorsAsync(staying.System, []);
+
+        await ShutDownAsync(leaving);
+
+        Assert.All(await Task.WhenAll(results), result => Assert.IsType<Appended>(result));
+        await Eventually.Holds(() => staying.Links == 0, "the link has closed");
+        Assert.Equal(["entity stopped", "singleton stopped"], staying.Texts);
+    }
+
+    [Fact]
+    public async Task Member_that_has_exited_keeps_its_links_until_its_flood_has_left()
+    {
+        await using var leaving = ClusterNode.Start("leaving", LongPhases);
+        await using var staying = ClusterNode.Start("staying");
+        await staying.Cluster.JoinAsync(staying.Address);
+        await LinkAsync(staying, leaving);
+        leaving.System.WithExtension<FloodExtension, FloodExtensionProvider>().DeferLeave(
+            leaving.Flood, CoordinatedShutdown.PhaseClusterExitingDone, async () =>
+            {
+                await Eventually.Holds(() => staying.Cluster.State.Members.Count == 1, "the member is removed");
+                await Task.WhenAll(staying.Clustered.ViewAsync(), leaving.Clustered.ViewAsync());
+                await leaving.Flood.AppendAsync("last");
+            });
+
+        await ShutDownAsync(leaving);
+
+        await Eventually.Holds(() => staying.Links == 0, "the link has closed");
+        Assert.Equal(["last"], staying.Texts);
+    }
+
+    [Fact]
+    public async Task Get_after_the_leave_returns_a_node_that_rejects_publishes()
+    {
+        await using var node = ClusterNode.Start("node", LongPhases);
+        await node.Cluster.JoinAsync(node.Address);
+        var (reached, verified) = (new TaskCompletionSource(), new TaskCompletionSource<Akka.Done>());
+        CoordinatedShutdown.Get(node.System).AddTask(CoordinatedShutdown.PhaseBeforeActorSystemTerminate, "get", () =>
+        {
+            reached.SetResult();
+            return verified.Task;
+        });
+        var shutdown = ShutDownAsync(node);
+        await reached.Task.WaitAsync(Eventually.Limit);
+
+        Assert.Same(node.Flood, Flood.Get(node.System));
+        Assert.Same(node.Clustered, ClusterFlood.Get(node.System));
+        foreach (var name in new[] { Flood.DefaultName, "never-started" })
+        {
+            var result = await ClusterFlood.Get(node.System, name).Flood.AppendAsync("late");
+            Assert.Equal(RejectReason.Leaving, Assert.IsType<Rejected>(result).Rejection.Reason);
+        }
+        verified.SetResult(Akka.Done.Instance);
+        await shutdown;
+    }
+
+    private static Task<Akka.Done> ShutDownAsync(ClusterNode node) =>
+        CoordinatedShutdown.Get(node.System).Run(CoordinatedShutdown.ClrExitReason.Instance);
+
+    private static Task LinkAsync(ClusterNode seed, ClusterNode joining)
+    {
+        joining.Cluster.Join(seed.Address);
+        return Eventually.Holds(() => seed.Links + joining.Links == 2 && joining.CountUp == 2, "the nodes are linked");
+    }
+
+    private static Task<IActorRef> StartActorsAsync(ActorSystem system, ConcurrentQueue<Task<AppendResult>> results)
+    {
+        var props = Props.Create(() => new PublishesOnStop(results));
+        var sharding = ClusterSharding.Get(system);
+        system.ActorOf(
+            ClusterSingletonManager.Props(props, PoisonPill.Instance, ClusterSingletonManagerSettings.Create(system)),
+            "manager");
+        return sharding.StartAsync(
+            "entities", props, sharding.Settings, HashCodeMessageExtractor.Create(1, message => message as string));
+    }
+
+    private sealed class PublishesOnStop(ConcurrentQueue<Task<AppendResult>> results) : UntypedActor
+    {
+        protected override void OnReceive(object message) => Sender.Tell(message);
+
+        protected override void PostStop() =>
+            results.Enqueue(Flood.Get(Context.System).AppendAsync($"{Self.Path.Name} stopped"));
+    }
+}
