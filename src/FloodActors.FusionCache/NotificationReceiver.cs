@@ -194,7 +194,7 @@ internal sealed partial class NotificationReceiver(
     private async Task ClearAtFirstLinkAsync(Flood flood)
     {
         await flood.WhenConnectedAsync(1, _stopping.Token).ConfigureAwait(false);
-        await flood.WhenCaughtUpAsync(_stopping.Token).ConfigureAwait(false);
+        await flood.WaitForInitialSyncAsync("the FusionCache backplane", _stopping.Token).ConfigureAwait(false);
         ClearMemory();
     }
 

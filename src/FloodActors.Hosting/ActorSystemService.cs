@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Event;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -13,11 +14,11 @@ internal sealed class ActorSystemService(IServiceProvider services, bool stopsLa
     : OrderedHostedService(services, stopsLast)
 {
     private readonly AkkaHostedService _akka = ActivatorUtilities.CreateInstance<AkkaHostedService>(services);
-    private ActorSystem? _system;
 
     /// <summary>Replaces the service that <c>AddAkka</c> has registered, if any, and keeps its position.</summary>
     public static void Decorate(IServiceCollection services, bool stopsLast)
     {
+        RunningHandlers.AddTo(services);
         for (var i = 0; i < services.Count; i++)
         {
             if (services[i].ServiceType != typeof(IHostedService) || services[i].IsKeyedService
@@ -25,19 +26,27 @@ internal sealed class ActorSystemService(IServiceProvider services, bool stopsLa
             stopsLast |= services.Take(i).Any(IsWebServer);
             services[i] = ServiceDescriptor.Singleton<IHostedService>(
                 provider => new ActorSystemService(provider, stopsLast));
+            services.AddSingleton(new DecoratedMarker());
         }
     }
 
-    public override async Task StartAsync(CancellationToken cancellationToken)
+    /// <summary>Warns if <c>AddFlood</c> has found no service to decorate.</summary>
+    public static void WarnIfMissing(ActorSystem system, IServiceProvider services)
     {
-        await _akka.StartAsync(cancellationToken).ConfigureAwait(false);
-        _system = Services.GetRequiredService<ActorSystem>();
+        if (services.GetService<RequiredFlood>() is null || services.GetService<DecoratedMarker>() is not null) return;
+        Logging.GetLogger(system, typeof(Flood)).Warning(
+            "AddFlood has not found Akka.Hosting's hosted service, so the node may stop before the web server, and "
+            + "does not drain its subscriptions. Call AddFlood after AddAkka, and do not replace AkkaHostedService");
     }
+
+    public override Task StartAsync(CancellationToken cancellationToken) => _akka.StartAsync(cancellationToken);
 
     protected override Task StopAfterWebServerAsync(CancellationToken deadline)
     {
-        if (_system is not null) HostedFloodRegistry.Of(_system)?.DrainBeforeLeave(deadline);
+        foreach (var flood in Handlers.Floods) flood.DrainBeforeLeave(deadline);
         // The deadline does not apply here, so a node always has its leave-timeout to hand over its messages.
         return _akka.StopAsync(CancellationToken.None);
     }
+
+    private sealed class DecoratedMarker;
 }

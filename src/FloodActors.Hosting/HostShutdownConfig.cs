@@ -17,6 +17,7 @@ internal static class HostShutdownConfig
 
     public static Config Config() => ConfigurationFactory.ParseString(
         $$"""
+        akka.stdout-logger-class = "{{typeof(ShutdownLogger).AssemblyQualifiedName}}"
         akka.coordinated-shutdown {
           run-by-clr-shutdown-hook = off
           phases {

@@ -13,6 +13,12 @@ namespace FloodActors.Hosting;
 /// </summary>
 internal sealed class HostedFloodRegistry : Setup
 {
+    /// <summary>
+    /// How long the startup lasts after the host has started. The host does not wait for background services and actors
+    /// to subscribe.
+    /// </summary>
+    private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(2);
+
     private readonly object _gate = new();
     private readonly Dictionary<string, Func<ActorSystem, Flood>> _starts = [];
     private readonly Dictionary<string, Flood> _started = [];
@@ -41,13 +47,6 @@ internal sealed class HostedFloodRegistry : Setup
     public static CancellationToken StoppingOf(ActorSystem system) =>
         ServicesOf(system).GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? CancellationToken.None;
 
-    /// <summary>Calls <see cref="Flood.DrainBeforeLeave"/> on every started flood.</summary>
-    public void DrainBeforeLeave(CancellationToken deadline)
-    {
-        lock (_gate)
-            foreach (var flood in _started.Values) flood.DrainBeforeLeave(deadline);
-    }
-
     public static Flood GetOrStart(ActorSystem system, string name)
     {
         if (Of(system) is not { } registry || !registry._starts.TryGetValue(name, out var start))
@@ -60,14 +59,40 @@ internal sealed class HostedFloodRegistry : Setup
                 + "Hardened, or set akka.actor.provider = remote.");
         lock (registry._gate)
         {
-            if (registry._started.Count == 0) HostShutdownConfig.Watch(system);
+            if (registry._started.Count == 0)
+            {
+                HostShutdownConfig.Watch(system);
+                ShutdownLogger.Attach(system);
+                ActorSystemService.WarnIfMissing(system, ServicesOf(system));
+            }
             if (registry._started.TryGetValue(name, out var flood)) return flood;
             registry._started.Add(name, flood = start(system));
-            StoppingOf(system).Register(flood.NotifyStopping);
+            FollowHost(flood, ServicesOf(system));
             // Make this node report its connections whenever any node requests the list of all nodes. The task is not
             // awaited, because it logs its own failures.
             _ = flood.EnablePresenceAsync();
             return flood;
+        }
+    }
+
+    /// <summary>Tells a flood when its host's startup has ended, and when the shutdown begins.</summary>
+    private static void FollowHost(Flood flood, IServiceProvider services)
+    {
+        var handlers = services.GetService<RunningHandlers>();
+        handlers?.Floods.Enqueue(flood);
+        if (services.GetService<IHostApplicationLifetime>() is not { } lifetime) return;
+        _ = flood.TrackStartupAsync(WaitForStartupAsync());
+        lifetime.ApplicationStopping.Register(() => flood.BeginShutdown(
+            hasStartFailed: handlers?.HasHostBegunToStart == true
+                && !lifetime.ApplicationStarted.IsCancellationRequested));
+
+        async Task WaitForStartupAsync()
+        {
+            // An application can use the node without ever starting its host.
+            if (handlers?.HasHostBegunToStart == false) await Task.Delay(StartupGrace).ConfigureAwait(false);
+            if (handlers?.HasHostBegunToStart == false) return;
+            await Task.WhenAny(flood.Completion.WaitAsync(lifetime.ApplicationStarted)).ConfigureAwait(false);
+            await Task.Delay(StartupGrace).ConfigureAwait(false);
         }
     }
 }

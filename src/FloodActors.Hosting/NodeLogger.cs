@@ -51,15 +51,15 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
     protected override void OnReceive(object message)
     {
         if (message is InitializeLogger) Sender.Tell(new LoggerInitialized());
-        else if (message is LogEvent entry) Write(entry);
+        else if (message is LogEvent entry) Write(_factory, entry);
         else Unhandled(message);
     }
 
-    private void Write(LogEvent entry)
+    public static void Write(ILoggerFactory factory, LogEvent entry)
     {
         var className = entry.LogClass?.FullName ?? "";
         var category = Categories.First(c => className.StartsWith(c.Prefix, StringComparison.Ordinal)).Category;
-        var logger = _factory.CreateLogger(category);
+        var logger = factory.CreateLogger(category);
         var level = entry.LogLevel() switch
         {
             AkkaLevel.DebugLevel => LogLevel.Debug,
@@ -76,7 +76,7 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
         // Only the source names the Akka component, the consumer group or the named flood that an entry is about.
         if (category is AkkaCategory or GroupsCategory || entry.LogSource.Contains("/flood-", StringComparison.Ordinal))
             (text, template) = ($"{entry.LogSource}: {text}", $"{{LogSource}}: {template}");
-        List<KeyValuePair<string, object?>> fields = [new("LogSource", entry.LogSource)];
+        var fields = new LogState(text) { new("LogSource", entry.LogSource) };
         if (entry.TryGetProperties(out var properties)) fields.AddRange(properties!);
         // Akka.Hosting's OpenTelemetry processor restores an entry's trace from these fields.
         if (entry.ActivityContext is { } trace)
@@ -84,6 +84,12 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
                 new("Akka.TraceId", trace.TraceId), new("Akka.SpanId", trace.SpanId),
                 new("Akka.TraceFlags", (int)trace.TraceFlags));
         fields.Add(new("{OriginalFormat}", template));
-        logger.Log(level, id, fields, entry.Cause, (_, _) => text);
+        logger.Log(level, id, fields, entry.Cause, static (state, _) => state.ToString());
+    }
+
+    /// <summary>An entry's fields. Providers such as the JSON console also print the state as text.</summary>
+    private sealed class LogState(string text) : List<KeyValuePair<string, object?>>
+    {
+        public override string ToString() => text;
     }
 }

@@ -14,27 +14,31 @@ internal abstract class OrderedHostedService(IServiceProvider services, bool sto
 {
     private readonly bool _stopsLast = stopsLast || HostOptionsReader.ServicesStopConcurrently(services);
 
-    protected IServiceProvider Services => services;
+    protected RunningHandlers Handlers { get; } = services.GetRequiredService<RunningHandlers>();
 
     /// <summary>True for ASP.NET Core's hosted service, whose type is internal to that framework.</summary>
     public static bool IsWebServer(ServiceDescriptor service) =>
         service is { IsKeyedService: false, ImplementationType.Name: "GenericWebHostService" };
 
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        Handlers.HasHostBegunToStart = true;
+        return Task.CompletedTask;
+    }
 
     public abstract Task StartAsync(CancellationToken cancellationToken);
 
     public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
-    public virtual Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    public Task StoppingAsync(CancellationToken cancellationToken) => Handlers.BeginStopAsync(cancellationToken);
 
     public Task StopAsync(CancellationToken cancellationToken) =>
-        _stopsLast ? Task.CompletedTask : StopAfterWebServerAsync(cancellationToken);
+        _stopsLast ? Task.CompletedTask : Handlers.DrainAsync(StopAfterWebServerAsync, cancellationToken);
 
     public Task StoppedAsync(CancellationToken cancellationToken) =>
         _stopsLast ? StopAfterWebServerAsync(cancellationToken) : Task.CompletedTask;
 
     /// <summary>Stops the service.</summary>
-    /// <param name="deadline">Fires when <c>HostOptions.ShutdownTimeout</c> expires.</param>
+    /// <param name="deadline">Fires when the time for draining has run out.</param>
     protected abstract Task StopAfterWebServerAsync(CancellationToken deadline);
 }

@@ -21,6 +21,7 @@ public sealed class NodeLoggerTests
         var entry = await secondLog.WaitForAsync("Connected with");
         Assert.Equal(("FloodActors.Node", LogLevel.Information), (entry.Category, entry.Level));
         Assert.Equal($"Connected with first at {entry.Fields["Address"]}", entry.Text);
+        Assert.Equal(entry.Text, entry.StateText); // the JSON console prints this as State.Message
         Assert.Equal("first", entry.Fields["Peer"]);
         Assert.Equal("Connected with {Peer} at {Address}", entry.Fields["{OriginalFormat}"]);
         Assert.Equal(entry.Id, (await firstLog.WaitForAsync("Connected with")).Id);
@@ -109,7 +110,7 @@ public sealed class NodeLoggerTests
     }
 
     private sealed record Entry(
-        string Category, LogLevel Level, int Id, string Text, Dictionary<string, object?> Fields);
+        string Category, LogLevel Level, int Id, string Text, string? StateText, Dictionary<string, object?> Fields);
 
     private sealed class RecordingProvider : ILoggerProvider
     {
@@ -139,7 +140,7 @@ public sealed class NodeLoggerTests
             LogLevel logLevel, EventId eventId, TState state, Exception? exception,
             Func<TState, Exception?, string> formatter) =>
             entries.Enqueue(new Entry(
-                category, logLevel, eventId.Id, formatter(state, exception),
+                category, logLevel, eventId.Id, formatter(state, exception), state?.ToString(),
                 (state as IEnumerable<KeyValuePair<string, object?>>)?.DistinctBy(f => f.Key).ToDictionary() ?? []));
     }
 }

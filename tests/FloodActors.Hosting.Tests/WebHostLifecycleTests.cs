@@ -55,7 +55,7 @@ public sealed class WebHostLifecycleTests : IDisposable
         await PublishAsync(host.Services, "late", "after the migration");
         await HandledAsync("after the migration");
 
-        Assert.Equal(["early handler runs", "after the migration"], _journal.Handled);
+        Assert.Equal(["early handler runs", "during the migration", "after the migration"], _journal.Handled);
         await host.StopAsync();
     }
 

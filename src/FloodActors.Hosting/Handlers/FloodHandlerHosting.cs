@@ -8,8 +8,9 @@ namespace FloodActors.Hosting;
 
 /// <summary>
 /// Registers message handler classes that start and stop with the host. A handler starts after the hosted services that
-/// were registered before it. At shutdown, consumers finish their messages first; subscribers run until the web server
-/// has stopped, and then drain their backlog. Handlers are cancelled when the host's shutdown timeout expires.
+/// were registered before it, and then gets the messages that have arrived since the node started. At shutdown,
+/// consumers and durable subscribers finish their running calls first. Other subscribers run until the web server has
+/// stopped, and then drain their backlog.
 /// </summary>
 /// <remarks>
 /// A handler is registered as a scoped service unless it is already registered. Values are decoded with the
@@ -46,7 +47,11 @@ public static class FloodHandlerHosting
                 ? HandlerSubscriptionKind.Subscriber
                 : HandlerSubscriptionKind.DurableSubscriber,
             async (_, source, handler, cancellation) =>
-                (await source.SubscribeAsync(handler, options, cancellation).ConfigureAwait(false)).DrainAsync);
+            {
+                var registered = (options ?? new SubscriptionOptions()) with { IsRegistered = true };
+                var subscription = await source.SubscribeAsync(handler, registered, cancellation).ConfigureAwait(false);
+                return subscription.DrainAsync;
+            });
 
     /// <summary>
     /// Adds a handler as a member of a consumer group, in which one instance handles each message. The host starts
@@ -84,7 +89,7 @@ public static class FloodHandlerHosting
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(topic);
         services.TryAddScoped<THandler>();
-        services.TryAddSingleton<RunningHandlers>();
+        RunningHandlers.AddTo(services);
         var registration = new HandlerRegistration(
             typeof(THandler), topic, flood, kind, (provider, node, cancellation) =>
             {
@@ -103,6 +108,14 @@ public static class FloodHandlerHosting
     {
         var scope = provider.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
-            await scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(context).ConfigureAwait(false);
+        {
+            var call = () => scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(context);
+            foreach (var filter in scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Reverse())
+            {
+                var inner = call;
+                call = () => filter.InvokeAsync(context, inner);
+            }
+            await call().ConfigureAwait(false);
+        }
     }
 }

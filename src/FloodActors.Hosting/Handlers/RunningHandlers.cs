@@ -1,6 +1,9 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using Akka;
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.Hosting;
 
@@ -28,10 +31,30 @@ internal sealed record HandlerRegistration(
 /// </summary>
 internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<HandlerRegistration> registrations)
 {
+    /// <summary>The shutdown time that a drain leaves for the services which stop after it.</summary>
+    private static readonly TimeSpan ServiceReserve = TimeSpan.FromSeconds(10);
+
+    /// <summary>The wait at disposal. It is short, because a handler may wait for a service that still runs.</summary>
+    private static readonly TimeSpan DisposalTimeout = TimeSpan.FromSeconds(5);
+
+    private readonly IHostApplicationLifetime? _lifetime = services.GetService<IHostApplicationLifetime>();
+    private readonly Stopwatch _sinceStop = new();
     private readonly Lock _gate = new();
     private readonly List<RunningHandler> _running = [];
     private Dictionary<HandlerRegistration, Flood>? _floods;
     private CancellationToken? _hostDeadline;
+    private Task? _durableStopped;
+
+    /// <summary>The floods that the host has started.</summary>
+    public ConcurrentQueue<Flood> Floods { get; } = [];
+
+    public bool HasHostBegunToStart { get; set; }
+
+    public static void AddTo(IServiceCollection services)
+    {
+        if (services.Any(service => service.ServiceType == typeof(RunningHandlers))) return;
+        HandlerStoppingHost.Decorate(services.AddSingleton<RunningHandlers>());
+    }
 
     public async Task StartAsync(HandlerRegistration registration, CancellationToken cancellation)
     {
@@ -40,7 +63,12 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
             Flood flood;
             lock (_gate) flood = (_floods ??= Prepare())[registration];
             var scope = services.CreateAsyncScope();
-            await using (scope.ConfigureAwait(false)) scope.ServiceProvider.GetRequiredService(registration.Handler);
+            await using (scope.ConfigureAwait(false))
+            {
+                // Report a missing dependency now, unless the handler may need a filter to prepare its scope.
+                if (!scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Any())
+                    scope.ServiceProvider.GetRequiredService(registration.Handler);
+            }
             var stop = await registration.StartAsync(services, flood, cancellation).ConfigureAwait(false);
             lock (_gate) _running.Add(new RunningHandler(registration.Kind, stop));
         }
@@ -51,10 +79,41 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         }
     }
 
-    public Task StopConsumersAsync(CancellationToken deadline)
+    /// <summary>
+    /// Stops the consumers and durable subscribers before any service stops. Their messages count as handled for good,
+    /// so the services that they feed must still be running.
+    /// </summary>
+    public Task BeginStopAsync(CancellationToken deadline)
     {
-        lock (_gate) _hostDeadline ??= deadline;
-        return StopAsync(handler => handler.Kind == HandlerSubscriptionKind.Consumer, deadline);
+        _sinceStop.Start();
+        // Fail the readiness check before waiting. A host that is stopped from code raises this event only later.
+        _lifetime?.StopApplication();
+        lock (_gate)
+        {
+            _hostDeadline ??= deadline;
+            return _durableStopped ??= Task.WhenAll(
+                Floods.Select(flood => flood.StopDurableSubscriptionsAsync(deadline))
+                    .Append(StopAsync(handler => handler.Kind != HandlerSubscriptionKind.Subscriber, deadline)));
+        }
+    }
+
+    /// <summary>Runs a drain that leaves <see cref="ServiceReserve"/>, but gets at least half the time.</summary>
+    public async Task DrainAsync(StopHandler drain, CancellationToken hostDeadline)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline);
+        var left = HostOptionsReader.ShutdownTimeout(services) - _sinceStop.Elapsed; // negative if there is no timeout
+        if (left > TimeSpan.Zero) deadline.CancelAfter(left > 2 * ServiceReserve ? left - ServiceReserve : left / 2);
+        await drain(deadline.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Stops all handlers of a host that is disposed without having been stopped.</summary>
+    public async Task StopBeforeDisposalAsync()
+    {
+        if (_sinceStop.IsRunning || Floods.IsEmpty) return;
+        _lifetime?.StopApplication();
+        using var timeout = new CancellationTokenSource(DisposalTimeout);
+        await StopAllAsync(timeout.Token).ConfigureAwait(false);
+        await Task.WhenAll(Floods.Select(flood => flood.DrainSubscriptionsAsync(timeout.Token))).ConfigureAwait(false);
     }
 
     public Task StopAllAsync(CancellationToken deadline) => StopAsync(_ => true, deadline);
@@ -76,9 +135,9 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         if (services.GetService<ActorSystem>() is { } system && HostedFloodRegistry.Of(system) is not null)
             CoordinatedShutdown.Get(system).AddTask(HostShutdownConfig.DrainPhase, "stop handler classes", async () =>
             {
-                Task stopped;
-                lock (_gate) stopped = _hostDeadline is { } deadline ? StopAllAsync(deadline) : Task.CompletedTask;
-                await stopped.ConfigureAwait(false);
+                CancellationToken? deadline;
+                lock (_gate) deadline = _hostDeadline;
+                if (deadline is not null) await DrainAsync(StopAllAsync, deadline.Value).ConfigureAwait(false);
                 return Done.Instance;
             });
         return floods;

@@ -2,6 +2,7 @@ using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Replication;
 using FloodActors.Scheduling;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Core;
 
@@ -66,8 +67,8 @@ internal sealed partial class FloodState
             // The peer restarted and lost its state. Replace its entry, and let the new entry inherit the messages that
             // the old one had not acknowledged, except for those that were skipped in the meantime.
             Retention.Report(peer);
-            (owedFrom, joined) =
-                (Math.Min(owedFrom, peer.Cursor.Acked), Math.Max(peer.Cursor.Acked, peer.JoinPosition));
+            owedFrom = Math.Min(owedFrom, UnhandledMessages.ResumePositionOf(peer, Log));
+            joined = Math.Max(peer.Cursor.Acked, peer.JoinPosition);
             Remove(peer);
             peer = null;
         }

@@ -32,6 +32,7 @@ internal sealed partial class FloodState
                 Route = Routes.Of(message.Author.Incarnation),
             });
         }
+        Subscribers.RestoreResumePoints(stored);
         // Apply the size limit again, because restored messages may count as slightly larger than the originals.
         Retention.LimitData();
         _unreplicated.Restore();

@@ -1,5 +1,7 @@
+using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Scheduling;
+using FloodActors.Wire;
 
 namespace FloodActors.Nodes;
 
@@ -22,6 +24,7 @@ internal sealed class GracefulLeave(
     private const long FirstPhaseMs = 20;
 
     private readonly Deadline _nextPhase = node.State.Deadlines.AddPrecise();
+    private readonly Dictionary<Link, (long Version, long Probe)> _unhandledReports = [];
     private long _phaseMs = FirstPhaseMs;
     private long _keysAtPause; // the key change that peers must reach while ingest is paused
     private long _evictedBeforeLeave; // tombstones
@@ -50,6 +53,7 @@ internal sealed class GracefulLeave(
         _isDialling = true;
         _evictedBeforeLeave = node.State.Counters.RemovalsForgotten;
         node.State.Subscribers.End();
+        foreach (var link in node.Links.All) ReportUnhandled(link);
         // Reserve part of the timeout for sending Bye.
         var (now, timeout) = (node.At.Now, node.Settings.LeaveTimeoutMs);
         (_nextPhase.At, _leaveBy) = (_phaseEndsAt = now + _phaseMs, now + timeout);
@@ -77,6 +81,7 @@ internal sealed class GracefulLeave(
         }
         foreach (var link in node.Links.All)
         {
+            if (!isLate && !ReportUnhandled(link)) continue;
             var hasAll = link is { IsUp: true, Demand: not null } && HasAll(link.Peer!);
             if (hasAll) _flush.RecordAcked(link.Peer!);
             if (hasAll || isLate || (!link.IsUp && !_isDialling))
@@ -132,6 +137,22 @@ internal sealed class GracefulLeave(
 
     /// <summary>Removes a caller that has stopped waiting.</summary>
     public void RemoveCaller(object answer) => _flush?.Completions.RemoveAll(a => ReferenceEquals(a, answer));
+
+    /// <summary>
+    /// Tells a peer which messages the node's subscribers have not handled. Returns false until the peer has
+    /// acknowledged the probe that follows the latest report.
+    /// </summary>
+    private bool ReportUnhandled(Link link)
+    {
+        if (node.State.Subscribers.Unhandled is not { } unhandled || link is not { IsUp: true, Peer: { } peer }
+            || peer.IsStream || !peer.Capabilities.Has(LinkFeatures.Unhandled)) return true;
+        if (_unhandledReports.TryGetValue(link, out var report) && report.Version == unhandled.Version)
+            return link.Probes.AckedCount >= report.Probe;
+        peer.Outbox.EnqueueControl(unhandled.ToRecord());
+        _unhandledReports[link] = (unhandled.Version, link.Probes.Request());
+        node.State.Call.PendingWork |= PendingWork.ProbeLinks;
+        return false;
+    }
 
     private bool HasAll(Peer peer) => !appendProcessor.AreHeld && peer.IsDoneWith(
         node.State.Log.Next, node.State.Orderer.IsPausedForLeave ? _keysAtPause : node.State.Keys.Changes);

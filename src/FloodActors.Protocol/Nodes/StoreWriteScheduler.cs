@@ -178,12 +178,15 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
     }
 
     /// <summary>
-    /// Returns the remaining unwritten changes of a node that stops abruptly, without a graceful shutdown. The node
-    /// does not learn whether the batch was written.
+    /// Returns the subscribers' resume points, and the unwritten changes of a node that stops abruptly. The node does
+    /// not learn whether the batch was written.
     /// </summary>
-    public WriteBatch? FinalBatch() =>
-        node.State.StoredLog.HasStore && !node.Durability.WriteBuffer.IsEmpty
-            ? node.Durability.WriteBuffer.BuildBatch(node.At, isFull: true) : null;
+    public WriteBatch? FinalBatch()
+    {
+        var points = node.State.Subscribers.EncodeResumePoints();
+        return node.State.StoredLog.HasStore && (points is not null || !node.Durability.WriteBuffer.IsEmpty)
+            ? node.Durability.WriteBuffer.BuildBatch(node.At, isFull: true) with { ResumePoints = points } : null;
+    }
 
     /// <summary>Fails all waiting appends because the node has stopped.</summary>
     public void FailAll(string why)

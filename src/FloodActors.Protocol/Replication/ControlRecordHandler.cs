@@ -34,6 +34,7 @@ internal sealed class ControlRecordHandler(
                 if (bytes.Length > sizeof(long)) keys.OnLost(from, BinaryPrimitives.ReadInt64BigEndian(bytes[1..]));
                 catchUp.OnDone(from, bytes is [not 0, ..]);
                 break;
+            case RecordType.Unhandled: from.UnhandledIds = bytes.ToArray(); break;
             case RecordType.Have: keys.OnHave(from, bytes); break;
             case RecordType.ValueRoutes: keys.Router.OnRouteChange(from, bytes); break;
             case RecordType.KeyDigest: keys.OnDigest(from, KeyDigestRecord.Read(bytes)); break;

@@ -1,6 +1,7 @@
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Storage;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Retention;
 
@@ -85,7 +86,7 @@ internal sealed class CatchUpWindow(
     {
         if (peer.IsStream || _maxAgeMs == 0) return;
         (_departed ??= []).Remove(peer.Id);
-        _departed.Add(peer.Id, (peer.Cursor.Acked, peer.Incarnation, call.Now));
+        _departed.Add(peer.Id, (UnhandledMessages.ResumePositionOf(peer, log), peer.Incarnation, call.Now));
         if (_departed.Count > settings.MaxPeers) _departed.RemoveAt(0);
         _expectsReturnUntil = call.Now + settings.PeerGraceMs;
     }

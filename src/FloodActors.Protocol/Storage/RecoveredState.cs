@@ -72,6 +72,9 @@ internal sealed record RecoveredState(ulong Log, StoreExtentAndSize State, long 
     /// </summary>
     public byte[]? Progress { get; init; }
 
+    /// <inheritdoc cref="WriteBatch.ResumePoints"/>
+    public byte[]? ResumePoints { get; init; }
+
     /// <summary>
     /// The number of messages from each publishing node that follow <see cref="Progress"/> but precede
     /// <see cref="Recent"/>. Such messages exist if <c>flood.capacity</c> was lowered.
@@ -173,8 +176,11 @@ internal sealed record WriteBatch
     /// </summary>
     public byte[]? Progress { get; init; }
 
-    public bool IsEmpty =>
-        Progress is null && Messages.Count + Keys.Count + DeletedKeys.Count + EvictedTombstones.Count + Origins.Count
+    /// <summary>The encoded points at which non-durable subscribers stopped at a graceful shutdown, or null.</summary>
+    public byte[]? ResumePoints { get; init; }
+
+    public bool IsEmpty => Progress is null && ResumePoints is null
+        && Messages.Count + Keys.Count + DeletedKeys.Count + EvictedTombstones.Count + Origins.Count
         + Checkpoints.Count + Subscribers.Count + DeadLetters.Count + DeadLetterCommands.Count == 0;
 }
 

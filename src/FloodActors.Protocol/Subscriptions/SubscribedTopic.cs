@@ -27,6 +27,9 @@ internal sealed class SubscribedTopic
     /// </summary>
     public long Last { get; set; }
 
+    /// <summary>Where the topic's subscribers stopped during the application's shutdown, or null.</summary>
+    public ResumePoint? StoppedAt { get; set; }
+
     public List<Subscriber> Subscribers { get; } = [];
 
     /// <summary>The number of the topic's subscribers that have a backlog.</summary>

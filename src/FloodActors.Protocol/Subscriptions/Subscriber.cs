@@ -36,6 +36,12 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>The wildcard pattern that selects the subscriber's topics, or null.</summary>
     public string? Pattern { get; init; }
 
+    /// <summary>True for a non-durable subscriber that a hosted application continues in its next run.</summary>
+    public bool Resumes { get; set; }
+
+    /// <summary>With <see cref="Resumes"/>: the position and key change at which the latest batch began.</summary>
+    public (long Position, long KeyChange)? BatchStart { get; set; }
+
     /// <summary>The offset of a durable subscriber that commits manually; otherwise null.</summary>
     public long? ManualOffset { get; set; }
 
@@ -175,7 +181,7 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     public SubscriberBatchDemand? Demand { get; private set; }
 
     /// <summary>A value that changes whenever the subscriber finishes a batch or, with callbacks, a message.</summary>
-    public (long, long) Progress => (_demandCount, _latest?.Handled ?? 0);
+    public (long Batches, long Handled) Progress => (_demandCount, _latest?.Handled ?? 0);
 
     /// <summary>
     /// The number of messages, eviction notifications and events that the subscriber skipped and has not been told of

@@ -64,6 +64,7 @@ internal sealed partial class Subscribers
             && !(subscriber.WantsDrops && (subscriber.NextDrop < _log.DataStart || subscriber.Drops?.Count > 0)))
             return false;
         var start = into.Count;
+        if (subscriber.Resumes) subscriber.BatchStart = DeliveredUpTo(subscriber);
         if (subscriber.Topic is not null || subscriber.Name is not null) subscriber.NextEvent = events.Next;
         if (subscriber.NextEvent < events.First)
         {

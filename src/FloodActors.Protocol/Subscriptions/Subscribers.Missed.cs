@@ -25,7 +25,7 @@ internal sealed partial class Subscribers
         _missedSinceStart += sinceStart;
         foreach (var subscriber in _allTopicSubscribers)
             if (subscriber.Name is not null) QueueMissed(subscriber, sinceStart + beforeStart);
-        foreach (var subscriber in _topics.Values.Concat(_patterns.Values).SelectMany(topic => topic.Subscribers))
+        foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers))
             QueueMissed(subscriber, subscriber.Name is null ? sinceStart : sinceStart + beforeStart);
     }
 

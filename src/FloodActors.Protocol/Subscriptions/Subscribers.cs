@@ -148,6 +148,7 @@ internal sealed partial class Subscribers
     public void Remove(Subscriber subscriber)
     {
         if (subscriber.HasEnded) return;
+        MarkStopped(subscriber);
         subscriber.HasEnded = true;
         Count--;
         if (subscriber.Name is not null) Durable.End(subscriber);
@@ -158,7 +159,7 @@ internal sealed partial class Subscribers
             return;
         }
         topic.Subscribers.Remove(subscriber);
-        if (topic.Subscribers.Count > 0) return;
+        if (topic.Subscribers.Count > 0 || topic.StoppedAt is not null) return;
         (topic.ExactName is null ? _patterns : _topics).Remove(topic.Name);
         if (topic.ExactName is null) _patternIndex.Set(topic.Name, null);
     }
@@ -178,6 +179,7 @@ internal sealed partial class Subscribers
                 subscriber.Next = message.Position;
                 MarkReady(subscriber);
             }
+            MarkUnhandled(topic, message);
             topic.Last = message.Position;
             topic.Backlog.Add(message.Position);
         }
@@ -211,6 +213,7 @@ internal sealed partial class Subscribers
     {
         AreEnding = true;
         Durable.End();
+        MarkAllStopped();
     }
 
     private bool AwaitsStore(Subscriber subscriber) => subscriber is { Name: not null, Demand: not null }

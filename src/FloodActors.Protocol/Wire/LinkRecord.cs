@@ -126,6 +126,12 @@ internal enum RecordType : byte
 
     /// <summary>A digest of the sender's key table, or a request for one. See <see cref="KeyDigestRecord"/>.</summary>
     KeyDigest = 49,
+
+    /// <summary>
+    /// Sent by a leaving node: for each origin, the 16-byte id of the first message that its subscribers have not
+    /// handled. The receiver sends the node's next run everything from there. A later record replaces an earlier one.
+    /// </summary>
+    Unhandled = 62,
 }
 
 internal static class RecordTypeExtensions

@@ -39,6 +39,9 @@ internal enum LinkFeatures : ulong
     /// <summary>The node sends a catch-up request, and understands gap warnings that are limited to history.</summary>
     CatchUpRequests = 256,
 
+    /// <summary>The node sends a restarted peer the messages that its previous run reported as unhandled.</summary>
+    Unhandled = 1 << 20,
+
     /// <summary>The node relays and receives addressed messages.</summary>
     Addressed = 1024,
 
@@ -85,6 +88,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.Addressed => Has(LinkFeatures.Addressed),
         RecordType.ValueRoutes => Has(LinkFeatures.ValueRoutes),
         RecordType.KeyDigest => Has(LinkFeatures.KeyDigests),
+        RecordType.Unhandled => Has(LinkFeatures.Unhandled),
         RecordType.Progress => Has(LinkFeatures.Progress),
         RecordType.CatchUpRequest => Has(LinkFeatures.CatchUpRequests),
         _ => false,

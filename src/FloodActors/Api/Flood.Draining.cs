@@ -1,14 +1,41 @@
+using System.Collections.Concurrent;
 using System.ComponentModel;
 
 namespace FloodActors;
 
-/// <content>Drains the subscriptions at the end of a host's shutdown.</content>
+/// <content>Ties the subscriptions to a host's startup and shutdown.</content>
 public sealed partial class Flood
 {
     /// <summary>Time for cancelling handlers, and for the node to stop after its <c>leave-timeout</c>.</summary>
     private static readonly TimeSpan DrainMargin = TimeSpan.FromSeconds(3);
 
     private CancellationToken? _drainDeadline;
+
+    /// <summary>The latest subscription for each durable name, until it is stopped.</summary>
+    internal ConcurrentDictionary<(string Name, string Topic), FloodSubscription> DurableSubscriptions { get; } = new();
+
+    /// <summary>Keeps messages for the subscriptions that a host creates until the task completes.</summary>
+    internal async Task TrackStartupAsync(Task startup)
+    {
+        Tell((node, _) => node.State.Subscribers.BeginStartup());
+        await startup.ConfigureAwait(false);
+        Tell((node, _) => node.State.Subscribers.EndStartup());
+    }
+
+    /// <inheritdoc cref="Subscriptions.Subscribers.BeginShutdown"/>
+    internal void BeginShutdown(bool hasStartFailed)
+    {
+        Tell((node, _) => node.State.Subscribers.BeginShutdown(hasStartFailed));
+        NotifyStopping();
+    }
+
+    /// <summary>
+    /// Stops delivery to the durable subscriptions. The wait for their running calls is short, because a call may be
+    /// waiting for the token of a service that has yet to stop.
+    /// </summary>
+    internal Task StopDurableSubscriptionsAsync(CancellationToken deadline) => Task.WhenAny(
+        Task.WhenAll(DurableSubscriptions.Values.Select(subscription => subscription.StopAsync(deadline))),
+        Task.Delay(StopGrace, deadline));
 
     /// <summary>
     /// Makes the coming <c>CoordinatedShutdown</c> drain the running subscriptions just before this flood leaves. They

@@ -144,8 +144,11 @@ public sealed partial class Flood
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="ObjectDisposedException">The node has ended.</exception>
     /// <exception cref="OperationCanceledException">The token has fired, or the node's host is stopping.</exception>
-    public Task WhenCaughtUpAsync(CancellationToken cancellation = default) =>
-        WaitForInitialSyncAsync(nameof(WhenCaughtUpAsync), cancellation);
+    public async Task WhenCaughtUpAsync(CancellationToken cancellation = default)
+    {
+        await WaitForInitialSyncAsync(nameof(WhenCaughtUpAsync), cancellation).ConfigureAwait(false);
+        Tell((node, _) => node.State.Subscribers.HasAwaitedSync = true);
+    }
 
     internal Task WaitForInitialSyncAsync(string waiter, CancellationToken cancellation) =>
         AwaitInitialSyncAsync(Call<bool>((node, answer, now) => node.WhenCaughtUp(answer, now), cancellation), waiter);

@@ -19,6 +19,8 @@ public sealed class FloodSubscription : IAsyncDisposable
         (_flood, Topic, _listener, _sink, _invoker) = (flood, topic, listener, sink, invoker);
         if (sink is { Watched: null, Filter.Options.RunsUntilNodeLeaves: false })
             flood.HandlerSubscriptions.TryAdd(this, null);
+        if (sink is { Name: { } name, Filter.Options.RunsUntilNodeLeaves: false })
+            flood.DurableSubscriptions[(name, topic)] = this;
     }
 
     /// <summary>The subscribed topic or pattern.</summary>
@@ -54,6 +56,7 @@ public sealed class FloodSubscription : IAsyncDisposable
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         _flood.HandlerSubscriptions.TryRemove(this, out _);
+        if (DurableName is { } name) _flood.DurableSubscriptions.TryRemove(KeyValuePair.Create((name, Topic), this));
         if (stopped.IsCompleted) await stopped.ConfigureAwait(false);
         else _flood.Log.Warning("The handler of '{Topic}' ignores cancellation and is still running", Topic);
     }

@@ -85,6 +85,12 @@ public sealed record SubscriptionOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool RunsUntilNodeLeaves { get; init; }
 
+    /// <summary>True for a handler class, whose position is taken when the node starts.</summary>
+    internal bool IsRegistered { get; init; }
+
+    /// <summary>True if the subscription wants what its application's previous run has not handled.</summary>
+    internal bool Resumes => Start != StartPosition.Live && !RunsUntilNodeLeaves;
+
     /// <summary>
     /// True if a retry option differs from its default. An assignment alone does not count, because the configuration
     /// binder assigns every property.
@@ -98,7 +104,9 @@ public enum StartPosition
 {
     /// <summary>
     /// Starts with the next message that reaches this node. While the node is still catching up with its peers, this
-    /// includes messages that were published before the node started.
+    /// includes messages that were published before the node started. While a host starts again after a restart, a
+    /// subscription also gets what the previous run has not handled, unless the application has already awaited
+    /// <see cref="Flood.WhenCaughtUpAsync"/>.
     /// </summary>
     Now,
 

@@ -1,0 +1,45 @@
+using FloodActors.Log;
+using FloodActors.Peers;
+using FloodActors.Wire;
+
+namespace FloodActors.Subscriptions;
+
+/// <summary>
+/// The messages that a leaving node has acknowledged but its subscribers have not handled. Logs keep each origin's
+/// messages in order, so the first one of each origin tells a peer where the node's next run must begin.
+/// </summary>
+internal sealed class UnhandledMessages
+{
+    private readonly Dictionary<ulong, (long Number, MessageId Id)> _firstByOrigin = [];
+
+    /// <summary>Increases whenever the result of <see cref="ToRecord"/> changes.</summary>
+    public long Version { get; private set; }
+
+    public void Add(FloodMessage message)
+    {
+        var isFirst = _firstByOrigin.TryGetValue(message.Author.Incarnation, out var first)
+            ? message.Number < first.Number : _firstByOrigin.Count < LinkRecord.MaxIds;
+        if (!isFirst) return;
+        _firstByOrigin[message.Author.Incarnation] = (message.Number, message.Id);
+        Version++;
+    }
+
+    public LinkRecord ToRecord()
+    {
+        var bytes = new byte[_firstByOrigin.Count * MessageId.Size];
+        foreach (var (i, first) in _firstByOrigin.Values.Index()) first.Id.WriteTo(bytes.AsSpan(i * MessageId.Size));
+        return new LinkRecord(RecordType.Unhandled, null, bytes);
+    }
+
+    /// <summary>
+    /// Returns the position from which a peer's next run is owed this node's log. If one of the peer's unhandled
+    /// messages is not found, that is the oldest known position.
+    /// </summary>
+    public static long ResumePositionOf(Peer peer, FloodLog log)
+    {
+        var ids = peer.UnhandledIds.Chunk(MessageId.Size).Select(id => MessageId.Read(id)).ToHashSet();
+        var position = log.Next;
+        while (ids.Count > 0 && position > log.MetadataFirst) ids.Remove(log.MetadataOf(--position).Id);
+        return Math.Min(position, peer.Cursor.Acked);
+    }
+}
