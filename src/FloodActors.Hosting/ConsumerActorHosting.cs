@@ -44,9 +44,7 @@ public static class ConsumerActorHosting
     /// <param name="flood">The name of the flood.</param>
     /// <typeparam name="TActor">The actor's key in the <see cref="ActorRegistry"/>.</typeparam>
     /// <typeparam name="T">The type of the topic's values.</typeparam>
-    /// <exception cref="InvalidOperationException">
-    /// At start-up, if the flood has no store or uses content ids.
-    /// </exception>
+    /// <exception cref="InvalidOperationException">At start-up, if the flood has no store.</exception>
     public static AkkaConfigurationBuilder WithFloodConsumer<TActor, T>(
         this AkkaConfigurationBuilder builder, string topic, string group, ConsumerOptions<T>? options,
         JsonTypeInfo<T> type, string flood = Flood.DefaultName) =>

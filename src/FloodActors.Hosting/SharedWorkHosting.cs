@@ -21,9 +21,7 @@ public static class SharedWorkHosting
     /// <param name="flood">The name of the flood.</param>
     /// <typeparam name="TActor">The actor's key in the <see cref="ActorRegistry"/>.</typeparam>
     /// <typeparam name="T">The type of the topic's values.</typeparam>
-    /// <exception cref="InvalidOperationException">
-    /// At start-up, if the flood has no store or uses content ids.
-    /// </exception>
+    /// <exception cref="InvalidOperationException">At start-up, if the flood has no store.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public static AkkaConfigurationBuilder WithSharedWork<TActor, T>(
         this AkkaConfigurationBuilder builder, string topic, string name, ShareOptions<T>? options,

@@ -115,7 +115,6 @@ public sealed class FloodNodeTests : IDisposable
         using var noStore = Build(AddConsumer);
         var error = await Assert.ThrowsAsync<FloodConfigurationException>(() => noStore.StartAsync());
         Assert.Contains("\"Store\": { \"Path\":", error.Message, StringComparison.Ordinal);
-        Assert.Contains("\"MessageId\": \"sequence\"", error.Message, StringComparison.Ordinal);
 
         using var invalid = Build(
             services => services.AddFloodConsumer<RecordingHandler, string>("orders.*", "billing"), StoreSettings);

@@ -42,10 +42,7 @@ public static class FloodHandlerHosting
         string flood = Flood.DefaultName)
         where THandler : class, IFloodHandler<T> =>
         services.AddHandler<THandler, T>(
-            topic, flood,
-            options?.DurableName is null
-                ? HandlerSubscriptionKind.Subscriber
-                : HandlerSubscriptionKind.DurableSubscriber,
+            topic, flood, isDurable: options?.DurableName is not null,
             async (_, source, handler, cancellation) =>
             {
                 var registered = (options ?? new SubscriptionOptions()) with { IsRegistered = true };
@@ -57,7 +54,7 @@ public static class FloodHandlerHosting
     /// Adds a handler as a member of a consumer group, in which one instance handles each message. The host starts
     /// without waiting for the member to join, because its peers may not be running yet.
     /// </summary>
-    /// <param name="services">The services. They must include a flood with a store and sequence ids.</param>
+    /// <param name="services">The services. They must include a flood with a store.</param>
     /// <param name="topic">The topic.</param>
     /// <param name="group">The name of the group.</param>
     /// <param name="options">The consumer options; null for the defaults.</param>
@@ -73,7 +70,7 @@ public static class FloodHandlerHosting
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(group);
         return services.AddHandler<THandler, T>(
-            topic, flood, HandlerSubscriptionKind.Consumer,
+            topic, flood, isDurable: true,
             (provider, source, handler, _) => ConsumerGroupStarter.StartAsync(
                 cancellation => source.ConsumeAsync(group, handler, options, cancellation), $"{topic}/{group}",
                 provider.GetRequiredService<ILogger<GroupConsumer>>()));
@@ -82,8 +79,7 @@ public static class FloodHandlerHosting
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     private static IServiceCollection AddHandler<THandler, T>(
-        this IServiceCollection services, string topic, string flood, HandlerSubscriptionKind kind,
-        StartHandler<T> start)
+        this IServiceCollection services, string topic, string flood, bool isDurable, StartHandler<T> start)
         where THandler : class, IFloodHandler<T>
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -91,7 +87,7 @@ public static class FloodHandlerHosting
         services.TryAddScoped<THandler>();
         RunningHandlers.AddTo(services);
         var registration = new HandlerRegistration(
-            typeof(THandler), topic, flood, kind, (provider, node, cancellation) =>
+            typeof(THandler), topic, flood, isDurable, (provider, node, cancellation) =>
             {
                 var source = provider.GetService<IFloodCodec<T>>() is { } codec
                     ? node.Topic(topic, codec) : node.Topic<T>(topic);

@@ -12,17 +12,9 @@ namespace FloodActors.Hosting;
 /// </summary>
 internal delegate Task StopHandler(CancellationToken deadline);
 
-/// <summary>How a handler class receives its messages, which determines the settings that it needs.</summary>
-internal enum HandlerSubscriptionKind
-{
-    Subscriber,
-    DurableSubscriber,
-    Consumer,
-}
-
-/// <summary>A handler class that <see cref="FloodHandlerService"/> starts.</summary>
+/// <summary>A handler class that <see cref="FloodHandlerService"/> starts. Consumers count as durable.</summary>
 internal sealed record HandlerRegistration(
-    Type Handler, string Topic, string FloodName, HandlerSubscriptionKind Kind,
+    Type Handler, string Topic, string FloodName, bool IsDurable,
     Func<IServiceProvider, Flood, CancellationToken, Task<StopHandler>> StartAsync);
 
 /// <summary>
@@ -70,7 +62,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
                     scope.ServiceProvider.GetRequiredService(registration.Handler);
             }
             var stop = await registration.StartAsync(services, flood, cancellation).ConfigureAwait(false);
-            lock (_gate) _running.Add(new RunningHandler(registration.Kind, stop));
+            lock (_gate) _running.Add(new RunningHandler(registration.IsDurable, stop));
         }
         catch
         {
@@ -93,7 +85,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
             _hostDeadline ??= deadline;
             return _durableStopped ??= Task.WhenAll(
                 Floods.Select(flood => flood.StopDurableSubscriptionsAsync(deadline))
-                    .Append(StopAsync(handler => handler.Kind != HandlerSubscriptionKind.Subscriber, deadline)));
+                    .Append(StopAsync(handler => handler.IsDurable, deadline)));
         }
     }
 
@@ -152,26 +144,19 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
                     $"The handler {handler} needs a flood, and the application has none. Add this line:\n"
                     + "builder.Services.AddFloodNode(builder.Configuration.GetSection(\"Flood\"));"),
                 name);
-        var needsStore =
-            registration.Kind != HandlerSubscriptionKind.Subscriber && flood.Settings.StorePath.Length == 0;
-        var needsSequenceIds =
-            registration.Kind == HandlerSubscriptionKind.Consumer && flood.Settings.MessageId != MessageIdMode.Sequence;
-        if (!needsStore && !needsSequenceIds) return flood;
+        if (!registration.IsDurable || flood.Settings.StorePath.Length > 0) return flood;
         throw new FloodConfigurationException(
-            $"The handler {handler} needs settings that the flood '{name}' does not have. Add these lines to the "
-            + "flood's section of appsettings.json on every instance:"
-            + (needsSequenceIds ? "\n\"MessageId\": \"sequence\"," : "")
-            + (needsStore
-                ? "\n\"Store\": { \"Path\": \"data/flood.db\" },\nEach instance needs its own store file. The store "
-                    + "also needs a package:\ndotnet add package FloodActors.Store"
-                : ""));
+            $"The handler {handler} needs a store, and the flood '{name}' has none. Add this line to the flood's "
+            + "section of appsettings.json on every instance:\n\"Store\": { \"Path\": \"data/flood.db\" },\n"
+            + "Each instance needs its own store file. The store also needs a package:\n"
+            + "dotnet add package FloodActors.Store");
     }
 
-    private sealed class RunningHandler(HandlerSubscriptionKind kind, StopHandler stop)
+    private sealed class RunningHandler(bool isDurable, StopHandler stop)
     {
         private Task? _stopped;
 
-        public HandlerSubscriptionKind Kind => kind;
+        public bool IsDurable => isDurable;
 
         public Task StopAsync(CancellationToken deadline) => _stopped ??= stop(deadline);
     }
