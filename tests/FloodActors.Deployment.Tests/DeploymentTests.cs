@@ -18,7 +18,8 @@ public sealed class DeploymentTests
             : Scenario.PairwiseSample();
 
         ConcurrentQueue<string> reports = [];
-        await Parallel.ForEachAsync(scenarios, async (scenario, _) =>
+        var parallelism = new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount + 1 };
+        await Parallel.ForEachAsync(scenarios, parallelism, async (scenario, _) =>
         {
             await using var runner = new ScenarioRunner(scenario);
             var report = await runner.RunAsync();

@@ -9,10 +9,11 @@ namespace FloodActors.Deployments;
 /// <summary>Adds sharded entities and a cluster singleton, which publish until they have stopped.</summary>
 internal static class ClusterWorkload
 {
-    private const int Entities = 4;
+    private const int Entities = 3;
 
-    /// <summary>Shortens joins and leaves, which otherwise dominate the checker's time.</summary>
+    /// <summary>Shortens joins and leaves and saves idle CPU, which otherwise dominate the checker's time.</summary>
     private const string FastMembership = """
+        akka.scheduler.tick-duration = 50ms
         akka.cluster {
           gossip-interval = 200ms
           leader-actions-interval = 200ms
@@ -52,7 +53,7 @@ internal static class ClusterWorkload
 
         public ITimerScheduler Timers { get; set; } = null!;
 
-        protected override void PreStart() => Timers.StartPeriodicTimer("tick", "tick", TimeSpan.FromSeconds(0.2));
+        protected override void PreStart() => Timers.StartPeriodicTimer("tick", "tick", TimeSpan.FromSeconds(0.3));
 
         protected override void PostStop() => _ = PublishAsync();
 

@@ -8,7 +8,10 @@ internal sealed class TrafficService(Flood flood, NodeIdentity identity) : Backg
     protected override async Task ExecuteAsync(CancellationToken stoppingToken)
     {
         var publisher = new OrderPublisher(identity, "service");
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(25));
-        while (await timer.WaitForNextTickAsync(stoppingToken)) await publisher.PublishAsync(flood);
+        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(100));
+        while (await timer.WaitForNextTickAsync(stoppingToken))
+        {
+            for (var count = 0; count < 4; count++) await publisher.PublishAsync(flood);
+        }
     }
 }
