@@ -35,8 +35,8 @@ public class FloodHostingOptions
     public bool Hardened { get; set; }
 
     /// <summary>
-    /// Whether to apply Akka settings that reduce the CPU use of an idle node. They include
-    /// <c>akka.scheduler.tick-duration = 250ms</c>, so leave this off if other actors need finer timers. The
+    /// Whether to apply Akka settings that reduce the CPU use of an idle node. They include a scheduler that sleeps
+    /// until its next deadline, and they turn off the log of dead letters. The
     /// application's HOCON takes precedence. The default is true for <c>AddFloodNode</c> without
     /// <c>configureAkka</c>, and in a project with <c>&lt;FloodQuiet&gt;true&lt;/FloodQuiet&gt;</c>.
     /// </summary>

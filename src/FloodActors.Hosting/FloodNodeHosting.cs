@@ -56,7 +56,7 @@ public static class FloodNodeHosting
         services.AddSingleton<IOptionsFactory<FloodHostingOptions>>(provider =>
             new NodeOptionsFactory(provider, configuration, options =>
             {
-                // Quiet makes Akka's timers coarse, so it is not the default if the application may add actors.
+                // Quiet hides Akka's dead letters, so it is not the default if the application may add actors.
                 options.Quiet |= configureAkka is null;
                 configure?.Invoke(options);
             }));

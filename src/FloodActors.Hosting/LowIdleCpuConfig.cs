@@ -14,9 +14,8 @@ internal static class LowIdleCpuConfig
     public static Config Config() => ConfigurationFactory.ParseString(
         """
         akka {
-          # How often the scheduler wakes up. With the default of 10 ms an idle node takes ten times as much processor
-          # time. The flood's own timer has 250 ms, and its messages do not wait for timers of Akka.
-          scheduler.tick-duration = 250ms
+          # Akka's scheduler wakes up 100 times a second. This one is as precise, but sleeps until its next deadline.
+          scheduler.implementation = "FloodActors.Actors.DeadlineScheduler, FloodActors"
 
           # The flood itself counts undelivered messages, with the reason.
           log-dead-letters = off

@@ -20,7 +20,7 @@ public sealed class HostingTests
             akka.WithFlood(o => o.Quiet = true));
         var config = host.Services.GetRequiredService<ActorSystem>().Settings.Config;
         Assert.Equal(
-            (TimeSpan.FromMilliseconds(250), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1)),
+            (TimeSpan.FromMilliseconds(10), TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1)),
             (config.GetTimeSpan("akka.scheduler.tick-duration"),
                 config.GetTimeSpan("akka.remote.system-message-ack-piggyback-timeout"),
             config.GetTimeSpan("akka.remote.retry-gate-closed-for")));

@@ -8,10 +8,10 @@ namespace FloodActors.Hosting.Tests;
 public sealed class QuietNodeTests
 {
     [Theory]
-    [InlineData(false, null, 250), InlineData(false, false, 10)]
-    [InlineData(true, null, 10), InlineData(true, true, 250)]
+    [InlineData(false, null, true), InlineData(false, false, false)]
+    [InlineData(true, null, false), InlineData(true, true, true)]
     public async Task Node_is_quiet_unless_the_application_configures_Akka_or_sets_the_option(
-        bool configuresAkka, bool? quiet, int tickMs)
+        bool configuresAkka, bool? quiet, bool isQuiet)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddFloodNode(
@@ -20,8 +20,8 @@ public sealed class QuietNodeTests
         using var host = builder.Build();
         await host.StartAsync();
 
-        var config = host.Services.GetRequiredService<ActorSystem>().Settings.Config;
-        Assert.Equal(TimeSpan.FromMilliseconds(tickMs), config.GetTimeSpan("akka.scheduler.tick-duration"));
+        var scheduler = host.Services.GetRequiredService<ActorSystem>().Scheduler;
+        Assert.Equal(isQuiet, scheduler is not HashedWheelTimerScheduler);
         await host.StopAsync();
     }
 }

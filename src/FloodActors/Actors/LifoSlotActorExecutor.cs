@@ -95,6 +95,14 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
     /// </summary>
     public static void WakeAsBatch(Action wake)
     {
+        if (s_batch is not null) wake();
+        else if (CollectWoken(wake) is ActorBatchWorkItem { Count: > 0 } batch)
+            ThreadPool.UnsafeQueueUserWorkItem(batch, preferLocal: false);
+    }
+
+    /// <summary>Returns the actors that <c>wake</c> schedules. The caller must run them.</summary>
+    public static List<IRunnable> CollectWoken(Action wake)
+    {
         var batch = s_batch = new ActorBatchWorkItem();
         try
         {
@@ -104,7 +112,7 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
         {
             s_batch = null;
         }
-        if (batch.Count > 0) ThreadPool.UnsafeQueueUserWorkItem(batch, preferLocal: false);
+        return batch;
     }
 
     public override void Execute(IRunnable run)
@@ -167,7 +175,7 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
     /// Holds the actors that one thread will run after its current actor. Actors are removed atomically, because the
     /// <see cref="StarvationMonitor"/> may remove them from another thread.
     /// </summary>
-    private sealed class PerThreadActorQueue
+    internal sealed class PerThreadActorQueue
     {
         public IRunnable? Next;
         public IRunnable? Then;
@@ -234,12 +242,14 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
     /// </para>
     /// <para>A timer checks each thread's progress every 250 ms. The timer runs only while an actor is queued.</para>
     /// </summary>
-    private static class StarvationMonitor
+    internal static class StarvationMonitor
     {
         private const int IntervalMs = 250;
         private static readonly List<WeakReference<PerThreadActorQueue>> AllSlots = [];
         private static readonly Timer CheckTimer = new(static _ => Check());
         private static int s_scheduled;
+        private static int s_pollers;
+        private static long s_polledAtMs;
 
         public static bool IsScheduled => Volatile.Read(ref s_scheduled) != 0;
 
@@ -259,8 +269,26 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
         /// </summary>
         public static void ScheduleCheck()
         {
-            if (!IsScheduled && Interlocked.Exchange(ref s_scheduled, 1) == 0)
+            if (Volatile.Read(ref s_pollers) == 0 && !IsScheduled && Interlocked.Exchange(ref s_scheduled, 1) == 0)
                 CheckTimer.Change(IntervalMs, Timeout.Infinite);
+        }
+
+        /// <summary>Saves the timer's wake-ups, because the caller calls <see cref="Poll"/> as often.</summary>
+        public static void AddPoller() => Interlocked.Increment(ref s_pollers);
+
+        public static void RemovePoller()
+        {
+            Interlocked.Decrement(ref s_pollers);
+            ScheduleCheck();
+        }
+
+        /// <summary>Runs a check, unless the poller of another actor system has just run one.</summary>
+        public static void Poll()
+        {
+            var now = Environment.TickCount64;
+            var last = Volatile.Read(ref s_polledAtMs);
+            if (now - last >= IntervalMs / 2 && Interlocked.CompareExchange(ref s_polledAtMs, now, last) == last)
+                Check();
         }
 
         private static void Check()

@@ -4,7 +4,7 @@ namespace FloodActors.Actors;
 
 /// <summary>
 /// A one-shot timer that sends <see cref="TimerDeadlineReached"/> to an actor. Akka's scheduler is unsuitable, because
-/// its resolution may be as coarse as 250 ms.
+/// its resolution is 10 ms or coarser.
 /// </summary>
 internal sealed class PreciseTimer(IActorRef actor) : IDisposable
 {
