@@ -1,5 +1,3 @@
-using FloodActors.Sections;
-
 namespace FloodActors;
 
 /// <summary>Splits <c>flood.topics</c> when it is given as one string, as in an environment variable.</summary>
@@ -29,9 +27,10 @@ internal static class TopicRuleListSplitter
     /// Detects a missing separator between rules. A rule has the form "names: options", so options can only follow its
     /// last colon. Earlier colons are part of a topic name.
     /// </summary>
-    public static bool HasSeveralRules(string rule) => rule.Split(':').Skip(1).SkipLast(1).Any(part =>
-        part.Contains('=', StringComparison.Ordinal) || part.StartsWith(' ')
-            || part.StartsWith("may-repeat", StringComparison.Ordinal));
+    public static bool HasSeveralRules(string rule) =>
+        rule[..Math.Max(0, TopicRule.EndOfPattern(rule))].Split(':').Skip(1).Any(part =>
+            part.Contains('=', StringComparison.Ordinal) || part.StartsWith(' ')
+                || TopicRule.Normalize(part).StartsWith("mayrepeat", StringComparison.Ordinal));
 
     private static bool IsRule(string text)
     {

@@ -18,8 +18,15 @@ internal static class TopicRuleWarnings
     private static string? ProblemOf(string rule) => TopicRuleListSplitter.HasSeveralRules(rule)
         ? "seems to contain several rules, but everything before its last colon is read as topic names: make each "
             + "rule a separate element of the list"
-        : TopicRule.Read(rule).Pattern.Split(',', StringSplitOptions.TrimEntries).Select(ProblemOfName)
-            .FirstOrDefault(problem => problem is not null);
+        : ProblemOfPattern(TopicRule.Read(rule).Pattern);
+
+    private static string? ProblemOfPattern(string pattern)
+    {
+        var names = pattern.Split(',', StringSplitOptions.TrimEntries);
+        return names.Append(pattern).Any(name => LenientHoconValues.Plain(name) != name)
+            ? "has quotation marks, which are read as a part of the topic's name: remove them"
+            : names.Select(ProblemOfName).FirstOrDefault(problem => problem is not null);
+    }
 
     private static string? ProblemOfName(string name)
     {

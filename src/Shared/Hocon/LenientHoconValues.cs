@@ -2,7 +2,7 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using System.Xml;
 
-namespace FloodActors.Sections;
+namespace FloodActors;
 
 /// <summary>
 /// Parses setting values leniently: HOCON units in any case, common words and abbreviations, .NET time spans, and

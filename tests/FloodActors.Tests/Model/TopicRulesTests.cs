@@ -18,14 +18,15 @@ public sealed class TopicRulesTests
 
     [Theory]
     [InlineData("keys = 5", "colon"), InlineData(": keys = 5", "colon"), InlineData("a: keys", "whole number")]
-    [InlineData("a: keys = -1", "whole number"), InlineData("a: may-repeat = yes", "on or off")]
+    [InlineData("a: keys = -1", "whole number"), InlineData("a: may-repeat = often", "on or off")]
     [InlineData("a: keep-for = 5", "12h"), InlineData("a: keep-for = 30d", "flood.store.keep-for")]
     [InlineData("a: keep-bytes = 1", "100 MiB"), InlineData("a: keep-bytes = 2 GiB", "flood.store.keep-bytes")]
     [InlineData("a: keep-count = 0", "of at least 1,"), InlineData("a: keep-for = 99999999999999999999d", "12h")]
     [InlineData("a: capacity = 0", "of at least 1,"), InlineData("a: capacity = 5000000000", "of at least 1,")]
     [InlineData("a: capacity-bytes = 10", "10 MiB"), InlineData("a: capacity = 1k", "whole number")]
     [InlineData("a: kyes = 5", "unknown option"), InlineData("a:", "unknown option")]
-    [InlineData("a: store = no", "on or off")]
+    [InlineData("a: store = disk", "on or off")]
+    [InlineData("a: keep-for = 86400", "12h"), InlineData("a: keep-for = 24:00:00", "12h")]
     public void Invalid_rule_fails_validation_and_is_named_in_the_error(string line, string why)
     {
         var settings = new FloodSettings { Topics = ["b: keys = 1", line] };

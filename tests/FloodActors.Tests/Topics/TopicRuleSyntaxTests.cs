@@ -23,6 +23,20 @@ public sealed class TopicRuleSyntaxTests
     public void Several_topic_rules_are_parsed_from_one_config_string(string text, params string[] rules) =>
         Assert.Equal(rules, Read(text).Topics);
 
+    [Theory]
+    [InlineData("keep-for = 12 hours", "keep-for = 12h"), InlineData("KeepFor = 12:00:00", "keep-for = 12h")]
+    [InlineData("KEEP_FOR = '1h 30min'", "keep-for = 90m"), InlineData("keep-bytes = 1.5 GB", "keep-bytes = 1500 MB")]
+    [InlineData("keep-bytes = 1024 kB", "keep-bytes = 1000 KiB"), InlineData("Store = No", "store = off")]
+    [InlineData("may-repeat = true", "may-repeat"), InlineData("MayRepeat", "may-repeat")]
+    public void Rule_accepts_the_spellings_of_other_settings(string spelling, string usual)
+    {
+        var rule = TopicRule.Read(Assert.Single(Read($"urn:1: {spelling}").Topics));
+        var expected = TopicRule.Read($"urn:1: {usual}");
+        Assert.Equal(
+            ("urn:1", expected.KeepFor, expected.KeepBytes, expected.MayRepeat, expected.IsStored),
+            (rule.Pattern, rule.KeepFor, rule.KeepBytes, rule.MayRepeat, rule.IsStored));
+    }
+
     [Fact]
     public void Topic_rules_without_a_semicolon_between_them_are_a_configuration_error()
     {

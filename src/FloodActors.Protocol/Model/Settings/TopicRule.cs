@@ -12,17 +12,6 @@ internal sealed record TopicRule(string Line, string Pattern)
 {
     private readonly TopicGlob[] _names = [.. NamesIn(Pattern).Select(name => new TopicGlob(name))];
 
-    private static readonly (string Unit, long Each)[] s_times =
-    [
-        ("d", TimeSpan.TicksPerDay), ("h", TimeSpan.TicksPerHour), ("m", TimeSpan.TicksPerMinute),
-        ("s", TimeSpan.TicksPerSecond),
-    ];
-
-    private static readonly (string Unit, long Each)[] s_sizes =
-        [("KiB", 1L << 10), ("MiB", 1L << 20), ("GiB", 1L << 30), ("TiB", 1L << 40)];
-
-    private static readonly (string Unit, long Each)[] s_numbers = [("", 1)];
-
     public int? Keys { get; private init; }
 
     public bool? MayRepeat { get; private init; }
@@ -52,8 +41,7 @@ internal sealed record TopicRule(string Line, string Pattern)
     /// <exception cref="FloodConfigurationException">The rule is invalid.</exception>
     public static TopicRule Read(string line)
     {
-        // Split at the last colon, because topic names may contain colons and options cannot.
-        var colon = line.LastIndexOf(':');
+        var colon = EndOfPattern(line);
         var pattern = colon < 0 ? "" : line[..colon].Trim();
         if (pattern.Length == 0)
             throw InvalidRule(line, "a rule must start with the name of a topic, or a pattern, and a colon");
@@ -62,24 +50,20 @@ internal sealed record TopicRule(string Line, string Pattern)
         {
             var (option, value) = part.Split('=', 2, StringSplitOptions.TrimEntries) is [var before, var after]
                 ? (before, after) : (part.Trim(), "on");
-            rule = option switch
+            rule = Normalize(option) switch
             {
                 "keys" => rule with
                 {
-                    Keys = int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out var keys)
+                    Keys = Parse(value, LenientHoconValues.Whole) is >= 0 and var keys
                         ? keys : throw Invalid("a whole number", "5000"),
                 },
-                "may-repeat" => rule with { MayRepeat = Switch(line, option, value) },
-                "store" => rule with { IsStored = Switch(line, option, value) },
-                "keep-for" => rule with
-                {
-                    KeepFor = Amount(value, s_times, TimeSpan.TicksPerMinute)
-                        ?? throw Invalid("a duration of at least 1m", "12h"),
-                },
-                "keep-bytes" => rule with { KeepBytes = Size("100 MiB") },
-                "keep-count" => rule with { KeepCount = Count(long.MaxValue, "5000") },
+                "mayrepeat" => rule with { MayRepeat = Switch() },
+                "store" => rule with { IsStored = Switch() },
+                "keepfor" => rule with { KeepFor = Duration() },
+                "keepbytes" => rule with { KeepBytes = Size("100 MiB") },
+                "keepcount" => rule with { KeepCount = Count(long.MaxValue, "5000") },
                 "capacity" => rule with { Capacity = (int)Count(int.MaxValue, "1000") },
-                "capacity-bytes" => rule with { CapacityBytes = Size("10 MiB") },
+                "capacitybytes" => rule with { CapacityBytes = Size("10 MiB") },
                 _ => throw InvalidRule(
                     line,
                     $"unknown option '{option}'; use 'keys = NUMBER', 'may-repeat', 'capacity = NUMBER', "
@@ -87,11 +71,19 @@ internal sealed record TopicRule(string Line, string Pattern)
                     + "'keep-count = NUMBER'"),
             };
 
-            long Size(string example) =>
-                Amount(value, s_sizes, 1 << 10) ?? throw Invalid("a size of at least 1 KiB", example);
+            bool Switch() => Parse(value, LenientHoconValues.Switch) ?? throw Invalid("on or off", "off");
 
-            long Count(long max, string example) => Amount(value, s_numbers, 1) is { } count && count <= max
-                ? count : throw Invalid("a whole number of at least 1", example);
+            // "86400" would be read as milliseconds and "24:00:00" as days, and neither is likely to be meant.
+            long Duration() => !LenientHoconValues.IsBare(value) && LenientHoconValues.DaysForHours(value) is null
+                && Parse(value, LenientHoconValues.Duration) is { TotalMinutes: >= 1 } time
+                ? time.Ticks : throw Invalid("a duration of at least 1m", "12h");
+
+            long Size(string example) => Parse(value, LenientHoconValues.Bytes) is { } size and >= 1 << 10
+                ? size : throw Invalid("a size of at least 1 KiB", example);
+
+            long Count(long max, string example) =>
+                long.TryParse(LenientHoconValues.Plain(value), CultureInfo.InvariantCulture, out var count)
+                && count >= 1 && count <= max ? count : throw Invalid("a whole number of at least 1", example);
 
             FloodConfigurationException Invalid(string expected, string example) =>
                 InvalidRule(line, $"'{option}' must be {expected}, as in '{option} = {example}'");
@@ -100,27 +92,39 @@ internal sealed record TopicRule(string Line, string Pattern)
     }
 
     /// <summary>
+    /// Returns the index of the colon between a rule's pattern and its options, or -1. Topic names may contain colons,
+    /// and options only before a digit, as in <c>12:00:00</c>.
+    /// </summary>
+    public static int EndOfPattern(string line)
+    {
+        var colon = line.LastIndexOf(':');
+        while (colon > 0 && line.AsSpan(colon + 1) is [>= '0' and <= '9', ..]) colon = line.LastIndexOf(':', colon - 1);
+        return colon;
+    }
+
+    /// <summary>Removes the differences between the spellings of an option: case, hyphens and underscores.</summary>
+    public static string Normalize(string option) =>
+        string.Concat(option.Where(letter => letter is not ('-' or '_'))).ToLowerInvariant();
+
+    /// <summary>
     /// Splits a pattern into its comma-separated names. The unsplit pattern is returned too, because a topic's name may
     /// contain a comma.
     /// </summary>
     private static IEnumerable<string> NamesIn(string pattern) =>
         pattern.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries).Union([pattern]);
 
-    private static bool Switch(string line, string option, string value) =>
-        value is "on" or "off" ? value == "on" : throw InvalidRule(line, $"'{option}' must be on or off");
-
-    /// <summary>Parses an integer with a unit. Returns null if the text is invalid or out of range.</summary>
-    private static long? Amount(string text, (string Unit, long Each)[] units, long min)
+    /// <summary>Returns null if the text is invalid or out of range.</summary>
+    private static T? Parse<T>(string text, Func<string, T> parse)
+        where T : struct
     {
-        foreach (var (unit, each) in units)
+        try
         {
-            if (text.EndsWith(unit, StringComparison.OrdinalIgnoreCase)
-                && long.TryParse(
-                    text.AsSpan(0, text.Length - unit.Length).TrimEnd(), NumberStyles.None,
-                    CultureInfo.InvariantCulture, out var count)
-                && count <= long.MaxValue / each && count * each >= min) return count * each;
+            return parse(text);
         }
-        return null;
+        catch (Exception e) when (e is FormatException or OverflowException)
+        {
+            return null;
+        }
     }
 
     internal static FloodConfigurationException InvalidRule(string line, string reason) =>
