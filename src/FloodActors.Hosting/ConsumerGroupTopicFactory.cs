@@ -14,7 +14,7 @@ internal static class ConsumerGroupTopicFactory
     [RequiresDynamicCode("Uses System.Text.Json reflection.")]
     public static FloodTopic<T> Of<T>(Flood flood, string name)
     {
-        if (FloodCodecSetup.Find<T>(flood) is { } registered) return flood.Topic(name, registered);
+        if (FloodCodecSetup.Find<T>(flood) is not null) return flood.Topic<T>(name);
         // Text and bytes keep their default codecs, because a consumer group also accepts them as JSON strings.
         if (typeof(T) == typeof(string) || typeof(T) == typeof(byte[])) return flood.Topic<T>(name);
         try

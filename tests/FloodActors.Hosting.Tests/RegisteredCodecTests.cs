@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using System.Threading.Channels;
@@ -35,7 +36,45 @@ public sealed class RegisteredCodecTests
         await host.StopAsync();
     }
 
+    [Theory]
+    [InlineData("snake"), InlineData("strict"), InlineData("json"), InlineData("other")]
+    public async Task Topic_without_a_named_codec_reads_values_of_the_registered_and_of_the_built_in_codec(string kind)
+    {
+        var codec = FloodCodec.Json<Order>(new JsonSerializerOptions
+        {
+            PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
+            RespectRequiredConstructorParameters = kind == "strict",
+        });
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddFloodNode(TestHostHelpers.Configuration())
+            .AddSingleton(kind is "json" or "other" ? new CustomCodec(kind, codec) : codec);
+        using var host = builder.Build();
+        await host.StartAsync();
+        var flood = host.Services.GetRequiredService<Flood>();
+        var order = new Order(17, new Invoice(12, "Ada"));
+
+        await flood.Topic("orders", FloodCodec.Json<Order>()).AppendAsync(order, "earlier").OrThrow();
+        await flood.Topic<Order>("orders").AppendAsync(order, "later").OrThrow();
+        await flood.Topic<JsonElement>("orders").AppendAsync(JsonElement.Parse("""{"id":1}"""), "partial").OrThrow();
+
+        await using var map = await flood.MapAsync<Order>("orders");
+        Assert.Equal((order, order), (map["earlier"], map["later"]));
+        Assert.Equal(kind != "strict", map.ContainsKey("partial"));
+        await host.StopAsync();
+    }
+
+    public sealed record Order(int Id, Invoice Invoice);
+
     public sealed record Invoice(int TotalCents, string CustomerName);
+
+    private sealed class CustomCodec(string name, IFloodCodec<Order> inner) : IFloodCodec<Order>
+    {
+        public string Name => name;
+
+        public void Encode(Order value, IBufferWriter<byte> into) => inner.Encode(value, into);
+
+        public Order Decode(ReadOnlyMemory<byte> body) => inner.Decode(body);
+    }
 
     private sealed class InvoiceHandler(Channel<MessageContext<Invoice>> received) : IFloodHandler<Invoice>
     {

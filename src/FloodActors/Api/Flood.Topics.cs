@@ -11,6 +11,7 @@ namespace FloodActors;
 public sealed partial class Flood
 {
     private readonly ConcurrentDictionary<Type, object> _defaultCodecs = new();
+    private readonly ConcurrentDictionary<Type, bool> _ambiguousBaseTypes = new();
 
     /// <summary>The administration of this node's store: backups, durable subscriptions and dead letters.</summary>
     public NodeStore Store => new(this);
@@ -52,11 +53,30 @@ public sealed partial class Flood
     public Task<FloodMap<T>> MapAsync<T>(string name, CancellationToken cancellation = default) =>
         Topic<T>(name).MapAsync(cancellation);
 
-    /// <summary>Returns the codec that the application has registered for a type, or else the built-in one.</summary>
+    /// <summary>Returns a topic with the codec that is registered for its type, or else the built-in one.</summary>
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
     [RequiresDynamicCode(FloodCodec.Reflects)]
-    internal IFloodCodec<T> DefaultCodecOf<T>() => (IFloodCodec<T>)_defaultCodecs.GetOrAdd(
-        typeof(T), static (_, flood) => FloodCodecSetup.Find<T>(flood) ?? FloodCodec.DefaultOf<T>(), this);
+    private FloodTopic<T> TopicWithDefaultCodec<T>(string name)
+    {
+        var codec = _defaultCodecs.GetOrAdd(
+            typeof(T),
+            static (_, flood) => FloodCodecSetup.Find<T>(flood) is { } registered
+                ? new BuiltInCodecFallback<T>(registered, FloodCodec.DefaultOf<T>) : FloodCodec.DefaultOf<T>(),
+            this);
+        return codec is BuiltInCodecFallback<T> fallback
+            ? new(this, name, fallback.Registered, fallback: fallback) : new(this, name, (IFloodCodec<T>)codec);
+    }
+
+    /// <summary>Warns once for each base type whose readers cannot tell its derived types apart.</summary>
+    internal void WarnIfAmbiguous<T>(IFloodCodec<T> codec)
+    {
+        if (codec is JsonCodec<T> { AmbiguousBaseType: { } type } && _ambiguousBaseTypes.TryAdd(type, true))
+            Log.Warning(
+                "{Type} has a [JsonDerivedType] without a discriminator. Such a value is sent whole, but a subscriber "
+                    + "that reads it as the base type cannot restore the derived type and its members. Add a "
+                    + "discriminator, as in [JsonDerivedType(typeof(Card), \"card\")]",
+                type);
+    }
 
     /// <summary>
     /// Logs a warning if the topic name contains a wildcard. Methods that do not support wildcards call this.

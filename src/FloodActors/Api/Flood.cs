@@ -237,7 +237,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// <exception cref="ArgumentException">The name is empty, too long or not printable.</exception>
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
     [RequiresDynamicCode(FloodCodec.Reflects)]
-    public FloodTopic<T> Topic<T>(string name) => new(this, name, DefaultCodecOf<T>());
+    public FloodTopic<T> Topic<T>(string name) => TopicWithDefaultCodec<T>(name);
 
     /// <summary>
     /// Returns a topic whose values are sent as JSON, using source-generated metadata instead of reflection.

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Akka.Actor;
 using FloodActors.Topics;
@@ -40,9 +39,8 @@ public static class FloodCodec
     /// public setter also round-trip, unless the options have custom contracts.
     /// </summary>
     /// <param name="options">
-    /// The serializer's options; null for the defaults. Given options read names case-sensitively, unless they set
-    /// <see cref="JsonSerializerOptions.PropertyNameCaseInsensitive"/>, the message is in camel case, or none of its
-    /// names matches exactly. <see cref="CaseSensitiveJson"/> makes no such exceptions.
+    /// The serializer's options; null for the defaults. With any options, an exact name wins when a value is read, and
+    /// otherwise case is ignored. <see cref="CaseSensitiveJson"/> reads only exact names.
     /// </param>
     /// <exception cref="NotSupportedException">
     /// A value of this type would lose data. The message names the member.
@@ -51,8 +49,7 @@ public static class FloodCodec
     [RequiresDynamicCode(Reflects)]
     public static IFloodCodec<T> Json<T>(JsonSerializerOptions? options = null) => JsonCodec<T>.Of(
         (JsonTypeInfo<T>)LosslessJsonOptions.Of(options).GetTypeInfo(typeof(T)),
-        options is null ? JsonNameMatching.IgnoreCase
-        : HasWebDefaults(options) ? JsonNameMatching.Exact : JsonNameMatching.ExactIfAnyMatches);
+        isCaseSensitive: options is not null && JsonCodec<T>.HasContextWithCaseRule(options));
 
     /// <summary>
     /// Like <see cref="Json{T}(JsonSerializerOptions?)"/>, but a name in another case never sets a member. Use this in
@@ -67,7 +64,7 @@ public static class FloodCodec
         options is { PropertyNameCaseInsensitive: true }
             ? throw new ArgumentException("Set PropertyNameCaseInsensitive to false.", nameof(options))
             : JsonCodec<T>.Of(
-                (JsonTypeInfo<T>)LosslessJsonOptions.Of(options).GetTypeInfo(typeof(T)), JsonNameMatching.Exact);
+                (JsonTypeInfo<T>)LosslessJsonOptions.Of(options).GetTypeInfo(typeof(T)), isCaseSensitive: true);
 
     /// <summary>
     /// Returns a codec that uses the Hyperion binary serializer, like <see cref="FloodPayload.Object"/>. The type must
@@ -97,11 +94,6 @@ public static class FloodCodec
     [RequiresDynamicCode(Reflects)]
     internal static IFloodCodec<T> DefaultOf<T>() =>
         Text as IFloodCodec<T> ?? Bytes as IFloodCodec<T> ?? Json<T>();
-
-    /// <summary>The web defaults ignore case, so such options are case-sensitive only if that was requested.</summary>
-    private static bool HasWebDefaults(JsonSerializerOptions options) =>
-        options.PropertyNamingPolicy == JsonNamingPolicy.CamelCase
-        && options.NumberHandling.HasFlag(JsonNumberHandling.AllowReadingFromString);
 
     private sealed class TextCodec : IFloodCodec<string>
     {

@@ -28,7 +28,9 @@ public sealed partial class FloodTopic<T>
     private readonly TopicMessageDecoder<T> _reader;
     private readonly TopicMessageDecoder<T> _strictReader;
 
-    internal FloodTopic(Flood flood, string name, IFloodCodec<T> codec, bool mayRepeat = false)
+    internal FloodTopic(
+        Flood flood, string name, IFloodCodec<T> codec, bool mayRepeat = false,
+        BuiltInCodecFallback<T>? fallback = null)
     {
         ArgumentNullException.ThrowIfNull(codec);
         (Flood, Name, Codec) = (flood, name, codec);
@@ -36,9 +38,13 @@ public sealed partial class FloodTopic<T>
         _kind = TopicValueEncoder.KindOf(codec.Name);
         _mayRepeat = mayRepeat || TopicRules.Of(flood.Settings).MayRepeat(name);
         _isPattern = TopicPattern.HasWildcard(name);
-        _reader = new TopicMessageDecoder<T>(codec, flood: flood);
-        _strictReader = new TopicMessageDecoder<T>(codec, removalsThrow: true, flood);
+        _reader = new TopicMessageDecoder<T>(codec, flood: flood) { Fallback = fallback };
+        _strictReader = new TopicMessageDecoder<T>(codec, removalsThrow: true, flood) { Fallback = fallback };
+        flood.WarnIfAmbiguous(codec);
     }
+
+    /// <inheritdoc cref="TopicMessageDecoder{T}.Fallback"/>
+    internal BuiltInCodecFallback<T>? Fallback => _reader.Fallback;
 
     /// <summary>The flood that the topic belongs to.</summary>
     public Flood Flood { get; }
@@ -137,7 +143,7 @@ public sealed partial class FloodTopic<T>
     /// var orders = flood.Topic&lt;Order&gt;("orders").MayRepeat();
     /// </code></example>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public FloodTopic<T> MayRepeat() => new(Flood, Name, Codec, mayRepeat: true);
+    public FloodTopic<T> MayRepeat() => new(Flood, Name, Codec, mayRepeat: true, Fallback);
 
     private TopicCodecAndKey SubjectOf(string? key) => key is null ? _subject : _subject.WithKey(key, removes: false);
 

@@ -1,12 +1,13 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using FloodActors.Payloads;
 
 namespace FloodActors.Topics;
 
-/// <summary>The JSON codec of topics. A value either round-trips completely or is refused.</summary>
+/// <summary>The JSON codec of topics. It refuses a value that would lose data.</summary>
 internal sealed class JsonCodec<T> : IFloodCodec<T>
 {
     // Codecs are cached, because some applications create a topic object for every message.
@@ -16,39 +17,59 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     [ThreadStatic] private static Utf8JsonWriter? s_idleWriter;
 
     private readonly JsonTypeInfo<T> _type;
-    private readonly JsonNameMatching _matching;
+    private readonly JsonRoundTripRisks _risks;
+    private readonly bool _isCaseSensitive;
     private readonly bool _isHandBuilt;
 
-    private JsonCodec(JsonTypeInfo<T> type, JsonNameMatching? matching)
+    private JsonCodec(JsonTypeInfo<T> type, bool? isCaseSensitive)
     {
         // A contract that its options have not cached may have been changed by the application, and recreating it would
         // lose the changes.
         _isHandBuilt = !(type.Options.TryGetTypeInfo(typeof(T), out var cached) && cached == type);
-        _type = _isHandBuilt || matching is not null
+        _type = _isHandBuilt || isCaseSensitive is not null
             ? type : (JsonTypeInfo<T>)LosslessJsonOptions.Complete(type.Options).GetTypeInfo(typeof(T));
-        _matching = _isHandBuilt ? JsonNameMatching.Exact : matching ?? JsonValueReader<T>.MatchingOf(type.Options);
-        JsonRoundTripValidator.Check(_type);
+        _isCaseSensitive = isCaseSensitive ?? HasContextWithCaseRule(type.Options);
+        _risks = JsonRoundTripValidator.Check(_type, checksValues: !_isHandBuilt);
     }
 
     public string Name => "json";
 
-    private JsonValueReader<T> Reader => field ??= new JsonValueReader<T>(_type, _matching, _isHandBuilt);
+    /// <inheritdoc cref="JsonRoundTripRisks.AmbiguousBaseType"/>
+    public Type? AmbiguousBaseType => _risks.AmbiguousBaseType;
+
+    public JsonValueReader<T> Reader => field ??= new JsonValueReader<T>(_type, _isCaseSensitive, _isHandBuilt);
 
     /// <summary>Returns the codec of a contract.</summary>
     /// <param name="type">The contract.</param>
-    /// <param name="matching">
+    /// <param name="isCaseSensitive">
     /// How member names are read, for a contract of <see cref="LosslessJsonOptions"/>. Null for an application's
     /// contract, which the codec completes itself.
     /// </param>
     /// <exception cref="NotSupportedException">A value of this type would not round-trip.</exception>
-    public static JsonCodec<T> Of(JsonTypeInfo<T> type, JsonNameMatching? matching = null) =>
-        (matching == JsonNameMatching.Exact ? ExactCodecs : Codecs)
-            .GetOrAdd(type, static (type, matching) => new JsonCodec<T>(type, matching), matching);
+    public static JsonCodec<T> Of(JsonTypeInfo<T> type, bool? isCaseSensitive = null) =>
+        (isCaseSensitive == true ? ExactCodecs : Codecs)
+            .GetOrAdd(type, static (type, isCaseSensitive) => new JsonCodec<T>(type, isCaseSensitive), isCaseSensitive);
+
+    /// <summary>
+    /// True if a source-generated context sets <c>PropertyNameCaseInsensitive</c> in its attribute. In the options
+    /// themselves, an explicit false cannot be told from the default.
+    /// </summary>
+    public static bool HasContextWithCaseRule(JsonSerializerOptions options) =>
+        options.TypeInfoResolver is JsonSerializerContext context && context.GetType().CustomAttributes
+            .SelectMany(attribute => attribute.NamedArguments)
+            .Any(argument => argument.MemberName == nameof(options.PropertyNameCaseInsensitive));
 
     public void Encode(T value, IBufferWriter<byte> into)
     {
         if (_isHandBuilt && _type is { Kind: JsonTypeInfoKind.Object, PolymorphismOptions: null })
-            JsonRoundTripValidator.ThrowIfDerivedMembersAreLost(typeof(T), value!);
+            JsonRoundTripValidator.ThrowIfDerivedMembersAreLost(_type, value!);
+        if (_risks.HasUnsettableMember) UnsettableMemberCheck.Write(this, value, into);
+        else WriteUnchecked(value, into);
+    }
+
+    /// <summary>Serializes a value without the <see cref="UnsettableMemberCheck"/>.</summary>
+    public void WriteUnchecked(T value, IBufferWriter<byte> into)
+    {
         // Take the thread's writer, because a getter or a callback of the value may publish another value. A writer
         // that has thrown is not reused.
         var writer = s_idleWriter ?? new Utf8JsonWriter(into, SurrogateCheckingEncoder.WriterOptions);
@@ -63,8 +84,8 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     /// <summary>Decodes a message, and reports to the flood if it seems to be written for another type.</summary>
     public T Decode(FloodMessage message, Flood? flood)
     {
-        var value = Reader.Read(message.Body.Span, out var mismatch);
-        if (mismatch is not null) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
+        var value = Reader.Read(message.Body.Span, out var scan);
+        if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
         return value;
     }
 }

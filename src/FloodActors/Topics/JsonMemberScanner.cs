@@ -1,27 +1,17 @@
 using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using FloodActors.Payloads;
 
 namespace FloodActors.Topics;
 
 /// <summary>The findings of <see cref="JsonMemberScanner.Scan"/>.</summary>
-/// <param name="HasMatch">True if any name in the message belongs to a member.</param>
+/// <param name="HasExactName">True if any name in the message is that of a member, in the same case.</param>
+/// <param name="HasUnknownName">True if any name in the message belongs to no member.</param>
 /// <param name="Mismatch">Why the message seems to be written for another type; null if it fits.</param>
 /// <param name="Rewritten">A copy of the message to deserialize in its place; null to use the original.</param>
-internal record struct JsonMemberScan(bool HasMatch, string? Mismatch, byte[]? Rewritten)
-{
-    /// <summary>True if a name is unknown only because it is the camel-case form of a C# name.</summary>
-    public bool HasCamelCaseName { get; set; }
-
-    /// <summary>True if a C# name occurs as it is declared, although camel case would have changed it.</summary>
-    public bool HasDeclaredName { get; set; }
-
-    /// <summary>True if the writer seems to use another case for its names than the contract does.</summary>
-    public readonly bool HasOtherCase => (!HasMatch && Mismatch is not null) || (HasCamelCaseName && !HasDeclaredName);
-}
+internal record struct JsonMemberScan(bool HasExactName, bool HasUnknownName, string? Mismatch, byte[]? Rewritten);
 
 /// <summary>
 /// Compares the names in a JSON message with the members of a contract, at every level. System.Text.Json does not
@@ -83,8 +73,6 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
             {
                 // Names such as $type and $id are the serializer's metadata.
                 if (name is not ['$', ..]) unknown = reader.ValueSpan;
-                foreach (var camelCase in shape.CamelCaseNames)
-                    scan.HasCamelCaseName |= camelCase is not null && name.SequenceEqual(camelCase);
                 reader.Skip();
                 continue;
             }
@@ -95,13 +83,14 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
             // Overwrite an inexact name that competes with another, so that the serializer skips it as unknown.
             if (other is { Length: > 0, IsExact: false } && !shape.HasExtensionData)
                 (scan.Rewritten ??= json.ToArray()).AsSpan(other.Start, other.Length).Fill((byte)'?');
-            (found[index], scan.HasMatch) = (kept, true);
-            scan.HasDeclaredName |= shape.CamelCaseNames[index] is not null;
+            found[index] = kept;
+            scan.HasExactName |= current.IsExact;
             reader.Read();
             // A member's own converter may write anything, and its type may have no contract.
             if (members[index].CustomConverter is not null) reader.Skip();
             else ScanValue(json, ref reader, members[index].PropertyType, ref scan);
         }
+        scan.HasUnknownName |= !unknown.IsEmpty;
         if (!unknown.IsEmpty && !shape.HasExtensionData) scan.Mismatch ??= FindMismatch(shape, found, unknown);
     }
 
@@ -152,7 +141,6 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
         {
             Contract = contract;
             Members = [.. contract.Properties.Where(p => !p.IsExtensionData && p is not { Get: null, Set: null })];
-            CamelCaseNames = [.. Members.Select(CamelCaseNameOf)];
             HasExtensionData = contract.Properties.Any(property => property.IsExtensionData);
             var comparer = contract.Options.PropertyNameCaseInsensitive
                 ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
@@ -166,13 +154,6 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
 
         public Dictionary<string, int>.AlternateLookup<ReadOnlySpan<char>> Indexes { get; }
 
-        /// <summary>The name that ASP.NET Core writes for each member; null if it is the member's name.</summary>
-        public string?[] CamelCaseNames { get; }
-
         public bool HasExtensionData { get; }
-
-        private static string? CamelCaseNameOf(JsonPropertyInfo member) =>
-            member.AttributeProvider?.IsDefined(typeof(JsonPropertyNameAttribute), inherit: true) != true
-            && JsonNamingPolicy.CamelCase.ConvertName(member.Name) is var name && name != member.Name ? name : null;
     }
 }

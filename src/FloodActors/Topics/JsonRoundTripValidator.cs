@@ -10,6 +10,11 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace FloodActors.Topics;
 
+/// <summary>The ways in which some values or some readers of a supported type can lose data.</summary>
+/// <param name="HasUnsettableMember">True if values need the <see cref="UnsettableMemberCheck"/>.</param>
+/// <param name="AmbiguousBaseType">A type whose derived values may be written without a discriminator, or null.</param>
+internal readonly record struct JsonRoundTripRisks(bool HasUnsettableMember, Type? AmbiguousBaseType);
+
 /// <summary>
 /// Checks, before the first message is sent, that values of a type survive a JSON round trip. System.Text.Json silently
 /// omits data for some types, and fails only on deserialization for others.
@@ -24,31 +29,58 @@ internal static class JsonRoundTripValidator
 
     private static readonly ConcurrentDictionary<(Type Declared, Type Actual), string?> Additions = new();
 
+    /// <param name="type">The contract.</param>
+    /// <param name="checksValues">False if the contract cannot run the <see cref="UnsettableMemberCheck"/>.</param>
     /// <exception cref="NotSupportedException">Values would lose data. The message names the member.</exception>
-    public static void Check(JsonTypeInfo type)
+    public static JsonRoundTripRisks Check(JsonTypeInfo type, bool checksValues)
     {
-        if (FindDefect(type.Type, type.Options) is { } defect)
-            throw new NotSupportedException($"{type.Type} cannot be sent as JSON: {defect}.");
+        var finder = new RoundTripDefectFinder(type.Options, [], checksValues);
+        return finder.FindDefect(type.Type, type.Type.Name) is { } defect
+            ? throw new NotSupportedException($"{type.Type} cannot be sent as JSON: {defect}.") : finder.Risks;
     }
 
-    /// <exception cref="NotSupportedException">
-    /// The value's runtime type has members that the declared type lacks, or the declared type is abstract.
-    /// </exception>
-    public static void ThrowIfDerivedMembersAreLost(Type declared, object value)
+    /// <summary>Lists the members that hold state and are written, but that a reader cannot set.</summary>
+    public static List<JsonPropertyInfo> UnsettableMembersOf(JsonTypeInfo type)
     {
-        var actual = value.GetType();
-        if (actual == declared
-            || Additions.GetOrAdd((declared, actual), static t => FindLostPart(t.Declared, t.Actual)) is not { } lost)
-            return;
+        var sent = type.Properties.Where(IsSerialized).ToList();
+        var read = sent.FindAll(IsDeserialized);
+        return [.. sent.Except(read).Where(member => LosesField(member, read))];
+    }
+
+    /// <summary>Explains why a member cannot be set, and what to change.</summary>
+    public static string DescribeUnsettable(JsonPropertyInfo member) =>
+        $"{NameOf(member)} has no setter and cannot be restored"
+        + (FindDefect(member.PropertyType, member.Options) is { } cause ? $" ({cause})" : "")
+        + "; give it a supported type and 'init', or mark it with [JsonIgnore] to exclude it";
+
+    /// <exception cref="NotSupportedException">
+    /// The value's runtime type has members that the declared type lacks, or a reader would have to create an abstract
+    /// type.
+    /// </exception>
+    public static void ThrowIfDerivedMembersAreLost(JsonTypeInfo contract, object value)
+    {
+        var (declared, actual) = (contract.Type, value.GetType());
+        if (actual == declared) return;
+        // An abstract type without derived types is supported only where readers do not set it.
+        var lost = Additions.GetOrAdd((declared, actual), static t => FindLostPart(t.Declared, t.Actual))
+            ?? (declared.IsAbstract && contract.PolymorphismOptions is not null ? $"The type {actual.Name}" : null);
+        if (lost is null) return;
         throw new NotSupportedException(
             $"{lost} would be lost, because the value is declared as {declared.Name}: add "
             + $"[JsonDerivedType(typeof({actual.Name}), \"{actual.Name}\")] to {declared.Name}, including the "
             + $"discriminator, or declare the value as {actual.Name}.");
     }
 
+    /// <summary>True if a value of the type can be read back as it was written.</summary>
+    public static bool IsReadable(Type type, JsonSerializerOptions options)
+    {
+        var finder = new RoundTripDefectFinder(options, [], checksValues: true);
+        return finder.FindDefect(type, type.Name) is null && finder.Risks.AmbiguousBaseType is not { IsAbstract: true };
+    }
+
     /// <summary>Returns a clause that describes the data loss, or null if the type round-trips.</summary>
-    public static string? FindDefect(Type type, JsonSerializerOptions options) =>
-        new RoundTripDefectFinder(options, []).FindDefect(type, type.Name);
+    private static string? FindDefect(Type type, JsonSerializerOptions options) =>
+        new RoundTripDefectFinder(options, [], checksValues: true).FindDefect(type, type.Name);
 
     /// <summary>True if the member is serialized.</summary>
     public static bool IsSerialized(JsonPropertyInfo property) =>
@@ -70,8 +102,11 @@ internal static class JsonRoundTripValidator
 
     /// <param name="options">Provides the JSON contracts.</param>
     /// <param name="seen">Types that have been checked or are being checked.</param>
-    private sealed class RoundTripDefectFinder(JsonSerializerOptions options, HashSet<Type> seen)
+    /// <param name="checksValues">Whether an unsettable member is a risk instead of a defect.</param>
+    private sealed class RoundTripDefectFinder(JsonSerializerOptions options, HashSet<Type> seen, bool checksValues)
     {
+        public JsonRoundTripRisks Risks { get; private set; }
+
         public string? FindDefect(Type type, string path)
         {
             type = Nullable.GetUnderlyingType(type) ?? type;
@@ -135,6 +170,8 @@ internal static class JsonRoundTripValidator
             {
                 var derived = polymorphism.DerivedTypes.Select(d => FindDefect(d.DerivedType, d.DerivedType.Name));
                 if (derived.FirstOrDefault(defect => defect is not null) is { } defect) return defect;
+                if (polymorphism.DerivedTypes.Any(d => d.TypeDiscriminator is null && d.DerivedType != type))
+                    Risks = Risks with { AmbiguousBaseType = type };
                 if (type.IsAbstract) return null;
             }
             if (type.IsAbstract)
@@ -146,10 +183,11 @@ internal static class JsonRoundTripValidator
             var sent = contract.Properties.Where(IsSerialized).ToList();
             if (LostMember(contract, sent) is { } lost) return $"{path}.{lost}";
             var read = sent.Where(IsDeserialized).ToList();
-            if (sent.Except(read).FirstOrDefault(member => LosesField(member, read)) is { } getter)
-                return $"{path}.{NameOf(getter)} has no setter and cannot be restored"
-                    + (FindDefect(getter.PropertyType, NameOf(getter)) is { } cause ? $" ({cause})" : "")
-                    + "; give it a supported type and 'init', or mark it with [JsonIgnore] to exclude it";
+            if (UnsettableMembersOf(contract) is [var unsettable, ..])
+            {
+                if (!checksValues) return $"{path}.{DescribeUnsettable(unsettable)}";
+                Risks = Risks with { HasUnsettableMember = true };
+            }
             if (read.Count == 0 && !contract.Properties.Any(p => p.IsExtensionData)
                 && FieldsOf(type).FirstOrDefault() is not null)
                 return $"{path} has the type {type.Name}, none of whose members can be set; use a type of your own, "
@@ -255,7 +293,7 @@ internal static class JsonRoundTripValidator
     {
         for (var t = actual; t is not null && t != declared; t = t.BaseType)
             if (OwnMembers(t, ReturnsOwnField).FirstOrDefault() is { } member) return $"{actual.Name}.{member}";
-        return declared.IsAbstract ? $"The type {actual.Name}" : null;
+        return null;
 
         static bool ReturnsOwnField(PropertyInfo property) =>
             NonPublicSetterResolver.FieldOf(property)?.DeclaringType == property.DeclaringType;
@@ -264,8 +302,9 @@ internal static class JsonRoundTripValidator
     private static bool IsOfSystem(Type type) =>
         type.Namespace is { } name && (name == "System" || name.StartsWith("System.", StringComparison.Ordinal));
 
+    /// <summary>Lists the instance fields of a type and of its base types.</summary>
     [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = Trimmed)]
-    private static IEnumerable<FieldInfo> FieldsOf(Type type)
+    public static IEnumerable<FieldInfo> FieldsOf(Type type)
     {
         const BindingFlags flags =
             BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;

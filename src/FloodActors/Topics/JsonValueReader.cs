@@ -5,30 +5,14 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace FloodActors.Topics;
 
-/// <summary>How a JSON codec matches the names in a message with the members of a type.</summary>
-internal enum JsonNameMatching
-{
-    /// <summary>
-    /// Case is ignored, but an exact name wins. ASP.NET Core and <c>PostAsJsonAsync</c> write camel case, which a
-    /// case-sensitive contract would read as default values.
-    /// </summary>
-    IgnoreCase,
-
-    /// <summary>The contract's own setting applies.</summary>
-    Exact,
-
-    /// <summary>
-    /// Names are case-sensitive, unless the message is in camel case or would set no member at all. This applies to an
-    /// application's options, in which an explicit <c>PropertyNameCaseInsensitive = false</c> equals the default.
-    /// </summary>
-    ExactIfAnyMatches,
-}
-
-/// <summary>Deserializes values, and detects messages that were written for another type or version.</summary>
+/// <summary>
+/// Deserializes values, and detects messages that were written for another type or version. An exact name wins, and
+/// otherwise case is ignored: ASP.NET Core and <c>PostAsJsonAsync</c> write camel case, which a case-sensitive contract
+/// would read as default values.
+/// </summary>
 internal sealed class JsonValueReader<T>
 {
     private readonly JsonMemberScanner _scanner;
-    private readonly JsonMemberScanner? _fallback;
 
     /// <summary>
     /// The fast paths, cheapest first: contracts that throw for unknown or competing names, so a message that they
@@ -36,31 +20,25 @@ internal sealed class JsonValueReader<T>
     /// </summary>
     private JsonTypeInfo<T>[] _fastPaths = [];
 
-    public JsonValueReader(JsonTypeInfo<T> type, JsonNameMatching matching, bool isHandBuilt)
+    public JsonValueReader(JsonTypeInfo<T> type, bool isCaseSensitive, bool isHandBuilt)
     {
-        var ignoringCase = matching == JsonNameMatching.Exact || type.Options.PropertyNameCaseInsensitive
-            ? null : Derive(type, ignoreCase: true, isStrict: false);
-        _scanner = new JsonMemberScanner(matching == JsonNameMatching.IgnoreCase ? ignoringCase ?? type : type);
-        if (matching == JsonNameMatching.ExactIfAnyMatches && ignoringCase is not null)
-            _fallback = new JsonMemberScanner(ignoringCase);
+        var keepsCaseRule = isCaseSensitive || isHandBuilt || type.Options.PropertyNameCaseInsensitive;
+        _scanner = new JsonMemberScanner(
+            keepsCaseRule ? type : Derive(type, ignoreCase: true, isStrict: false) ?? type);
         if (isHandBuilt || Derive(type, ignoreCase: false, isStrict: true) is not { } exact) return;
         _fastPaths = _scanner.Contract.Options.PropertyNameCaseInsensitive
             && Derive(type, ignoreCase: true, isStrict: true) is { } anyCase ? [exact, anyCase] : [exact];
     }
 
-    /// <summary>Chooses the matching for the options of a source-generated or custom contract.</summary>
-    public static JsonNameMatching MatchingOf(JsonSerializerOptions options) =>
-        options.TypeInfoResolver is JsonSerializerContext context && context.GetType().CustomAttributes
-            .SelectMany(attribute => attribute.NamedArguments)
-            .Any(argument => argument.MemberName == nameof(options.PropertyNameCaseInsensitive))
-            ? JsonNameMatching.Exact : JsonNameMatching.IgnoreCase;
+    /// <inheritdoc cref="JsonMemberScanner.Scan"/>
+    public JsonMemberScan Scan(ReadOnlySpan<byte> json) => _scanner.Scan(json);
 
     /// <summary>Deserializes a value.</summary>
     /// <param name="json">The message's body.</param>
-    /// <param name="mismatch">Why the message seems to be written for another type; null if it fits.</param>
-    public T Read(ReadOnlySpan<byte> json, out string? mismatch)
+    /// <param name="scan">How the message differs from the type; the default if it needed no scan.</param>
+    public T Read(ReadOnlySpan<byte> json, out JsonMemberScan scan)
     {
-        mismatch = null;
+        scan = default;
         var fastPaths = _fastPaths;
         try
         {
@@ -71,11 +49,8 @@ internal sealed class JsonValueReader<T>
             // If the message is invalid, the code below throws again.
             _fastPaths = fastPaths[1..];
         }
-        var scanner = _scanner;
-        var scan = scanner.Scan(json);
-        if (_fallback is not null && scan.HasOtherCase) scan = (scanner = _fallback).Scan(json);
-        mismatch = scan.Mismatch;
-        return JsonSerializer.Deserialize(scan.Rewritten ?? json, (JsonTypeInfo<T>)scanner.Contract)!;
+        scan = Scan(json);
+        return JsonSerializer.Deserialize(scan.Rewritten ?? json, (JsonTypeInfo<T>)_scanner.Contract)!;
     }
 
     /// <summary>

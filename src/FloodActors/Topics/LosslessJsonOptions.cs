@@ -23,15 +23,20 @@ internal static class LosslessJsonOptions
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
     [RequiresDynamicCode(FloodCodec.Reflects)]
     public static JsonSerializerOptions Of(JsonSerializerOptions? options) =>
-        options?.TypeInfoResolver is not (null or DefaultJsonTypeInfoResolver { Modifiers.Count: 0 })
-            ? Complete(options)
-            : Reflecting.GetValue(options ?? Defaults, static options => Derive(
+        Reflecting.GetValue(options ?? Defaults, static options =>
+        {
+            var resolver = options.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver();
+            if (resolver is JsonSerializerContext) return Complete(options);
+            var isDefault = resolver is DefaultJsonTypeInfoResolver { Modifiers.Count: 0 };
+            if (isDefault) resolver = resolver.WithAddedModifier(RemoveBackingFields);
+            return Derive(
                 new JsonSerializerOptions(options)
                 {
-                    TypeInfoResolver = new DefaultJsonTypeInfoResolver { Modifiers = { RemoveBackingFields } },
-                    IncludeFields = true,
+                    TypeInfoResolver = resolver.WithAddedModifier(BindParametersOfRemovedMembers),
+                    IncludeFields = options.IncludeFields || isDefault,
                 },
-                setsEveryMember: true));
+                setsEveryMember: isDefault);
+        });
 
     /// <summary>Returns the options for source-generated or custom contracts, whose members stay as they are.</summary>
     public static JsonSerializerOptions Complete(JsonSerializerOptions options) =>
@@ -46,9 +51,9 @@ internal static class LosslessJsonOptions
         return With(options, type =>
         {
             AddSetters(type, plain, setsEveryMember, member =>
-                JsonRoundTripValidator.FindDefect(member, plain) is null
-                || JsonRoundTripValidator.FindDefect(member, allSet) is null);
+                JsonRoundTripValidator.IsReadable(member, plain) || JsonRoundTripValidator.IsReadable(member, allSet));
             RefuseLostDerivedTypes(type);
+            UnsettableMemberCheck.AddTo(type);
         });
     }
 
@@ -62,11 +67,32 @@ internal static class LosslessJsonOptions
         return derived;
     }
 
-    /// <summary>Removes the public fields whose values a property already carries.</summary>
+    /// <summary>
+    /// Keeps a type readable if the application's resolver has removed the member of a constructor parameter. The
+    /// serializer needs a member for each parameter, and never writes one that has no getter.
+    /// </summary>
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    private static void BindParametersOfRemovedMembers(JsonTypeInfo type)
+    {
+        if (type is not { CreateObject: null, ConstructorAttributeProvider: ConstructorInfo constructor }) return;
+        foreach (var parameter in constructor.GetParameters())
+        {
+            var member = type.Type.GetProperties().FirstOrDefault(property =>
+                property.Name.Equals(parameter.Name, StringComparison.OrdinalIgnoreCase)
+                && property.PropertyType == parameter.ParameterType);
+            if (member is not null && type.Properties.All(p => p.AssociatedParameter?.Name != parameter.Name))
+                type.Properties.Add(type.CreateJsonPropertyInfo(member.PropertyType, member.Name));
+        }
+    }
+
+    /// <summary>Removes the public fields that back a property, also one that a resolver has removed.</summary>
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
     private static void RemoveBackingFields(JsonTypeInfo type)
     {
+        if (!type.Properties.Any(p => p.AttributeProvider is FieldInfo)) return;
         var backingFields = type.Properties.Select(p => p.AttributeProvider).OfType<PropertyInfo>()
-            .Select(NonPublicSetterResolver.FieldOf).ToHashSet();
+            .Concat(type.Type.GetProperties()).Select(NonPublicSetterResolver.FieldOf).ToHashSet();
         foreach (var property in type.Properties.ToList())
             if (property is { AttributeProvider: FieldInfo field, AssociatedParameter: null }
                 && (backingFields.Contains(field) || field.IsDefined(typeof(NonSerializedAttribute))))
@@ -91,24 +117,11 @@ internal static class LosslessJsonOptions
         }
     }
 
-    /// <summary>Makes a contract throw for a derived value that it would write or read as the base type.</summary>
+    /// <summary>Makes a contract throw for a derived value that it would write as the base type.</summary>
     private static void RefuseLostDerivedTypes(JsonTypeInfo type)
     {
         if (type.Kind != JsonTypeInfoKind.Object || type.Type.IsSealed) return;
-        // A derived type without a discriminator cannot be told from its base when it is read. Treat it as undeclared,
-        // so that its values reach the base contract and the check below.
-        if (type.PolymorphismOptions is { } polymorphism)
-        {
-            foreach (var derived in polymorphism.DerivedTypes.Where(d => d.TypeDiscriminator is null).ToList())
-            {
-                polymorphism.DerivedTypes.Remove(derived);
-                if (derived.DerivedType != type.Type && polymorphism.UnknownDerivedTypeHandling == default)
-                    polymorphism.UnknownDerivedTypeHandling = JsonUnknownDerivedTypeHandling.FallBackToBaseType;
-            }
-            if (polymorphism.DerivedTypes.Count == 0) type.PolymorphismOptions = null;
-        }
         // Add to the callback instead of replacing it, because it calls the type's IJsonOnSerializing.
-        var declared = type.Type;
-        type.OnSerializing += value => JsonRoundTripValidator.ThrowIfDerivedMembersAreLost(declared, value);
+        type.OnSerializing += value => JsonRoundTripValidator.ThrowIfDerivedMembersAreLost(type, value);
     }
 }

@@ -17,6 +17,9 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <summary>Whether a message that decodes as null is delivered, instead of being undecodable.</summary>
     public bool AllowsNull { get; init; }
 
+    /// <summary>Reads the messages of the built-in codec, if a registered codec has replaced it.</summary>
+    public BuiltInCodecFallback<T>? Fallback { get; init; }
+
     /// <summary>Decodes a message, or reports why it is undecodable.</summary>
     public bool TryRead(
         FloodMessage message, [NotNullWhen(true)] out TopicMessage<T>? read,
@@ -43,7 +46,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
     public T Decode(FloodMessage message)
     {
-        if (!HasCodec(message))
+        if (!HasCodec(message) && Fallback?.Reads(message) != true)
             throw new UnreadableMessageException(
                 $"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
                 + $"'{message.Topic}' reads '{codec.Name}'.");
@@ -53,6 +56,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         {
             value = codec switch
             {
+                _ when Fallback is not null && Fallback.TryDecode(message, out var decoded) => decoded,
                 JsonCodec<T> json => json.Decode(message, flood),
                 HyperionMarkerCodec<T> => (T)message.AsObject(),
                 _ => codec.Decode(message.Body),

@@ -28,6 +28,19 @@ public sealed class ForeignValueTests
         Assert.True(reopened["checkout"]);
     }
 
+    [Fact]
+    public async Task Derived_type_without_a_discriminator_logs_one_warning()
+    {
+        await using var node = TestNode.Start("node");
+        var log = LogOf(node);
+        node.Flood.Topic<JsonContractTests.Payment>("payments");
+        node.Flood.Topic<JsonContractTests.Payment[]>("batches");
+        node.Flood.Topic<Animal>("animals");
+        node.Flood.Topic<JsonContractTests.Refund>("refunds");
+        await Eventually.Holds(() => log.Any(line => $"{line}".Contains("Refund")), "the last warning is logged");
+        Assert.Matches("Payment has .* without a discriminator", $"{Assert.Single(log.SkipLast(1))}");
+    }
+
     [Theory, InlineData("text"), InlineData("json")]
     public async Task Map_keeps_the_previous_value_and_logs_what_to_do_if_the_new_one_is_undecodable(string codec)
     {

@@ -17,25 +17,33 @@ public sealed partial class JsonContractTests
     }
 
     [Fact]
-    public void Derived_type_without_a_discriminator_is_refused_with_advice_that_works()
+    public void Derived_type_without_a_discriminator_reaches_its_own_readers_whole()
     {
         Assert.All([FloodCodec.Json<Payment>(), FloodCodec.Json(Context.Default.Payment)], codec =>
         {
-            Assert.Contains(
-                """[JsonDerivedType(typeof(Card), "Card")]""",
-                Assert.Throws<NotSupportedException>(() => Encode(codec, new Card(1, "4111"))).Message);
+            Assert.Equal("""{"Number":"4111","Amount":1}""", Encode(codec, new Card(1, "4111")));
             Assert.Equal(new Payment(1), RoundTrip(codec, new Payment(1)));
             Assert.Equal(new Transfer(1, "DE02"), RoundTrip(codec, new Transfer(1, "DE02")));
         });
     }
 
     [Fact]
-    public void Abstract_type_without_discriminators_is_refused_when_the_codec_is_created()
-    {
-        Assert.Contains(
-            "discriminator", Assert.Throws<NotSupportedException>(() => FloodCodec.Json<Refund>()).Message);
-        Assert.Throws<NotSupportedException>(() => FloodCodec.Json(Context.Default.Refund));
-    }
+    public void Abstract_type_without_discriminators_is_written() => Assert.All(
+        [FloodCodec.Json<Refund>(), FloodCodec.Json(Context.Default.Refund)],
+        codec => Assert.Equal("""{"Code":"a"}""", Encode(codec, new Voucher("a"))));
+
+    [Fact]
+    public void Member_that_cannot_be_set_refuses_only_the_values_that_would_lose_it() => Assert.All(
+        [FloodCodec.Json<Entity[]>(), FloodCodec.Json(Context.Default.EntityArray)], codec =>
+        {
+            Assert.Equal([1, 2], RoundTrip(codec, [new() { Id = 1 }, new() { Id = 2 }]).Select(entity => entity.Id));
+            Assert.Contains("Entity.Events", Refusal(new Entity { Events = { 5 } }));
+            Assert.Contains("Entity.Kind", Refusal(new Entity(Kind.Of("deleted"))));
+            Assert.Contains("Entity.Kind", Refusal(new Entity(null)));
+
+            string Refusal(Entity lossy) =>
+                Assert.Throws<NotSupportedException>(() => Encode(codec, [new(), lossy])).Message;
+        });
 
     [Fact]
     public void Source_generated_codec_refuses_a_nested_derived_value()
@@ -113,6 +121,26 @@ public sealed partial class JsonContractTests
 
     public sealed record Voucher(string Code) : Refund;
 
+    public sealed class Kind
+    {
+        private Kind(string name) => Name = name;
+
+        public string Name { get; }
+
+        public static Kind Of(string name) => new(name);
+    }
+
+    public sealed class Entity()
+    {
+        internal Entity(Kind? kind) : this() => Kind = kind;
+
+        public int Id { get; set; }
+
+        public Kind? Kind { get; } = Kind.Of("created");
+
+        public List<IComparable> Events { get; } = [];
+    }
+
     public sealed record Garage(List<Vehicle> Vehicles);
 
     public sealed record Reentrant(int Depth)
@@ -144,6 +172,7 @@ public sealed partial class JsonContractTests
     [JsonSerializable(typeof(MaskedCard))]
     [JsonSerializable(typeof(Payment))]
     [JsonSerializable(typeof(Refund))]
+    [JsonSerializable(typeof(Entity[]))]
     [JsonSerializable(typeof(Garage))]
     [JsonSerializable(typeof(Account))]
     private sealed partial class Context : JsonSerializerContext;

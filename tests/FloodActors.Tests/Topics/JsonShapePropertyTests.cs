@@ -73,6 +73,8 @@ public sealed class JsonShapePropertyTests
             return isSupported ? $"refused: {e.Message}" : null;
         }
         var json = Encoding.UTF8.GetString(bytes.WrittenSpan);
+        // A topic of such a type logs a warning, and only readers of the derived types get its values whole.
+        if (!isSupported && codec is FloodActors.Topics.JsonCodec<T> { AmbiguousBaseType: not null }) return null;
         // Other programs may write camel case, and may have members whose names differ from ours only in case.
         var camelCase = json.Replace("\"Member", "\"member").Replace("\"First", "\"first");
         var withTwins = Regex.Replace(json, "\"Member(\\d+)\":(\\d+)(?=[,}])", "\"member$1\":-1,$0,\"MEMBER$1\":-2");

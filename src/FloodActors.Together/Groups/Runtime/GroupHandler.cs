@@ -48,7 +48,8 @@ internal abstract class DecodingGroupHandler<T>(
     FloodTopic<T> topic, Func<T, string>? orderingKey, DateTimeOffset startFrom)
     : GroupHandler
 {
-    private readonly TopicMessageDecoder<T> _decoder = new(topic.Codec, flood: topic.Flood) { AllowsNull = true };
+    private readonly TopicMessageDecoder<T> _decoder =
+        new(topic.Codec, flood: topic.Flood) { AllowsNull = true, Fallback = topic.Fallback };
 
     public override DateTimeOffset StartFrom => startFrom;
 
