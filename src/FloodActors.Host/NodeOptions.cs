@@ -1,6 +1,8 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 using FloodActors.Host.Configuration;
+using FloodActors.Host.Output;
 using FloodActors.Hosting;
 using FloodActors.Hosting.Admin;
 using FloodActors.Sections;
@@ -121,9 +123,28 @@ internal sealed record NodeOptions
     private static Config WithVariables(Config config)
     {
         var variables = new ConfigurationBuilder().AddEnvironmentVariables().Build().GetSection("flood");
-        return variables.GetChildren().Any()
-            ? ConfigurationToHoconConverter.Under("flood", variables).WithFallback(config)
-            : config;
+        if (!variables.GetChildren().Any()) return config;
+        var overrides = ConfigurationToHoconConverter.Under("flood", variables);
+        WarnAboutErasedValues("flood", overrides.GetValue("flood"), config.GetValue("flood"));
+        return overrides.WithFallback(config);
+    }
+
+    private static void WarnAboutErasedValues(string path, HoconValue variable, HoconValue? file)
+    {
+        if (file is null || IsEmpty(file)) return;
+        if (variable.IsObject())
+        {
+            foreach (var (key, child) in variable.GetObject().Items)
+                WarnAboutErasedValues($"{path}.{key}", child, file.IsObject() ? file.GetChildObject(key) : null);
+        }
+        else if (IsEmpty(variable))
+        {
+            StandardError.WriteLine(
+                $"flood: an empty environment variable erases {path} of the configuration file. Remove one of them.");
+        }
+
+        static bool IsEmpty(HoconValue value) => !value.IsObject()
+            && (value.IsString() ? string.IsNullOrEmpty(value.GetString()) : value.GetArray().Count == 0);
     }
 
     private static Config Override(Config config, string hocon) =>

@@ -27,10 +27,19 @@ internal static class ConfigurationPrecedence
     public static int RankOf(IConfigurationSection entry) =>
         ProvidersOf(entry).ToList().FindLastIndex(provider => provider.TryGet(entry.Path, out _));
 
-    /// <summary>Returns the last value of the entry that is not empty, even if it is overridden; or null.</summary>
-    public static string? LastNonEmptyValueOf(IConfigurationSection entry) => ProvidersOf(entry)
-        .Select(provider => provider.TryGet(entry.Path, out var value) ? value : null)
-        .LastOrDefault(value => !string.IsNullOrEmpty(value));
+    /// <summary>True if the entry leads to its providers.</summary>
+    public static bool KnowsProviders(IConfigurationSection entry) => ProvidersOf(entry).Any();
+
+    /// <summary>Returns the value of a setting that a later, empty value overrides; or null.</summary>
+    public static string? ErasedValueOf(IEnumerable<IConfigurationSection> spellings)
+    {
+        if (Latest(spellings) is not { Value: null or "" } latest || latest.GetChildren().Any()) return null;
+        // The spellings' own values count only if the providers are unknown.
+        return spellings.Select(entry => entry.Value)
+            .Concat(ProvidersOf(latest).SelectMany(
+                provider => spellings.Select(entry => provider.TryGet(entry.Path, out var value) ? value : null)))
+            .LastOrDefault(value => !string.IsNullOrEmpty(value));
+    }
 
     private static IEnumerable<IConfigurationProvider> ProvidersOf(IConfigurationSection entry) =>
         entry is ConfigurationSection && RootField?.GetValue(entry) is IConfigurationRoot root ? Flatten(root) : [];

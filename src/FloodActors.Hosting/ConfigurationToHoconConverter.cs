@@ -37,6 +37,10 @@ internal static partial class ConfigurationToHoconConverter
     public static bool IsKey(IConfigurationSection child, string key) =>
         WithoutSeparators(child.Key).Equals(WithoutSeparators(key), StringComparison.OrdinalIgnoreCase);
 
+    /// <summary>True if the entry is a limit beyond which the store deletes messages.</summary>
+    public static bool IsRetention(IConfigurationSection entry) =>
+        IsKey(entry, "keep-for") || IsKey(entry, "keep-unhandled") || IsKey(entry, "keep-bytes");
+
     /// <summary>Converts a name in .NET style to HOCON style: <c>MarketData</c> becomes <c>market-data</c>.</summary>
     public static string KeyOf(string key) => WordStart().Replace(key, "-").ToLowerInvariant();
 
@@ -64,8 +68,9 @@ internal static partial class ConfigurationToHoconConverter
             var children = spellings.SelectMany(spelling => spelling.GetChildren()).ToList();
             if (children.All(IsElement))
             {
-                if (Leaf(ConfigurationPrecedence.Latest(spellings)!, defaultValue) is { } value)
-                    text.Append(Quoted(key)).Append(" = ").Append(value).Append('\n');
+                var value = ErasedRetention(spellings, defaultValue)
+                    ?? Leaf(ConfigurationPrecedence.Latest(spellings)!, defaultValue);
+                if (value is not null) text.Append(Quoted(key)).Append(" = ").Append(value).Append('\n');
                 continue;
             }
             text.Append(Quoted(key)).Append(" {\n");
@@ -90,6 +95,27 @@ internal static partial class ConfigurationToHoconConverter
         text.Append(Quoted(KeyOf(instance.Key))).Append(" {\n");
         WriteChildren(text, instance.GetChildren(), reference);
         text.Append("}\n");
+    }
+
+    /// <summary>
+    /// Returns the larger of a retention limit that an empty value overrides and its default; null for other settings.
+    /// Either may have applied in an earlier run, so the smaller one could delete stored messages.
+    /// </summary>
+    private static string? ErasedRetention(IEnumerable<IConfigurationSection> spellings, HoconValue? defaultValue)
+    {
+        var entry = spellings.First();
+        if (defaultValue is null || !IsRetention(entry)
+            || ConfigurationPrecedence.ErasedValueOf(spellings) is not { } erased) return null;
+        try
+        {
+            return Quoted(new[] { erased, defaultValue.GetString() }.MaxBy(text => IsKey(entry, "keep-bytes")
+                ? LenientHoconValues.Bytes(text) : LenientHoconValues.Duration(text).Ticks)!);
+        }
+        catch (Exception e) when (e is FormatException or OverflowException)
+        {
+            // The erased value is a placeholder, which cannot have applied in any run.
+            return null;
+        }
     }
 
     /// <summary>Converts a single value or a list. Returns null if the setting keeps its default.</summary>
@@ -125,7 +151,7 @@ internal static partial class ConfigurationToHoconConverter
         return (KeyOf(key), null);
     }
 
-    private static string WithoutSeparators(string key) =>
+    public static string WithoutSeparators(string key) =>
         key.Replace("-", "", StringComparison.Ordinal).Replace("_", "", StringComparison.Ordinal);
 
     /// <summary>

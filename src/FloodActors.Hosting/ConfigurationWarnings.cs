@@ -8,7 +8,7 @@ using Microsoft.Extensions.Hosting;
 namespace FloodActors.Hosting;
 
 /// <summary>
-/// Warns about configuration that is valid, but that probably isolates a hosted node or separates it from its store.
+/// Warns about configuration that is valid, but that probably isolates a hosted node or discards a setting.
 /// </summary>
 internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOptions options)
 {
@@ -48,15 +48,35 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
                 "The configuration section '{Section}' does not exist, so the node dials no peers. Check the name of "
                     + "the section, and that the content root has the appsettings.json with it",
                 path);
-        var store = section.GetSection("Store:Path");
-        if (settings.StorePath.Length == 0 && string.IsNullOrEmpty(store.Value)
-            && ConfigurationPrecedence.LastNonEmptyValueOf(store) is { } erased)
+        // The section of a named flood is checked as a part of the node's section.
+        var entries = options.Configuration?.GetChildren().ToList() ?? [];
+        CheckEmptyValues(entries);
+        if (entries.Find(entry => !ConfigurationPrecedence.KnowsProviders(entry)) is { } opaque)
             _log.Warning(
-                "The node has no store, because an empty {Key} overrides the value {StorePath}. To use the store, "
-                    + "remove the empty environment variable or argument",
-                store.Path, erased);
+                "The configuration providers of {Key} are unknown, so a key with underscores overrides its other "
+                    + "spellings, and an empty value may erase a setting unnoticed. Use one spelling for each "
+                    + "setting, and remove empty environment variables",
+                opaque.Path);
         if (options.NodeKeys.Count > 0 && new NodeConfigurationReader(section).ListensOnDefaultAddress)
             CheckPublicHostname();
+    }
+
+    /// <summary>Compose and Helm files often pass an unset variable as an empty string.</summary>
+    private void CheckEmptyValues(IEnumerable<IConfigurationSection> entries)
+    {
+        foreach (var spellings in entries.GroupBy(
+            entry => ConfigurationToHoconConverter.WithoutSeparators(entry.Key), StringComparer.OrdinalIgnoreCase))
+        {
+            CheckEmptyValues(spellings.SelectMany(spelling => spelling.GetChildren()));
+            if (ConfigurationPrecedence.ErasedValueOf(spellings) is not { } erased) continue;
+            var empty = ConfigurationPrecedence.Latest(spellings)!;
+            _log.Warning(
+                "An empty {Key} overrides the value '{Value}', so {Effect}. Remove the empty environment variable or "
+                    + "argument, or the value that it overrides",
+                empty.Path, erased,
+                ConfigurationToHoconConverter.IsRetention(empty)
+                    ? "the larger of that value and the default applies" : "the node runs without that value");
+        }
     }
 
     private void CheckPublicHostname()

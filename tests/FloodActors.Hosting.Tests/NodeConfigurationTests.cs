@@ -104,6 +104,8 @@ public sealed class NodeConfigurationTests : IDisposable
     [InlineData("Flood:PublicHostname", "node-1.invalid", "\"Hostname\": \"0.0.0.0\"")]
     [InlineData("Flood:Topics:0", "prices.*: keys = 5", "write 'prices.>'")]
     [InlineData("Flood:Topics:0", "a, prices.*.eur: keys = 5", "write 'prices.**.eur'")]
+    [InlineData("Flood:Topics:0", "'sessions.*': keys = 3", "quotation marks")]
+    [InlineData("Flood:Topics:0", "'a, b': keys = 3", "quotation marks")]
     [InlineData("Flood:Topics:0", "orders.#: keys = 5", "write 'orders.>'")]
     [InlineData("Flood:Topics:0", "a: keys = 5; b: may-repeat", "several rules")]
     [InlineData("Flood:Topics:0", "a: may-repeat, b: keys = 5", "several rules")]
@@ -128,6 +130,39 @@ public sealed class NodeConfigurationTests : IDisposable
         using var host = await StartAsync(null, ("Flood:Store:Path", "data/flood.db"), ("FLOOD:STORE:PATH", ""));
         Assert.Equal("", host.Services.GetRequiredService<Flood>().Settings.StorePath);
         Assert.Contains("data/flood.db", Assert.Single(await WarningsAsync(host)), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("Flood:MessageId", "sequence", "FLOOD:MESSAGE_ID"), InlineData("Flood:Label", "blue", "FLOOD:LABEL")]
+    [InlineData("Flood:PublicHostname", "localhost", "FLOOD:PUBLIC_HOSTNAME")]
+    [InlineData("Flood:Peers:0", "127.0.0.1:1", "FLOOD:PEERS:0")]
+    [InlineData("Flood:Instances:prices:Store:KeepFor", "90d", "FLOOD:INSTANCES:PRICES:STORE:KEEP_FOR")]
+    public async Task Empty_variable_that_overrides_a_value_logs_one_warning(string key, string value, string variable)
+    {
+        using var host = await StartAsync(null, (key, value), (variable, ""));
+        Assert.Contains(
+            $"{variable} overrides the value '{value}'", Assert.Single(await WarningsAsync(host)),
+            StringComparison.OrdinalIgnoreCase);
+    }
+
+    [Theory]
+    [InlineData("keep-for", "90d", "90d"), InlineData("keep-for", "1h", "7d"), InlineData("keep-for", "TODO", null)]
+    [InlineData("keep-unhandled", "90.00:00:00", "90.00:00:00"), InlineData("keep-bytes", "50 GB", "50 GB")]
+    public void Empty_variable_never_shortens_retention(string key, string value, string? expected) => Assert.All(
+        [key, key.Replace('-', '_')],
+        variable => Assert.Equal(
+            expected,
+            Hocon(($"Flood:Store:{key}", value), ($"FLOOD:STORE:{variable}", "")).GetString($"flood.store.{key}")));
+
+    [Fact]
+    public async Task Section_with_unknown_providers_logs_a_warning()
+    {
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Logging.AddProvider(_log);
+        builder.Services.AddFloodNode(new OpaqueSection(Layers(("Flood:Port", "0")).GetSection("Flood")));
+        using var host = builder.Build();
+        await host.StartAsync();
+        Assert.Contains("providers of Flood:Port", Assert.Single(await WarningsAsync(host)), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -71,6 +71,18 @@ public sealed class AddressSettingsTests
         Assert.Equal(7, (await node.Ask("/data", "data")).GetProperty("messages").GetArrayLength());
     }
 
+    [Fact]
+    public async Task Empty_variable_that_erases_a_value_of_the_file_logs_a_warning()
+    {
+        using var file = new TempConfigFile("""flood { label = blue, topics = ["a: keys = 1"], peers = [] }""");
+        await using var node = await NodeProcess.StartIn(
+            AppContext.BaseDirectory, new() { ["FLOOD__LABEL"] = "", ["FLOOD__TOPICS"] = "", ["FLOOD__PEERS"] = "" },
+            "--config", file.Path);
+        await Eventually.Holds(() => node.Errors.Contains("erases flood.topics"), "the last warning is printed");
+        Assert.Contains("erases flood.label", node.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("flood.peers", node.Errors, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("flood.store.keep-for = \"24:00:00\"", "is read as 24 days (TimeSpan format): write 24d, or 24h")]
     [InlineData("flood.store.path = none", "the store is disabled. Leave the path empty to disable it explicitly")]
