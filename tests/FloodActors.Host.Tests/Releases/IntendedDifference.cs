@@ -1,0 +1,45 @@
+using System.Text.RegularExpressions;
+
+namespace FloodActors.Host.Tests.Releases;
+
+/// <summary>A way in which the current build behaves differently from earlier releases on purpose.</summary>
+/// <param name="Releases">The versions that behave differently.</param>
+/// <param name="Probes">A regular expression for the start of the probes' names.</param>
+/// <param name="Result">The probes' current result; null if the comparison with the other release checks it.</param>
+/// <param name="Reason">Why the behaviour has changed.</param>
+internal sealed record IntendedDifference(string[] Releases, string Probes, string? Result, string Reason)
+{
+    private const string Main4 = "0.2.0-main.4";
+    private const string Main5 = "0.2.0-main.5";
+    private const string NestedNonPublicSetters = "(.*,(private-set|get-only|view)){2}";
+
+    /// <summary>Remove the entries of a release when it is no longer one of the last two.</summary>
+    public static IReadOnlyList<IntendedDifference> All { get; } =
+    [
+        new([Main4], "json/competing-names", null, "An exact name wins."),
+        new([Main4], "json/lossy/", null, "A value that would lose data is refused."),
+        new([Main4], "json/callback/", null, "IJsonOnSerializing runs."),
+        new([Main4], $"generated/written/{NestedNonPublicSetters}", null, "Nested read-only members are sent."),
+        new([Main4], $"generated/{NestedNonPublicSetters}", "whole", "Nested read-only members are restored."),
+        new([Main4], "rollback/stored/registered-", null, "A registered codec also writes the values of maps."),
+        new([Main4], "configuration/(argument|empty-id)/value", null, "The later provider wins in any spelling."),
+        new([Main4], "log/.*/category", null, "Log lines have the library's categories."),
+        new([Main4], "lifecycle/later stops/handler-runs", null, "A subscriber stops in its place among the services."),
+
+        new([Main5], "json/other-case/|(upgrade/)?stored/other-case", null, "Case is ignored with any options."),
+        new([Main5], "generated/other-case/custom", "whole", "Case is ignored with any options."),
+        new([Main5], "json/whole/", null, "A value that can arrive whole is sent."),
+        new([Main5], "(upgrade/)?stored/built-in-json", null, "Values from before a registered codec stay readable."),
+        new([Main5], "configuration/empty-retention/value", null, "An empty variable never shortens retention."),
+        new([Main5], "timer/50ms", null, "Akka's timers are precise."),
+
+        new([Main4, Main5], "json/resolver-subclass", """{"User":"ada"}""", "A resolver decides what is written."),
+        new([Main4, Main5], "configuration/empty-.*/warns", "True", "An empty variable erases no value silently."),
+        new([Main4, Main5], "configuration/quoted-topic/warns", "True", "A name in quotation marks matches no topic."),
+        new([Main4, Main5], "rule/", "valid", "Topic rules accept the spellings of other settings."),
+    ];
+
+    public bool Covers(string probe) => Regex.IsMatch(probe, $"^({Probes})");
+
+    public bool Allows(string probe, string? result) => Covers(probe) && (Result is null || Result == result);
+}
