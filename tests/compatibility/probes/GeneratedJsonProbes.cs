@@ -33,7 +33,7 @@ internal sealed class GeneratedJsonProbes(int seed)
             var (number, depth) = (_random.Next(7), 1 + (i % 3));
             switch (_random.Next(4))
             {
-                case 0: Wrap($"{i}:decimal", number * 1.10m, depth); break;
+                case 0: Wrap($"{i}:decimal", number + 0.10m, depth); break;
                 case 1: Wrap($"{i}:string", number == 0 ? null : $"<{number}>\"", depth); break;
                 case 2: Wrap($"{i}:enum", (DayOfWeek)number, depth); break;
                 default: Wrap($"{i}:time", DateTimeOffset.UnixEpoch.AddDays(number), depth); break;
