@@ -10,12 +10,18 @@ namespace FloodActors.Log;
 /// </code>
 /// Each message has two bits per peer slot: whether the peer is known to have the message, and whether the peer
 /// received it early, ahead of its causal order.</summary>
+/// <remarks>Messages that no reader is about to need are packed into bytes, and are recreated when they are read. Two
+/// reads of a position can therefore return different instances.</remarks>
 /// <param name="topicBuffers">The buffers of topics that have their own capacity, if any. They can retain messages from
 /// before <see cref="DataStart"/>.</param>
 internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
 {
+    private readonly PackedMessageQueue _packed = new();
     private LogEntryMetadata[] _metadata = [];
-    private FloodMessage?[] _messages = [];
+    private FloodMessage?[] _messages = []; // null for a packed message
+    private PackedMessageQueue.Location[] _locations = []; // allocated on first use
+    private long _packedEnd;
+    private FloodMessage? _lastUnpacked; // callers often read a position several times in a row
     // Prefix sums of the accounted message sizes, so the size of any range is one subtraction.
     private long[] _endOffsets = [];
     private long _firstOffset; // prefix sum before MetadataFirst
@@ -82,7 +88,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     /// <summary>The accounted size in bytes of all messages that the log has ever held.</summary>
     public long TotalBytes => EndOffset(Next - 1);
 
-    public FloodMessage this[long position] => _messages[(int)position & _mask]!;
+    public FloodMessage this[long position] => _messages[(int)position & _mask] ?? Unpack(position);
 
     public bool Holds(long position) => position >= First && position < Next;
 
@@ -170,14 +176,26 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         return low;
     }
 
+    /// <summary>Replaces the message objects before a position with bytes.</summary>
+    public void PackBefore(long end)
+    {
+        for (_packedEnd = Math.Max(_packedEnd, First); _packedEnd < end; _packedEnd++)
+        {
+            var index = (int)_packedEnd & _mask;
+            if (_messages[index]!.Encoded.Length > PackedMessageQueue.MaxPayloadBytes) continue;
+            if (_locations.Length == 0) _locations = new PackedMessageQueue.Location[_messages.Length];
+            _locations[index] = _packed.Enqueue(_messages[index]!);
+            _messages[index] = null;
+        }
+    }
+
     /// <summary>Removes the oldest message. Its metadata stays until <see cref="RemoveMetadataBefore"/>.</summary>
-    public FloodMessage RemoveFirst()
+    public void RemoveFirst()
     {
         var index = (int)First & _mask;
-        var message = _messages[index]!;
+        if (_messages[index] is null) _packed.Dequeue();
         _messages[index] = null;
         First++;
-        return message;
     }
 
     /// <summary>Removes the metadata of the removed messages before a position.</summary>
@@ -239,6 +257,14 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         }
     }
 
+    private FloodMessage Unpack(long position)
+    {
+        if (!Holds(position)) throw new InvalidOperationException($"Position {position} is not in the in-memory log.");
+        if (_lastUnpacked?.Position != position)
+            _lastUnpacked = _packed.Read(_locations[(int)position & _mask], MetadataOf(position).Id, position);
+        return _lastUnpacked;
+    }
+
     private int WordOf(long position, int slot) => (((int)position & _mask) * _words) + (slot >> 6);
 
     private long EndOffset(long position) =>
@@ -249,6 +275,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     private void Relayout(int size, int words)
     {
         var messages = new FloodMessage?[size];
+        var locations = new PackedMessageQueue.Location[_locations.Length > 0 ? size : 0];
         var offsets = new long[size];
         var known = new ulong[size * words];
         var early = new ulong[_early.Length > 0 ? known.Length : 0];
@@ -257,12 +284,13 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         {
             var (from, to) = ((int)position & _mask, (int)position & (size - 1));
             messages[to] = _messages[from];
+            if (locations.Length > 0) locations[to] = _locations[from];
             metadata[to] = _metadata[from];
             offsets[to] = _endOffsets[from];
             _known.AsSpan(from * _words, _words).CopyTo(known.AsSpan(to * words));
             if (early.Length > 0) _early.AsSpan(from * _words, _words).CopyTo(early.AsSpan(to * words));
         }
-        (_messages, _metadata, _endOffsets) = (messages, metadata, offsets);
+        (_messages, _locations, _metadata, _endOffsets) = (messages, locations, metadata, offsets);
         (_known, _early, _words, _mask) = (known, early, words, size - 1);
     }
 }

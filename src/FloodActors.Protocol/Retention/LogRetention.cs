@@ -18,6 +18,11 @@ internal sealed partial class LogRetention(
     PeerList peers,
     Subscribers subscribers, UnreplicatedAppendCounter unreplicated, SharedNodeContext call)
 {
+    /// <summary>The number of messages between two searches for messages to pack. A search visits every peer.</summary>
+    private const int PackInterval = 32;
+
+    private long _lastPackedAt; // the value of DataStart at the last search
+
     // The oldest log position that any reader (peer, subscriber or store) needed when all were last checked, and the
     // number of readers at that position.
     private long _needed;
@@ -39,6 +44,17 @@ internal sealed partial class LogRetention(
         var end = Window.Advance();
         if (log.First < end) EvictBefore(end);
         log.RemoveMetadataBefore(Window.First);
+        if (log.DataStart >= Math.Max(_lastPackedAt, end) + PackInterval) PackWindow();
+    }
+
+    /// <summary>Packs the messages beyond <c>capacity</c> that every active reader has passed.</summary>
+    private void PackWindow()
+    {
+        _lastPackedAt = log.DataStart;
+        var end = Math.Min(log.DataStart, Math.Min(subscribers.Slowest, NeededByStore));
+        foreach (var peer in peers.All)
+            if (peer.Connected) end = Math.Min(end, NeededBy(peer));
+        log.PackBefore(end);
     }
 
     /// <summary>Evicts the messages before a position, as far as the readers allow.</summary>
@@ -54,9 +70,9 @@ internal sealed partial class LogRetention(
         }
         while (log.First < target)
         {
-            var id = log.MetadataOf(log.First).Id;
-            var message = log.RemoveFirst();
-            if (log.TopicBuffers?.Has(message) != true) seen.OnRemovedFromLog(id);
+            var position = log.First;
+            log.RemoveFirst();
+            if (log.Find(position) is null) seen.OnRemovedFromLog(log.MetadataOf(position).Id);
         }
     }
 

@@ -5,7 +5,7 @@ namespace FloodActors;
 
 /// <summary>
 /// An immutable message that was appended on this node or received from a peer. The log, the links and all subscribers
-/// share one instance. The payload is decoded on demand.
+/// usually share one instance. The payload is decoded on demand.
 /// </summary>
 public sealed class FloodMessage
 {
@@ -157,6 +157,8 @@ public sealed class FloodMessage
 
     /// <summary>The node that appended the message.</summary>
     internal Origin Author => _source.Author;
+
+    internal SharedMessageMetadata Source => _source;
 
     /// <summary>
     /// The receive time in UTC ticks. The wall clock can go back, so order messages by <see cref="Position"/> or

@@ -1,0 +1,103 @@
+using System.Numerics;
+using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
+
+namespace FloodActors.Log;
+
+/// <summary>
+/// Holds the older messages of a <see cref="FloodLog"/> as bytes in reused chunks. As objects, they would be copied
+/// through every generation of the garbage collector, which lengthens its pauses and multiplies the size of the heap.
+/// </summary>
+/// <remarks>A reader gets a copy, so a chunk can be reused while a handler still has its message.</remarks>
+internal sealed class PackedMessageQueue
+{
+    /// <summary>Longer payloads are on the large object heap, where the garbage collector does not copy them.</summary>
+    public const int MaxPayloadBytes = 85_000;
+
+    private const int MinChunkBytes = 4 << 10;
+    private const int MaxChunkBytes = 1 << 20;
+
+    private readonly List<Chunk> _chunks = [];
+    private readonly Stack<Chunk> _spares = [];
+    private uint _firstChunk; // the number of _chunks[0]; numbers wrap around
+    private long _usedBytes;
+    private byte[]? _lastHeader;
+
+    /// <summary>Adds a copy of a message, without its id and position.</summary>
+    public Location Enqueue(FloodMessage message)
+    {
+        var payload = message.Encoded.Span;
+        var header = message.Header.AsSpan();
+        var length = Unsafe.SizeOf<Fields>() + header.Length + payload.Length;
+        if (_chunks.Count == 0 || _chunks[^1].Used + length > _chunks[^1].Bytes.Length) AddChunk(length);
+        var chunk = _chunks[^1];
+        if (chunk.Sources.Count == 0 || !ReferenceEquals(chunk.Sources[^1], message.Source))
+            chunk.Sources.Add(message.Source);
+
+        var bytes = chunk.Bytes.AsSpan(chunk.Used, length);
+        MemoryMarshal.Write(bytes, new Fields(
+            message.ReceivedTicks, message.Number, message.PublishedAtMs, payload.Length, (ushort)header.Length,
+            (ushort)(chunk.Sources.Count - 1)));
+        header.CopyTo(bytes[Unsafe.SizeOf<Fields>()..]);
+        payload.CopyTo(bytes[^payload.Length..]);
+        chunk.Count++;
+        chunk.Used += length;
+        _usedBytes += length;
+        return new Location(_firstChunk + (uint)_chunks.Count - 1, chunk.Used - length);
+    }
+
+    /// <summary>Recreates a message. Consecutive messages with equal headers share one copy of the header.</summary>
+    public FloodMessage Read(Location location, in MessageId id, long position)
+    {
+        var chunk = _chunks[(int)(location.Chunk - _firstChunk)];
+        var fields = MemoryMarshal.Read<Fields>(chunk.Bytes.AsSpan(location.Offset));
+        var bytes = chunk.Bytes.AsSpan(location.Offset + Unsafe.SizeOf<Fields>());
+        var header = bytes[..fields.HeaderLength];
+        if (!header.SequenceEqual(_lastHeader)) _lastHeader = header.IsEmpty ? null : header.ToArray();
+        var payload = bytes.Slice(header.Length, fields.PayloadLength).ToArray();
+        return new FloodMessage(id, payload, chunk.Sources[fields.SourceIndex], position, fields.ReceivedTicks)
+        {
+            Header = _lastHeader, Number = fields.Number, PublishedAtMs = fields.PublishedAtMs,
+        };
+    }
+
+    /// <summary>Removes the oldest message.</summary>
+    public void Dequeue()
+    {
+        var chunk = _chunks[0];
+        if (--chunk.Count > 0) return;
+        _chunks.RemoveAt(0);
+        _firstChunk++;
+        _usedBytes -= chunk.Used;
+        chunk.Used = 0;
+        chunk.Sources.Clear();
+        // Keep one spare for every 16 chunks in use, rounded up, so that an empty queue holds no memory.
+        _spares.Push(chunk);
+        while (_spares.Count > (_chunks.Count + 15) / 16) _spares.Pop();
+    }
+
+    // Chunks grow with the queue, so that a quiet node stays small. A chunk has room for at least 12 messages of the
+    // current length, which limits the unused space at its end.
+    private void AddChunk(int messageLength)
+    {
+        var size = (uint)Math.Clamp(Math.Max(_usedBytes / 64, 12 * messageLength), MinChunkBytes, MaxChunkBytes);
+        _chunks.Add(_spares.TryPop(out var spare) && spare.Bytes.Length >= size
+            ? spare : new Chunk((int)BitOperations.RoundUpToPowerOf2(size)));
+    }
+
+    /// <summary>The number of a message's chunk, and the message's offset in that chunk.</summary>
+    public readonly record struct Location(uint Chunk, int Offset);
+
+    /// <summary>The 32 bytes before a message's header and payload.</summary>
+    private readonly record struct Fields(
+        long ReceivedTicks, long Number, long PublishedAtMs, int PayloadLength, ushort HeaderLength,
+        ushort SourceIndex);
+
+    private sealed class Chunk(int size)
+    {
+        public readonly byte[] Bytes = GC.AllocateUninitializedArray<byte>(size);
+        public readonly List<SharedMessageMetadata> Sources = [];
+        public int Used; // bytes written
+        public int Count; // messages not yet dequeued
+    }
+}
