@@ -16,7 +16,7 @@ namespace FloodActors.Deduplication;
 /// <para><b>Memory.</b> A slot of a full table takes 43 bytes. Slots are allocated on demand. With L as the peak number
 /// of messages in the log, the capacity is at most 1 + <c>maxCount</c> + L + max(L / 2, <c>maxCount</c> / 64). The
 /// spare capacity avoids frequent resizing.</para></remarks>
-internal sealed class ContentDeduplicator : SeenSet
+internal sealed partial class ContentDeduplicator : SeenSet
 {
     private const int ClearedPerAdd = 2;
     private const int SpareCapacityDivisor = 64;
@@ -35,12 +35,15 @@ internal sealed class ContentDeduplicator : SeenSet
     /// </param>
     /// <param name="maxAgeMs">How long to remember an id after its message has left the log, in ms. At least 1.</param>
     /// <param name="salt">A random hash seed that peers do not know. See <see cref="SaltedMessageIdHasher"/>.</param>
-    public ContentDeduplicator(int maxCount, long maxAgeMs, ulong salt)
+    /// <param name="recentCount">How many of the newest messages with a nonce keep their ids.</param>
+    public ContentDeduplicator(int maxCount, long maxAgeMs, ulong salt, int recentCount = int.MaxValue)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxCount);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxAgeMs);
-        _maxCount = maxCount;
+        (_maxCount, _recentCount) = (maxCount, recentCount);
         _ids = new ExpiringLruTable(maxAgeMs, salt);
+        // A nonce is added when its message enters the log, but maxCount counts the messages that leave after it.
+        if (recentCount < maxCount) _nonces = new NonceIntervals(maxCount + (2L * recentCount), salt);
     }
 
     /// <inheritdoc/>
@@ -134,7 +137,7 @@ internal sealed class ContentDeduplicator : SeenSet
         _ids.Unpin(slot);
         if (_ids.UnpinnedCount > _maxCount)
         {
-            _ids.PrefetchOldest();
+            _ids.PrefetchAfter(_ids.Oldest);
             Evict(_ids.Oldest);
         }
     }

@@ -109,12 +109,11 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
     /// <summary>
     /// Loads the entries that will be evicted next into the CPU cache, a batch at a time.
     /// <para>
-    /// Entries usually age in the order of their array slots, so the slots after the oldest entry are prefetched.
+    /// Entries usually age in the order of their array slots, so the slots after the evicted entry are prefetched.
     /// </para>
     /// </summary>
-    public void PrefetchOldest()
+    public void PrefetchAfter(int slot)
     {
-        var slot = Oldest;
         if (slot % PrefetchBatch != 0 || slot + (3 * PrefetchBatch) > _used) return;
         for (var i = slot + PrefetchBatch; i < slot + (2 * PrefetchBatch); i++) _index.Prefetch(At(i).Hash);
         for (var i = slot + (2 * PrefetchBatch); i < slot + (3 * PrefetchBatch); i++)
@@ -158,7 +157,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         ref var entry = ref At(slot);
         _index.Remove(entry.Hash, slot);
         // Append the slot to the end of the free list. Reusing slots in FIFO order keeps entries of similar age
-        // adjacent in the array, which PrefetchOldest relies on.
+        // adjacent in the array, which PrefetchAfter relies on.
         entry.Next = None;
         if (_firstFree == None) _firstFree = slot;
         else At(_lastFree).Next = slot;

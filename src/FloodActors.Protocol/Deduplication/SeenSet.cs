@@ -1,3 +1,5 @@
+using FloodActors.Wire;
+
 namespace FloodActors.Deduplication;
 
 /// <summary>
@@ -28,7 +30,18 @@ internal abstract class SeenSet
         var age = disableExpiry ? long.MaxValue >> 1 : (long)settings.SeenMaxAge.TotalMilliseconds;
         return settings.MessageId == MessageIdMode.Sequence
             ? new SequenceDeduplicator(incarnation, settings.SeenMaxOrigins, settings.SeenMaxIntervals, age, salt)
-            : new ContentDeduplicator(settings.SeenMaxCount, age, salt);
+            : new ContentDeduplicator(settings.SeenMaxCount, age, salt, RecentCountOf(settings, disableExpiry));
+    }
+
+    /// <summary>Returns how many of the newest messages with a nonce must keep their ids.</summary>
+    private static int RecentCountOf(FloodSettings settings, bool hasStore)
+    {
+        // Stores and topic buffers announce ids of any age. SHA-256 promises that a peer cannot suppress any message.
+        if (hasStore || TopicRules.Of(settings).BufferRules.Count > 0 || settings.ContentHash == ContentHash.Sha256)
+            return int.MaxValue;
+        // Cover a full log of the smallest such messages, on this node or on a peer with the default max-lag.
+        const int MinAccountedSize = FloodMessage.Overhead + 32;
+        return settings.Capacity + (int)(Math.Max(settings.MaxLag, new FloodSettings().MaxLag) / MinAccountedSize);
     }
 
     /// <summary>
@@ -58,6 +71,19 @@ internal abstract class SeenSet
     /// <summary>Looks up the id of a local message, and adds it if it is new.</summary>
     public DeduplicationResult TryAdd(in MessageId id, long position, long now, out long known) =>
         TryAdd(id, position, now, NoSender, out known);
+
+    /// <summary>Notes the nonce, if any, of a new message that has entered the log.</summary>
+    public virtual void OnAppended(FloodMessage message)
+    {
+    }
+
+    /// <summary>
+    /// Adds a received message's id again if the set remembers the message only by its nonce. Call this before deciding
+    /// whether the message is new.
+    /// </summary>
+    public virtual void RestoreIfReleased(in ReceivedRecord entry, long now)
+    {
+    }
 
     /// <summary>
     /// Prefetches the entry of an id that will be looked up soon. A table of a million ids does not fit in the CPU

@@ -79,6 +79,7 @@ internal sealed class LogIngest(
     {
         ref var entry = ref item.Entry;
         var from = item.Carrier;
+        seen.RestoreIfReleased(entry, now);
         // Refuse a message that claims to come from this node but has a sequence number that was never issued. Marking
         // it as seen would suppress the real append that later gets the number. Numbers start at 1, so 0 wraps around
         // and is refused too.
@@ -242,9 +243,7 @@ internal sealed class LogIngest(
     private void Add(
         in MessageId id, PayloadKind kind, ReadOnlyMemory<byte> body, Origin author, bool bringsOrigin, Peer? carrier,
         in LogEntryMetadata metadata, int hops, MonotonicAndWallTime at, byte[]? header, long number,
-        long publishedAtMs,
-        bool cameEarly = false,
-        bool isLate = false)
+        long publishedAtMs, bool cameEarly = false, bool isLate = false)
     {
         var position = log.Next;
         var source = _sources.Of(kind, author, carrier?.Id, hops, bringsOrigin);
@@ -254,6 +253,7 @@ internal sealed class LogIngest(
             IsLate = isLate,
         };
         log.Append(message, metadata);
+        seen.OnAppended(message);
         call.PendingWork |= PendingWork.Dispatch;
         subscribers.OnMessage(message);
         if (cameEarly) log.MarkEarly(position, carrier!.Slot);

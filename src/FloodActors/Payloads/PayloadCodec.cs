@@ -23,8 +23,9 @@ internal sealed class PayloadCodec : IPayloadDecoder
         encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     // This counter supplies the nonces that keep an intentionally repeated payload from being deduplicated. It starts
-    // at a random value, so that two processes are very unlikely to use the same nonce.
-    private static long s_paddingCounter = Random.Shared.NextInt64(long.MinValue, long.MaxValue);
+    // at a random value, so that two nodes are very unlikely to use the same nonce. Each node has its own counter,
+    // because receivers remember consecutive nonces as one interval.
+    private long _lastNonce = Random.Shared.NextInt64(long.MinValue, long.MaxValue);
 
     [ThreadStatic] private static Memory<byte> s_slab; // the unused rest of the thread's slab
 
@@ -75,7 +76,7 @@ internal sealed class PayloadCodec : IPayloadDecoder
         ref EncodedPayload encoded, ref TopicCodecAndKey? subject, out byte padding,
         [NotNullWhen(false)] out FloodRejection? why)
     {
-        var nonce = Interlocked.Increment(ref s_paddingCounter);
+        var nonce = Interlocked.Increment(ref _lastNonce);
         (padding, why) = (0, CheckSize(encoded.Body.Length));
         if (why is not null) return false;
         if (PayloadPadding.CanPad(encoded.Kind, subject is not null))

@@ -41,6 +41,13 @@ internal static class NonceEnvelope
         return codec.IsEmpty ? body : body[(NonceLength + 1 + codec.Length)..];
     }
 
+    /// <summary>Returns the nonce in a message's envelope or padding, or null if the message has neither.</summary>
+    public static ulong? NonceOf(ReadOnlySpan<byte> header, PayloadKind kind, ReadOnlySpan<byte> body)
+    {
+        if (kind is PayloadKind.Text or PayloadKind.Json) return PayloadPadding.NumberOf(header, body);
+        return WrappedCodec(header, kind, body).IsEmpty ? null : BinaryPrimitives.ReadUInt64BigEndian(body);
+    }
+
     /// <summary>Returns the name of the codec that encoded the value, or null if the message has no topic.</summary>
     public static string? CodecOf(ReadOnlySpan<byte> header, PayloadKind kind, ReadOnlySpan<byte> body) =>
         MessageHeader.TextOf(Utf8CodecOf(header, kind, body));

@@ -38,6 +38,19 @@ internal static class PayloadPadding
         }
     }
 
+    /// <summary>Returns the number that <see cref="Write"/> added, or null if the payload is not padded.</summary>
+    public static ulong? NumberOf(ReadOnlySpan<byte> header, ReadOnlySpan<byte> body)
+    {
+        if (body.Length < Count || MessageHeader.PaddingOf(header) != Count) return null;
+        var number = 0UL;
+        for (var bit = 0; bit < Count; bit += 16)
+        {
+            var isTab = Vector128.Equals(Vector128.Create(body[^(Count - bit)..]), Vector128.Create((byte)'\t'));
+            number |= (ulong)isTab.ExtractMostSignificantBits() << bit;
+        }
+        return number;
+    }
+
     /// <summary>Returns the payload without its padding.</summary>
     public static ReadOnlyMemory<byte> Strip(ReadOnlySpan<byte> header, PayloadKind kind, ReadOnlyMemory<byte> body)
     {
