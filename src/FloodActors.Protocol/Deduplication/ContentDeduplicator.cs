@@ -20,6 +20,8 @@ internal sealed partial class ContentDeduplicator : SeenSet
 {
     private const int ClearedPerAdd = 2;
     private const int SpareCapacityDivisor = 64;
+    private const long BytesPerSlot = 43;
+    private const long BytesPerReleasableId = 16;
 
     // An id is pinned while its message is in the log.
     private readonly ExpiringLruTable _ids;
@@ -27,7 +29,7 @@ internal sealed partial class ContentDeduplicator : SeenSet
     // The slots of the messages in the log, in append order. Messages leave in the same order, so removal needs no
     // lookup.
     private readonly Queue<int> _inLog = new();
-    private readonly int _maxCount;
+    private int _maxCount;
 
     /// <summary>Creates an empty deduplicator, which allocates nothing until the first id is added.</summary>
     /// <param name="maxCount">
@@ -48,6 +50,9 @@ internal sealed partial class ContentDeduplicator : SeenSet
 
     /// <inheritdoc/>
     public override int Count => _ids.Count;
+
+    /// <inheritdoc/>
+    public override long AllocatedBytes => (Capacity * BytesPerSlot) + (_releasable.Capacity * BytesPerReleasableId);
 
     /// <summary>The number of remembered ids whose messages are still in the log.</summary>
     public int InLog => _ids.Count - _ids.UnpinnedCount;
@@ -128,6 +133,14 @@ internal sealed partial class ContentDeduplicator : SeenSet
         if (slot == ExpiringLruTable.None || !_ids.IsPinned(slot)) return;
         if (_inLog.Count > 0 && PositionOf(slot) >= PositionOf(first)) _inLog.Clear();
         Leave(slot);
+    }
+
+    /// <inheritdoc/>
+    public override int? StopGrowing()
+    {
+        // Peers rely on half of the limit when they choose how many old messages to offer.
+        if (Capacity >= _maxCount || Capacity - InLog <= _maxCount / 2) return null;
+        return _maxCount = Capacity - InLog;
     }
 
     private long PositionOf(int slot) => _ids.IsPinned(slot) ? _ids.PositionOf(slot) : NoPosition;

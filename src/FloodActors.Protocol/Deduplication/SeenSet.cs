@@ -50,6 +50,15 @@ internal abstract class SeenSet
     /// </summary>
     public abstract int Count { get; }
 
+    /// <summary>An estimate of the memory that the set takes for individual messages, in bytes.</summary>
+    public virtual long AllocatedBytes => 0;
+
+    /// <summary>
+    /// Lowers <c>seen.max-count</c> to what fits in the memory that is already allocated. Returns the new limit, or
+    /// null if the limit is unchanged.
+    /// </summary>
+    public virtual int? StopGrowing() => null;
+
     /// <summary>
     /// Looks up an id, and adds it if it is new. A known id is refreshed without allocating, which restarts its age.
     /// </summary>

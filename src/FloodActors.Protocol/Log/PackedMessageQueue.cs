@@ -71,9 +71,9 @@ internal sealed class PackedMessageQueue
         _usedBytes -= chunk.Used;
         chunk.Used = 0;
         chunk.Sources.Clear();
-        // Keep one spare for every 16 chunks in use, rounded up, so that an empty queue holds no memory.
+        // Keep one spare for every 32 chunks in use, rounded up, so that an empty queue holds no memory.
         _spares.Push(chunk);
-        while (_spares.Count > (_chunks.Count + 15) / 16) _spares.Pop();
+        while (_spares.Count > (_chunks.Count + 31) / 32) _spares.Pop();
     }
 
     // Chunks grow with the queue, so that a quiet node stays small. A chunk has room for at least 12 messages of the

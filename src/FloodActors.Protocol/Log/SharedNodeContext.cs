@@ -19,6 +19,9 @@ internal sealed class SharedNodeContext
 
     public long UptimeMs => Now - StartedAt;
 
+    /// <summary>The effective <c>max-lag</c> in bytes, which is below the setting while memory is short.</summary>
+    public long MaxLag { get; set; }
+
     public NodeCounters Counters { get; } = new();
 
     public NodeEventRingBuffer Events { get; }

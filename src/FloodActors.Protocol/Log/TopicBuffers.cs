@@ -51,6 +51,9 @@ internal sealed class TopicBuffers
 
     public void Add(FloodMessage message) => BufferOf(message).Add(message);
 
+    /// <summary>Sets the byte limit of the buffer for topics without their own capacity.</summary>
+    public void LimitSharedBuffer(long maxBytes) => _buffers[^1].MaxBytes = maxBytes;
+
     /// <summary>Retains the ids of messages from before a restart, oldest first, in the deduplication window.</summary>
     public void RetainIds(IEnumerable<MessageId> ids) => _buffers[^1].RetainIds(ids);
 
@@ -137,6 +140,8 @@ internal sealed class TopicBuffer(long maxCount, long maxBytes)
     private FloodMessage?[] _messages = new FloodMessage?[8];
     private int _first;
 
+    public long MaxBytes { get; set; } = maxBytes;
+
     public int Count { get; private set; }
 
     public long Bytes { get; private set; }
@@ -146,7 +151,7 @@ internal sealed class TopicBuffer(long maxCount, long maxBytes)
 
     public IEnumerable<FloodMessage> All => Enumerable.Range(0, Count).Select(At);
 
-    public bool IsOverLimit => Count > maxCount || (Bytes > maxBytes && Count > 1);
+    public bool IsOverLimit => Count > maxCount || (Bytes > MaxBytes && Count > 1);
 
     public void Add(FloodMessage message)
     {
@@ -190,7 +195,7 @@ internal sealed class TopicBuffer(long maxCount, long maxBytes)
     public long StartWith(long accountedSize)
     {
         var (gone, bytes) = (0, Bytes + accountedSize);
-        while (gone < Count && (Count + 1 - gone > maxCount || bytes > maxBytes)) bytes -= At(gone++).AccountedSize;
+        while (gone < Count && (Count + 1 - gone > maxCount || bytes > MaxBytes)) bytes -= At(gone++).AccountedSize;
         return gone == 0 ? 0 : At(gone - 1).Position + 1;
     }
 

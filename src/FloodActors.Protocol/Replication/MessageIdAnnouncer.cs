@@ -11,7 +11,7 @@ namespace FloodActors.Replication;
 /// and are dropped if the peer shows meanwhile that it has the message.
 /// </summary>
 internal sealed class MessageIdAnnouncer(
-    FloodSettings settings, Origin self, PeerList peers, FloodLog log, BroadcastTrees routes, SharedNodeContext call)
+    Origin self, PeerList peers, FloodLog log, BroadcastTrees routes, SharedNodeContext call)
 {
     /// <summary>
     /// A message id that has been queued this long is sent in an <c>Offer</c> record, which makes the peer request the
@@ -120,7 +120,7 @@ internal sealed class MessageIdAnnouncer(
         if (peer.Cursor.PendingAnnouncements.Count == 0) return;
         var first = peer.Cursor.PendingAnnouncements[0].Position;
         var isDue = peer.Outbox.MustAnnounce || first < Math.Max(peer.Cursor.OfferEnd, _urgentBefore)
-            || log.BytesBetween(first, log.DataStart) > settings.MaxLag / 2;
+            || log.BytesBetween(first, log.DataStart) > call.MaxLag / 2;
         if (isDue) Announce(builder);
         else routes.SendDeadline.NoLaterThan(DueFor(peer));
     }

@@ -59,7 +59,7 @@ internal sealed class CatchUpWindow(
     /// The position of the oldest own message that no peer has acknowledged. Such messages wait for a link regardless
     /// of their age.
     /// </summary>
-    private long FirstWaiting => _maxAgeMs > 0 && ExpectsPeers() ? unreplicated.FirstUnacknowledged : log.Next;
+    public long FirstWaiting => _maxAgeMs > 0 && ExpectsPeers() ? unreplicated.FirstUnacknowledged : log.Next;
 
     /// <summary>When the oldest message that only the window retains reaches the age limit.</summary>
     public long NextExpiryAt => Math.Max(_start, First) is var oldest && oldest < log.DataStart

@@ -13,10 +13,11 @@ internal sealed partial class LogRetention
     private void TrimTopicBuffers(TopicBuffers buffers)
     {
         _refresh ??= id => seen.Contains(id, call.Now, out _);
+        buffers.LimitSharedBuffer(_capacityBytes);
         while (buffers.EvictExcess(_refresh) is { } left)
         {
             call.Counters.Dropped++;
-            subscribers.OnDropped(left, buffers.HasOwnBuffer(left), settings.MaxLag);
+            subscribers.OnDropped(left, buffers.HasOwnBuffer(left), call.MaxLag);
             // A message evicted from its topic's buffer is lost only if it has also left the shared in-memory log,
             // which may still retain it for slow readers.
             if (left.Position < log.First) _evicted.Add(left);

@@ -37,11 +37,12 @@ internal sealed partial class LogRetention(
     /// </summary>
     public void Trim()
     {
+        UpdateLimits();
         LimitData();
         // Advance the store's position past messages of topics that are not stored, because appends may be blocked
         // until the store catches up.
         if (_hasStore) storedLog.SkipUnstored(_topics);
-        var end = Window.Advance();
+        var end = Math.Max(Window.Advance(), FirstWithinBudget());
         if (log.First < end) EvictBefore(end);
         log.RemoveMetadataBefore(Window.First);
         if (log.DataStart >= Math.Max(_lastPackedAt, end) + PackInterval) PackWindow();
@@ -89,7 +90,7 @@ internal sealed partial class LogRetention(
     /// </summary>
     private long SkipAndFindNeeded()
     {
-        var retentionBytes = settings.MaxLag;
+        var retentionBytes = call.MaxLag;
         if (settings.OnLag == LagPolicy.Wait)
         {
             Backpressure.ShrinkRetention();
@@ -173,7 +174,7 @@ internal sealed partial class LogRetention(
     {
         var before = log.DataStart;
         if (log.TopicBuffers is { } buffers) TrimTopicBuffers(buffers);
-        log.LimitData(settings.Capacity, settings.CapacityBytes);
+        log.LimitData(settings.Capacity, _capacityBytes);
         if (log.TopicBuffers is null) call.Counters.Dropped += log.DataStart - before;
     }
 
@@ -290,7 +291,7 @@ internal sealed partial class LogRetention(
         if (sent >= log.First) return sent;
         // Messages of unstored topics exist only in memory, so retain those appended since the link came up. Stop at
         // half of max-lag, so that this does not make any reader skip.
-        return _topics.HasUnstoredTopics && log.RetainedBytes <= settings.MaxLag / 2
+        return _topics.HasUnstoredTopics && log.RetainedBytes <= call.MaxLag / 2
             ? Math.Max(log.First, peer.Cursor.OfferEnd) : peer.Outbox.StoreReader?.End ?? long.MaxValue;
     }
 

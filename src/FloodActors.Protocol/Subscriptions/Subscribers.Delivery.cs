@@ -5,6 +5,11 @@ namespace FloodActors.Subscriptions;
 /// <content>Builds each subscriber's next batch.</content>
 internal sealed partial class Subscribers
 {
+    /// <summary>
+    /// A batch ends at this accounted size. Its messages stay alive until all are handled, outside every other limit.
+    /// </summary>
+    private const int MaxBatchBytes = 2 << 20;
+
     /// <summary>Registers a subscriber's request for another batch, after it has handled the previous one.</summary>
     /// <param name="subscriber">The subscriber.</param>
     /// <param name="demand">The object that receives the next batch.</param>
@@ -37,7 +42,11 @@ internal sealed partial class Subscribers
     /// <summary>True if the subscriber has a backlog beyond the batch that was just built.</summary>
     public bool HasMoreFor(Subscriber subscriber) => subscriber.Topic is not null
         ? subscriber.AwakeIndex >= 0 // a topic subscriber without a backlog is asleep
-        : subscriber.Next < _log.Next || subscriber.Redelivery is not null || subscriber.DirtyKeys is { Count: > 0 };
+        : subscriber.Next < _log.Next || subscriber.Redelivery is not null || subscriber.DirtyKeys is { Count: > 0 }
+            || (subscriber.Name is null && subscriber.NextEvent < _call.Events.Next) || HasDrops(subscriber);
+
+    private bool HasDrops(Subscriber subscriber) =>
+        subscriber.WantsDrops && (subscriber.NextDrop < _log.DataStart || subscriber.Drops?.Count > 0);
 
     /// <summary>
     /// Passes a filled batch to the subscriber, and records the delivery if the subscription is durable.
@@ -59,9 +68,7 @@ internal sealed partial class Subscribers
         if (subscriber.Redelivery?.IsReading == true) return false;
         var events = _call.Events;
         if (subscriber is { Topic: null, Name: null, DirtyKeys: null, ReplayEnd: null, Skipped: 0 }
-            && subscriber.Next == _log.Next
-            && subscriber.NextEvent == events.Next
-            && !(subscriber.WantsDrops && (subscriber.NextDrop < _log.DataStart || subscriber.Drops?.Count > 0)))
+            && subscriber.Next == _log.Next && subscriber.NextEvent == events.Next && !HasDrops(subscriber))
             return false;
         var start = into.Count;
         if (subscriber.Resumes) subscriber.BatchStart = DeliveredUpTo(subscriber);
@@ -82,7 +89,8 @@ internal sealed partial class Subscribers
             into.Add(new SubscriberDeliveryItem(null, new ValuesSpared(due.Conflated), false));
             due.Conflated = 0;
         }
-        for (var remaining = subscriber.RequestedCount; remaining > 0; remaining--)
+        var bytes = 0;
+        for (var remaining = subscriber.RequestedCount; remaining > 0 && bytes < MaxBatchBytes; remaining--)
         {
             var hasNotice = NextInOrder(subscriber, out var notice);
             // Report skipped messages before delivering the next message. Otherwise a durable subscriber could commit
@@ -95,6 +103,7 @@ internal sealed partial class Subscribers
                 continue;
             }
             if (notice.Message is not null) subscriber.OnDelivered(notice.Message);
+            bytes += notice.Message?.AccountedSize ?? 0;
             into.Add(notice);
         }
         if (subscriber.ReplayEnd is var (position, change) && subscriber.Next >= position

@@ -7,7 +7,8 @@ namespace FloodActors.Subscriptions;
 /// </content>
 internal sealed partial class Subscribers
 {
-    private long _overflowBytes;
+    /// <summary>The accounted size of all overflow queues.</summary>
+    public long OverflowBytes { get; private set; }
 
     /// <summary>Advances the subscribers past messages that are leaving the log.</summary>
     public void SkipTo(long floor)
@@ -68,11 +69,11 @@ internal sealed partial class Subscribers
         // With topic buffers, the topics of a pattern are not evicted in log order.
         (subscriber.Overflow ??= new PriorityQueue<FloodMessage, long>()).Enqueue(message, message.Position);
         subscriber.OverflowBytes += message.AccountedSize;
-        _overflowBytes += message.AccountedSize;
-        while (subscriber.BacklogBytes > MaxLag && subscriber.OverflowBytes > 0) SkipOldestOverflow(subscriber);
-        if (_overflowBytes <= MaxLag) return;
+        OverflowBytes += message.AccountedSize;
+        while (subscriber.BacklogBytes > _call.MaxLag && subscriber.OverflowBytes > 0) SkipOldestOverflow(subscriber);
+        if (OverflowBytes <= _call.MaxLag) return;
         // Cut the queues to equal shares. A quarter of the limit is left free, so that this scan is rare.
-        var share = MaxLag / 4 * 3 / _awake.Count(static one => one.OverflowBytes > 0);
+        var share = _call.MaxLag / 4 * 3 / _awake.Count(static one => one.OverflowBytes > 0);
         foreach (var holder in _awake)
             while (holder.OverflowBytes > share) SkipOldestOverflow(holder);
     }
@@ -87,7 +88,7 @@ internal sealed partial class Subscribers
     {
         var message = subscriber.Overflow!.Dequeue();
         subscriber.OverflowBytes -= message.AccountedSize;
-        _overflowBytes -= message.AccountedSize;
+        OverflowBytes -= message.AccountedSize;
         return message;
     }
 

@@ -77,7 +77,7 @@ internal sealed partial class Subscribers
         MarkReady(subscriber);
         Move(subscriber, _awake.Count - 1);
         _awake.RemoveAt(_awake.Count - 1);
-        _overflowBytes -= subscriber.OverflowBytes;
+        OverflowBytes -= subscriber.OverflowBytes;
         (subscriber.AwakeIndex, subscriber.BacklogBytes, subscriber.OverflowBytes) = (-1, 0, 0);
         subscriber.Overflow = null;
         if (--subscriber.Topic!.Awake == 0) subscriber.Topic.Backlog.Begin(_log.Next);

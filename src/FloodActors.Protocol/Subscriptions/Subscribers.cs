@@ -41,9 +41,6 @@ internal sealed partial class Subscribers
 
     public int Count { get; private set; }
 
-    /// <summary>The value of <c>max-lag</c>, in bytes.</summary>
-    public long MaxLag { get; init; }
-
     /// <summary>Called for every new message and keyed value, whatever its topic. It must not block or throw.</summary>
     public Action<FloodMessage>? Observer { get; set; }
 

@@ -129,6 +129,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             return;
         }
         _diagnostics.Start();
+        _node.State.Retention.JoinBudget(ProcessMemory.Budget, warning => _log.Warning("{Text}", warning));
         _validatorWatchdog = _shared.Validator?.StartWatchdog(Context.System.Scheduler);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, Tick.Interval);
         if (_shared.Callbacks is { } callbacks) Subscribe(new CallbackSink(callbacks));
@@ -139,6 +140,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
     protected override void PostStop()
     {
         FloodDiagnostics.Remove(_diagnostics);
+        _node.State.Retention.LeaveBudget();
         _validatorWatchdog?.Cancel();
         _timer.Dispose();
         _dials.EndAll();

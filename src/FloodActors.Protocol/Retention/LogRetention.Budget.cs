@@ -1,0 +1,87 @@
+namespace FloodActors.Retention;
+
+/// <content>
+/// Keeps the node within its share of the <see cref="MemoryBudget"/>. The catch-up window shrinks first, then
+/// <c>capacity-bytes</c> and <c>max-lag</c>, and finally <c>seen.max-count</c>. A limit that differs from its default
+/// is never lowered.
+/// </content>
+internal sealed partial class LogRetention
+{
+    // The node reports its usage after this much traffic or time, whichever comes first.
+    private const long ReportIntervalBytes = 512 << 10;
+    private const long ReportIntervalMs = 200;
+
+    private static readonly FloodSettings Defaults = new();
+
+    private MemoryBudget? _budget;
+    private Action<string>? _logWarning;
+    private bool _hasWarned;
+    private (long Bytes, long At) _nextReport;
+    private long _capacityBytes = settings.CapacityBytes;
+    private long _windowBytes = long.MaxValue;
+
+    /// <summary>True if the node must keep trimming although it is idle, because other nodes need memory.</summary>
+    public bool IsBudgetExceeded => _budget?.IsExceeded == true;
+
+    public void JoinBudget(MemoryBudget budget, Action<string> logWarning) =>
+        (_budget, _logWarning) = (budget, logWarning);
+
+    public void LeaveBudget()
+    {
+        _budget?.Remove(this);
+        _budget = null;
+    }
+
+    private void UpdateLimits()
+    {
+        if (_budget is null || (log.TotalBytes < _nextReport.Bytes && call.Now < _nextReport.At)) return;
+        _nextReport = (log.TotalBytes + ReportIntervalBytes, call.Now + ReportIntervalMs);
+        var isLagFixed = settings.MaxLag != Defaults.MaxLag;
+        var lagBytes = isLagFixed
+            ? log.RetainedBytes : Math.Max(LagBytes, log.BytesBetween(Window.FirstWaiting, log.DataStart));
+        var allowed = _budget.Report(this, new MemoryUsage(
+            seen.AllocatedBytes + log.DataBytes + lagBytes + subscribers.OverflowBytes, log.RetainedBytes - lagBytes));
+
+        var available = allowed.NeededBytes - seen.AllocatedBytes;
+        if (available < 0 && settings.SeenMaxCount == Defaults.SeenMaxCount && seen.StopGrowing() is { } count)
+        {
+            _logWarning?.Invoke(
+                $"Memory is short, so this node remembers {count} message ids instead of flood.seen.max-count = "
+                + $"{settings.SeenMaxCount}. Raise the memory limit of the process to avoid this.");
+        }
+        // With on-lag = wait, lowering a limit would skip messages that have already been accepted.
+        if (settings.OnLag != LagPolicy.Wait)
+        {
+            if (settings.Capacity == Defaults.Capacity && settings.CapacityBytes == Defaults.CapacityBytes)
+                _capacityBytes = Lower(settings.CapacityBytes, available / 3);
+            // The log and the subscribers' overflow queues can each hold max-lag.
+            if (!isLagFixed)
+                call.MaxLag = Lower(settings.MaxLag, (available - Math.Min(log.DataBytes, _capacityBytes)) / 2);
+        }
+        if (!isLagFixed) _windowBytes = Math.Min(call.MaxLag, lagBytes + allowed.WindowBytes);
+        WarnIfLimited(_budget);
+    }
+
+    private long Lower(long limit, long to) =>
+        Math.Min(limit, Math.Max(to, Math.Max(settings.MaxMessageSize, Defaults.MaxMessageSize)));
+
+    private void WarnIfLimited(MemoryBudget budget)
+    {
+        var isLimited = (_windowBytes < settings.MaxLag && log.RetainedBytes + ReportIntervalBytes > _windowBytes)
+            || (_capacityBytes < settings.CapacityBytes && log.DataBytes + ReportIntervalBytes > _capacityBytes);
+        if (!isLimited || _hasWarned) return;
+        _logWarning?.Invoke(
+            $"The floods of this process share {budget.TotalBytes >> 20} MiB of its memory limit, so this node keeps "
+            + "fewer messages than flood.max-lag and flood.capacity-bytes allow. Returning peers and slow subscribers "
+            + "may miss messages, with a notice. Raise the memory limit to avoid this.");
+        _hasWarned = true;
+    }
+
+    /// <summary>
+    /// Returns the position before which the budget leaves no room for the catch-up window. Own messages that wait for
+    /// a link count as a backlog instead.
+    /// </summary>
+    private long FirstWithinBudget() => log.RetainedBytes <= _windowBytes || _windowBytes >= settings.MaxLag
+        ? log.First
+        : Math.Min(log.OldestWithin(_windowBytes), Math.Max(Window.FirstWaiting, log.OldestWithin(call.MaxLag)));
+}
