@@ -16,12 +16,11 @@ namespace FloodActors.Deduplication;
 /// <para><b>Memory.</b> A slot of a full table takes 43 bytes. Slots are allocated on demand. With L as the peak number
 /// of messages in the log, the capacity is at most 1 + <c>maxCount</c> + L + max(L / 2, <c>maxCount</c> / 64). The
 /// spare capacity avoids frequent resizing.</para></remarks>
-internal sealed partial class ContentDeduplicator : SeenSet
+internal class ContentDeduplicator : SeenSet
 {
     private const int ClearedPerAdd = 2;
     private const int SpareCapacityDivisor = 64;
     private const long BytesPerSlot = 43;
-    private const long BytesPerReleasableId = 16;
 
     // An id is pinned while its message is in the log.
     private readonly ExpiringLruTable _ids;
@@ -37,22 +36,21 @@ internal sealed partial class ContentDeduplicator : SeenSet
     /// </param>
     /// <param name="maxAgeMs">How long to remember an id after its message has left the log, in ms. At least 1.</param>
     /// <param name="salt">A random hash seed that peers do not know. See <see cref="SaltedMessageIdHasher"/>.</param>
-    /// <param name="recentCount">How many of the newest messages with a nonce keep their ids.</param>
-    public ContentDeduplicator(int maxCount, long maxAgeMs, ulong salt, int recentCount = int.MaxValue)
+    public ContentDeduplicator(int maxCount, long maxAgeMs, ulong salt)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxCount);
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(maxAgeMs);
-        (_maxCount, _recentCount) = (maxCount, recentCount);
+        _maxCount = maxCount;
         _ids = new ExpiringLruTable(maxAgeMs, salt);
-        // A nonce is added when its message enters the log, but maxCount counts the messages that leave after it.
-        if (recentCount < maxCount) _nonces = new NonceIntervals(maxCount + (2L * recentCount), salt);
     }
+
+    protected ExpiringLruTable Ids => _ids;
 
     /// <inheritdoc/>
     public override int Count => _ids.Count;
 
     /// <inheritdoc/>
-    public override long AllocatedBytes => (Capacity * BytesPerSlot) + (_releasable.Capacity * BytesPerReleasableId);
+    public override long AllocatedBytes => Capacity * BytesPerSlot;
 
     /// <summary>The number of remembered ids whose messages are still in the log.</summary>
     public int InLog => _ids.Count - _ids.UnpinnedCount;

@@ -28,9 +28,12 @@ internal abstract class SeenSet
     public static SeenSet Create(FloodSettings settings, ulong incarnation, ulong salt, bool disableExpiry = false)
     {
         var age = disableExpiry ? long.MaxValue >> 1 : (long)settings.SeenMaxAge.TotalMilliseconds;
-        return settings.MessageId == MessageIdMode.Sequence
-            ? new SequenceDeduplicator(incarnation, settings.SeenMaxOrigins, settings.SeenMaxIntervals, age, salt)
-            : new ContentDeduplicator(settings.SeenMaxCount, age, salt, RecentCountOf(settings, disableExpiry));
+        if (settings.MessageId == MessageIdMode.Sequence)
+            return new SequenceDeduplicator(incarnation, settings.SeenMaxOrigins, settings.SeenMaxIntervals, age, salt);
+        var recentCount = RecentCountOf(settings, hasStore: disableExpiry);
+        return recentCount < settings.SeenMaxCount
+            ? new NonceDeduplicator(settings.SeenMaxCount, age, salt, recentCount)
+            : new ContentDeduplicator(settings.SeenMaxCount, age, salt);
     }
 
     /// <summary>Returns how many of the newest messages with a nonce must keep their ids.</summary>

@@ -1,4 +1,3 @@
-using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
@@ -77,12 +76,13 @@ internal sealed class PackedMessageQueue
     }
 
     // Chunks grow with the queue, so that a quiet node stays small. A chunk has room for at least 12 messages of the
-    // current length, which limits the unused space at its end.
+    // current length, which limits the unused space at its end. A new chunk is a quarter larger than necessary, so that
+    // it can still be reused if the queue grows a little.
     private void AddChunk(int messageLength)
     {
-        var size = (uint)Math.Clamp(Math.Max(_usedBytes / 64, 12 * messageLength), MinChunkBytes, MaxChunkBytes);
+        var size = (int)Math.Clamp(Math.Max(_usedBytes / 64, 12 * messageLength), MinChunkBytes, MaxChunkBytes);
         _chunks.Add(_spares.TryPop(out var spare) && spare.Bytes.Length >= size
-            ? spare : new Chunk((int)BitOperations.RoundUpToPowerOf2(size)));
+            ? spare : new Chunk(size * 5 / 4 / messageLength * messageLength));
     }
 
     /// <summary>The number of a message's chunk, and the message's offset in that chunk.</summary>

@@ -37,8 +37,8 @@ internal sealed partial class LogRetention
         if (_budget is null || (log.TotalBytes < _nextReport.Bytes && call.Now < _nextReport.At)) return;
         _nextReport = (log.TotalBytes + ReportIntervalBytes, call.Now + ReportIntervalMs);
         var isLagFixed = settings.MaxLag != Defaults.MaxLag;
-        var lagBytes = isLagFixed
-            ? log.RetainedBytes : Math.Max(LagBytes, log.BytesBetween(Window.FirstWaiting, log.DataStart));
+        var waitingBytes = log.BytesBetween(Math.Min(Window.FirstWaiting, subscribers.ReservedFrom), log.DataStart);
+        var lagBytes = isLagFixed ? log.RetainedBytes : Math.Max(LagBytes, waitingBytes);
         var allowed = _budget.Report(this, new MemoryUsage(
             seen.AllocatedBytes + log.DataBytes + lagBytes + subscribers.OverflowBytes, log.RetainedBytes - lagBytes));
 

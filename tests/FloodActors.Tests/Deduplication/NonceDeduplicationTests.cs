@@ -14,7 +14,7 @@ public sealed class NonceDeduplicationTests
     private static readonly FloodSettings Settings = new() { Capacity = 1, CatchUpWindow = TimeSpan.Zero };
     private static readonly TopicCodecAndKey Topic = TopicCodecAndKey.Of("orders", "text");
 
-    private FloodState _state = StateWith(new ContentDeduplicator(MaxCount, 3_600_000, salt: 1, RecentCount));
+    private FloodState _state = StateWith(new NonceDeduplicator(MaxCount, 3_600_000, salt: 1, RecentCount));
     private MonotonicAndWallTime _time = new(1000, 638_000_000_000_000_000);
 
     private Peer Peer => field ??= _state.Connect("peer", 2);
