@@ -72,7 +72,7 @@ internal static class FloodHealthChecks
         if ((settings.AloneAfter > TimeSpan.Zero || (settings.Seeds.Count > 0 && stats.Peers == 0)) && stats.IsCaughtUp)
             return HealthCheckResult.Healthy(
                 $"{Plural.Count(stats.Peers, "peer")}; no peers are required", Data(stats));
-        if (stats.Peers >= options.ReadyPeers)
+        if (stats.Peers >= options.ReadyPeers || IsolationSetup.IsIn(system))
             return stats.Peers == 0 || stats.IsCaughtUp
                 ? HealthCheckResult.Healthy(Plural.Count(stats.Peers, "peer"), Data(stats))
                 : HealthCheckResult.Degraded(

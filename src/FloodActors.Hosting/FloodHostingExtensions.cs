@@ -118,7 +118,7 @@ public static class FloodHostingExtensions
     /// <summary>
     /// Registers a <see cref="Flood"/> for dependency injection. Inject the default flood as <c>Flood</c> and its
     /// settings as <c>IOptions&lt;FloodSettings&gt;</c>. Inject a named flood as <c>[FromKeyedServices("NAME")]
-    /// Flood</c>.
+    /// Flood</c>. An <see cref="IFloodPublisher"/> is registered in the same way.
     /// </summary>
     /// <remarks>
     /// Call this after <c>AddAkka</c>. The actor system then stops after the web server, and after the subscribers have
@@ -130,7 +130,7 @@ public static class FloodHostingExtensions
         ArgumentNullException.ThrowIfNull(services);
         ActorSystemService.Decorate(services, stopsLast: false);
         services.AddOptions().TryAddSingleton<IOptionsFactory<FloodSettings>, EffectiveSettingsFactory>();
-        services.AddSingleton(new RequiredFlood(name));
+        services.AddSingleton(new RequiredFlood(name)).AddPublisher(name == Flood.DefaultName ? null : name);
         return name == Flood.DefaultName
             ? services.AddSingleton(FloodOf) : services.AddKeyedSingleton(name, (provider, _) => FloodOf(provider));
 
@@ -153,6 +153,18 @@ public static class FloodHostingExtensions
         this AkkaConfigurationBuilder builder, FloodHostingOptions options) =>
         builder.Add(options).WithActors((system, registry) =>
             registry.Register<TKey>(HostedFloodRegistry.GetOrStart(system, options.Name).Actor));
+
+    /// <summary>Registers the publisher of the flood with this service key, which is null for the default.</summary>
+    internal static IServiceCollection AddPublisher(this IServiceCollection services, string? key)
+    {
+        if (key is null)
+            services.TryAddSingleton<IFloodPublisher>(
+                provider => new FloodPublisher(provider.GetRequiredService<Flood>));
+        else
+            services.TryAddKeyedSingleton<IFloodPublisher>(
+                key, (provider, _) => new FloodPublisher(() => provider.GetRequiredKeyedService<Flood>(key)));
+        return services;
+    }
 
     /// <summary>Adds a flood to the actor system.</summary>
     /// <param name="builder">The builder.</param>
@@ -182,6 +194,9 @@ public static class FloodHostingExtensions
         setup.Add(options.Name, system =>
         {
             validate?.Invoke();
+            // An isolated flood has no discovery, and no admin socket that the CLI could mistake for a service's.
+            if (IsolationSetup.IsIn(system))
+                return Flood.Start(system, options.Callbacks, options.Configure, options.Name);
             var warnings = new ConfigurationWarnings(system, options);
             var flood = Start(system, options, warnings);
             warnings.CheckSection(flood.Settings);

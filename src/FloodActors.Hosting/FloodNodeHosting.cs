@@ -31,6 +31,7 @@ public static class FloodNodeHosting
     /// default true). With <c>Discovery:ServiceName</c>, the node finds its peers through Akka.Discovery. Each
     /// section <c>Instances:NAME</c> adds a named flood, which is injected as <c>[FromKeyedServices("NAME")] Flood</c>.
     /// It starts on first use, or with the host if the application also calls <c>AddFlood("NAME")</c>.
+    /// For tests, <c>Isolated</c> disables the address, peers, seeds and discovery, and makes the store temporary.
     /// </param>
     /// <param name="configure">
     /// Changes the default flood's options in code. <c>Configure&lt;FloodHostingOptions&gt;</c> and
@@ -71,6 +72,8 @@ public static class FloodNodeHosting
             NodeLogger.AddTo(akka, provider.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
             akka.AddHocon(node.ToHocon(), HoconAddMode.Prepend).Add<FloodKey>(options);
             configureAkka?.Invoke(akka);
+            // The loopback address of an isolated node also overrides an address that configureAkka has set.
+            if (node.IsIsolated) akka.AddSetup(new IsolationSetup()).AddHocon(node.ToHocon(), HoconAddMode.Prepend);
             AddNamedFloods(akka, provider, node);
         });
         ActorSystemService.Decorate(services, stopsLast: true);
@@ -78,7 +81,7 @@ public static class FloodNodeHosting
         {
             if (name == Flood.DefaultName) continue;
             foreach (var key in new[] { name, section.Key })
-                services.TryAddKeyedSingleton(key, (provider, _) =>
+                services.AddPublisher(key).TryAddKeyedSingleton(key, (provider, _) =>
                     HostedFloodRegistry.GetOrStart(provider.GetRequiredService<ActorSystem>(), name));
         }
         return services.AddFlood();

@@ -15,8 +15,10 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
     private const string PublicHostname = "PublicHostname";
     private const string PublicPort = "PublicPort";
     private const string Hardened = "Hardened";
+    private const string Isolated = "Isolated";
 
-    public static IReadOnlyCollection<string> Keys { get; } = [Hostname, Port, PublicHostname, PublicPort, Hardened];
+    public static IReadOnlyCollection<string> Keys { get; } =
+        [Hostname, Port, PublicHostname, PublicPort, Hardened, Isolated];
 
     /// <summary>The sections under <c>Instances</c>, by the names of their floods.</summary>
     public IReadOnlyDictionary<string, IConfigurationSection> Instances => section.GetSection("Instances").GetChildren()
@@ -25,21 +27,9 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
 
     public bool ListensOnDefaultAddress => Find(Hostname) is null;
 
-    public bool IsHardened
-    {
-        get
-        {
-            if (Find(Hardened) is not { } setting) return true;
-            try
-            {
-                return LenientHoconValues.Switch(setting.Value!);
-            }
-            catch (FormatException)
-            {
-                throw Invalid(setting, "is wrong: it must be true or false.");
-            }
-        }
-    }
+    public bool IsHardened => SwitchOf(Hardened) ?? true;
+
+    public bool IsIsolated => SwitchOf(Isolated) ?? false;
 
     /// <summary>True if a flood has a service name to look up. A named flood inherits the default flood's.</summary>
     /// <param name="instance">The section of a named flood; null for the default flood.</param>
@@ -90,11 +80,24 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
     private static IConfigurationSection? Latest(IConfiguration? parent, string key) => ConfigurationPrecedence.Latest(
         parent?.GetChildren().Where(child => ConfigurationToHoconConverter.IsKey(child, key)) ?? []);
 
-    private string? HostOf(string key) => Find(key) is not { } setting ? null
+    private bool? SwitchOf(string key)
+    {
+        if (Find(key) is not { } setting) return null;
+        try
+        {
+            return LenientHoconValues.Switch(setting.Value!);
+        }
+        catch (FormatException)
+        {
+            throw Invalid(setting, "is wrong: it must be true or false.");
+        }
+    }
+
+    private string? HostOf(string key) => IsIsolated || Find(key) is not { } setting ? null
         : NodeAddressSettings.ProblemWithHost(setting.Value!, Port) is { } problem ? throw Invalid(setting, problem)
         : setting.Value;
 
-    private ushort PortOf(string key) => Find(key) is not { } setting ? default
+    private ushort PortOf(string key) => IsIsolated || Find(key) is not { } setting ? default
         : ushort.TryParse(setting.Value, out var port) ? port
         : throw Invalid(setting, "is wrong: it must be a port from 0 to 65535.");
 

@@ -7,6 +7,7 @@ namespace FloodActors.Store.Tests;
 public sealed class StorePathWarningTests
 {
     [Theory]
+    [InlineData(":memory:", "Flood:Isolated")]
     [InlineData("file:/data/x.db", "not a URI")]
     [InlineData("Data Source=x.db", "not a connection string")]
     [InlineData("x.db # the store", "comment in an env file")]

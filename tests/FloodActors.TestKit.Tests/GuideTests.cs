@@ -80,7 +80,6 @@ public sealed partial class GuideTests : FloodActors.TestKit.Tests.LongTimeoutTe
         await using var network = await FloodNetwork.InOneSystemAsync(Sys, Topology.Ring(3), new FloodNetworkOptions
         {
             Stores = true,
-            Configure = settings => settings with { MessageId = MessageIdMode.Sequence },
         });
         await network.KillAsync(2);
         await network[0].Flood.Topic<string>("news").PublishAsync("while n2 is down");
@@ -142,9 +141,10 @@ public sealed partial class GuideTests : FloodActors.TestKit.Tests.LongTimeoutTe
     [Theory]
     [InlineData("guides/testing.md")]
     [InlineData("internals/simulator.md")]
-    public void Every_code_block_of_the_documentation_page_appears_in_this_test_file(string path)
+    public void Every_code_block_of_the_documentation_page_appears_in_this_file_or_a_sample(string path)
     {
-        var source = Squeezed(File.ReadAllText(ThisFile()));
+        var source = Squeezed(File.ReadAllText(ThisFile()) + File.ReadAllText(
+            Path.Combine(Path.GetDirectoryName(ThisFile())!, "../../samples/JobService.Tests/JobTests.cs")));
         var page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(ThisFile())!, "../../docs", path));
         var blocks = CodeBlock().Matches(page).Select(match => match.Groups[1].Value).ToList();
         Assert.NotEmpty(blocks);

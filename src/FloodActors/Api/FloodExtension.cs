@@ -89,6 +89,7 @@ public sealed class FloodExtension : IExtension
     {
         var settings = FloodSettingsReader.Read(_system.Settings.Config, name);
         if (configure is not null) settings = configure(settings);
+        if (IsolationSetup.IsIn(_system)) settings = IsolationSetup.Isolate(_system, name, settings);
         var actorName = name == Flood.DefaultName ? "flood" : $"flood-{name}";
         settings = DeprecatedSettings.RaiseMaxPeersIfNeeded(_system, name, settings);
         var shared = FloodSharedState.Create(settings, callbacks);

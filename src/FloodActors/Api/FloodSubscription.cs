@@ -36,6 +36,11 @@ public sealed class FloodSubscription : IAsyncDisposable
         : throw new InvalidOperationException(
             $"The subscription to '{Topic}' has no dead-letter queue: subscribe with a DurableName.");
 
+    /// <summary>True until every message has been handled or dead-lettered. Read it on the node's thread.</summary>
+    internal bool IsBusy => _sink is { IsClosed: false, State: { } state }
+        && (state.AwakeIndex >= 0 || _sink.FinishedMessages < state.DeliveredMessages
+            || !_sink.Batch.DeadLetterUpdates.IsEmpty);
+
     /// <summary>
     /// Stops delivery and waits for the handler call in progress. No call starts after this method is invoked. When it
     /// is invoked from the handler itself, it does not wait.

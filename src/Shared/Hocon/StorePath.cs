@@ -46,6 +46,7 @@ internal static class StorePath
                 ? "Write a plain path, not a URI"
             : compact.Contains("DataSource=", IgnoreCase) || compact.StartsWith("Filename=", IgnoreCase)
                 ? "Write a plain path, not a connection string"
+            : path.Equals(":memory:", IgnoreCase) ? "For a temporary store in a test, set Flood:Isolated to true"
             : path.Contains(" #", StringComparison.Ordinal) || path.Contains("\t#", StringComparison.Ordinal)
                 ? "If the text from # is a comment in an env file, move it to a line of its own"
             : null;

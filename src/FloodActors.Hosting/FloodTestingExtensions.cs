@@ -1,0 +1,50 @@
+using System.Diagnostics;
+using Akka.Actor;
+using FloodActors.Together.Groups;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FloodActors.Hosting;
+
+/// <summary>Lets a test wait for the message handlers of a running host.</summary>
+public static class FloodTestingExtensions
+{
+    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
+
+    /// <summary>
+    /// Waits until this node's handlers and consumer groups have finished every published message, including those
+    /// that the handlers publish in turn. A failing message is finished when it has no retry left. The call does not
+    /// wait for subscribed actors, enumerations or singleton tasks.
+    /// </summary>
+    /// <param name="services">The services of a host that has started.</param>
+    /// <param name="timeout">The longest wait; null for 30 seconds.</param>
+    /// <param name="flood">The name of the flood.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <exception cref="TimeoutException">Work remains. The message names the subscription or group.</exception>
+    public static async Task WhenFloodIdleAsync(
+        this IServiceProvider services, TimeSpan? timeout = null, string flood = Flood.DefaultName,
+        CancellationToken cancellation = default)
+    {
+        var hosted = HostedFloodRegistry.GetOrStart(services.GetRequiredService<ActorSystem>(), flood);
+        var (started, limit) = (Stopwatch.GetTimestamp(), timeout ?? DefaultTimeout);
+        long? idleAt = null;
+        while (true)
+        {
+            var (end, topic) = await hosted.Read(node =>
+                (node.State.Log.Next, hosted.HandlerSubscriptions.Keys.FirstOrDefault(one => one.IsBusy)?.Topic))
+                .WaitAsync(cancellation).ConfigureAwait(false);
+            var work = topic is not null ? $"a subscription to '{topic}' has unfinished messages"
+                : GroupRunner.FindBusy(hosted, end) is { } group ? $"the group '{group}' has unfinished messages"
+                : null;
+            // One idle check is not enough, because a handler may have published and finished during the check.
+            if (work is null && idleAt == end) return;
+            if ((work is not null || idleAt is not null) && limit != Timeout.InfiniteTimeSpan
+                && Stopwatch.GetElapsedTime(started) >= limit)
+                throw new TimeoutException(
+                    $"The flood '{flood}' is not idle after {limit}: {work ?? "messages keep arriving"}. Check the "
+                    + "log for a failing handler.");
+            idleAt = work is null ? end : null;
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+}

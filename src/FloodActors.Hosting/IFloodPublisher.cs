@@ -1,0 +1,33 @@
+using System.Diagnostics.CodeAnalysis;
+
+namespace FloodActors.Hosting;
+
+/// <summary>
+/// Publishes messages. Unlike <see cref="Flood"/>, this service can be replaced in a test, and resolving it starts no
+/// node, so design-time tools can create a <c>DbContext</c> that takes it. A named flood has a keyed service.
+/// </summary>
+public interface IFloodPublisher
+{
+    /// <inheritdoc cref="FloodTopic{T}.PublishAsync(T, PublishOptions?, CancellationToken)"/>
+    /// <param name="topic">The topic's name.</param>
+    /// <param name="value">The value.</param>
+    /// <param name="options">The headers, and the durability to wait for.</param>
+    /// <param name="cancellation">Cancels the wait. The message may still be published.</param>
+    /// <typeparam name="T">The type of the topic's values, which selects the registered or default codec.</typeparam>
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    Task<MessageId> PublishAsync<T>(
+        string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default);
+}
+
+/// <summary>Resolves its flood at the first publish.</summary>
+internal sealed class FloodPublisher(Func<Flood> resolve) : IFloodPublisher
+{
+    private Flood? _flood;
+
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    public Task<MessageId> PublishAsync<T>(
+        string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default) =>
+        (_flood ??= resolve()).Topic<T>(topic).PublishAsync(value, options, cancellation);
+}

@@ -1,0 +1,25 @@
+namespace FloodActors.Together.Groups;
+
+/// <content>Tells a waiting test whether the members have work left.</content>
+internal sealed partial class GroupRunner
+{
+    /// <summary>
+    /// Returns the id of a group whose member on this node is still starting, has not read the log up to
+    /// <paramref name="end"/>, or knows unfinished messages. Returns null if there is no such group.
+    /// </summary>
+    public static string? FindBusy(Flood flood, long end) => Running
+        .Where(entry => entry.Key.Flood.Equals(flood.Actor) && IfCreated(entry.Value)?.HasFinished(end) != true)
+        .Select(entry => entry.Key.Group).FirstOrDefault();
+
+    private bool HasFinished(long end)
+    {
+        lock (_gate)
+        {
+            if (_definition.IsSingleton) return true;
+            if (_member.Head >= end) return _member.Status is { Lag: 0, InFlight: 0 };
+        }
+        // Messages of other topics do not wake the reader.
+        _readSignal.Set();
+        return false;
+    }
+}
