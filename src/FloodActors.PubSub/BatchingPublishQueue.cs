@@ -16,7 +16,6 @@ internal sealed class BatchingPublishQueue(FloodTopic<SerializedBroadcast[]> top
     private static readonly TimeSpan PressureCheckInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock _gate = new();
-    private readonly BurstThrottle _throttle = new(topic.Flood);
     private readonly Queue<QueuedBroadcast> _waiting = new();
 
     // A larger broadcast is published alone, so that its rejection by flood.max-message-size drops no other.
@@ -83,7 +82,7 @@ internal sealed class BatchingPublishQueue(FloodTopic<SerializedBroadcast[]> top
             Interlocked.Add(ref _queuedBytes, -batch.Sum(entry => (long)entry.Size + OverheadBytes));
             foreach (var entry in batch) entry.OnCompleted(dropReason);
 
-            var paced = _throttle.OnPublishedAsync(batch.Sum(entry => (long)entry.Size));
+            var paced = topic.Flood.LinkPause;
             while (!paced.IsCompleted && MayWaitForPeers)
                 await paced.WaitAsync(PressureCheckInterval).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }

@@ -13,14 +13,12 @@ internal sealed class HubBackplane : IDisposable
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly long _id = Random.Shared.NextInt64();
     private readonly FloodTopic<BackplaneEnvelope> _topic;
-    private readonly BurstThrottle _throttle;
     private readonly ILogger _logger;
     private long _lastRequest;
 
     public HubBackplane(Flood flood, string topic, ILogger logger)
     {
         (_topic, _logger) = (flood.Topic(topic, new BackplaneEnvelopeCodec()), logger);
-        _throttle = new(flood);
         Requests = new(flood, topic);
         _ = RunAsync(flood);
     }
@@ -85,8 +83,7 @@ internal sealed class HubBackplane : IDisposable
     private async Task PublishPacedAsync(BackplaneEnvelope send, CancellationToken cancellation)
     {
         await PublishAsync(send, cancellation).ConfigureAwait(false);
-        await _throttle.OnPublishedAsync(send.Payloads.Sum(payload => (long)payload.Serialized.Length))
-            .WaitAsync(cancellation).ConfigureAwait(false);
+        await _topic.Flood.LinkPause.WaitAsync(cancellation).ConfigureAwait(false);
     }
 
     /// <summary>Answers the query for a connection id, or for the id of an invocation that awaits a result.</summary>

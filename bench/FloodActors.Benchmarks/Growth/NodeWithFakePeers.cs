@@ -117,6 +117,10 @@ internal sealed class NodeWithFakePeers : INodeDriver
     {
     }
 
+    void INodeDriver.Pause(PublisherKind publishers, long durationMs)
+    {
+    }
+
     void INodeDriver.WakeAt(long time)
     {
     }

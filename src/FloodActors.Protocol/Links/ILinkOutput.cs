@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Links;
@@ -78,6 +79,9 @@ internal sealed record LinkSetup(
     /// The random id that the dialling node chose for its end of the link. Set only at the accepting end.
     /// </summary>
     public ulong PeerSession { get; init; }
+
+    /// <summary>The number of frames that the peer has received. The link writes it, and the node polls it.</summary>
+    public StrongBox<long> ArrivedFrames { get; } = new();
 
     /// <summary>
     /// Returns how many messages have been dropped from the in-memory log and deleted from the store, for the

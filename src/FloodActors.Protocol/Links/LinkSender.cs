@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Links;
@@ -40,6 +41,7 @@ internal sealed class LinkSender
 
     private readonly LinkState _link;
     private readonly ILinkOutput _output;
+    private readonly StrongBox<long> _arrivedFrames;
     private readonly RecordWriter _writer;
     private readonly SendWindow _window;
     private readonly LossRecovery _recovery;
@@ -59,7 +61,7 @@ internal sealed class LinkSender
 
     public LinkSender(LinkState link, LinkSetup setup, ILinkOutput output)
     {
-        (_link, _output) = (link, output);
+        (_link, _output, _arrivedFrames) = (link, output, setup.ArrivedFrames);
         _writer = new RecordWriter(sequenceIds: setup.Hash is null);
         _window = new SendWindow(output.Reuse);
         _recovery = new LossRecovery(_window, setup.Settings, link.Send);
@@ -177,6 +179,7 @@ internal sealed class LinkSender
             return;
         }
         _recovery.OnArrived(acks.Received, reason, _link.Now);
+        _arrivedFrames.Value = _window.Arrived;
         _window.Free(acks.Freed, _link.Now);
         while (_unackedBatches.TryPeek(out var batch) && batch.Seq <= acks.Processed)
         {

@@ -7,7 +7,8 @@ namespace FloodActors.Nodes;
 /// Moves queued appends into the log or the key map. Log appends are subject to backpressure; keyed values are not.
 /// </summary>
 internal sealed class AppendProcessor(
-    NodeContext node, AppendQueue queue, RejectedAppendCounters rejectedAppends, StoreWriteScheduler writeScheduler)
+    NodeContext node, AppendQueue queue, RejectedAppendCounters rejectedAppends, StoreWriteScheduler writeScheduler,
+    FlowController flow)
 {
     private const int MaxConsecutivePasses = 16;
 
@@ -26,9 +27,6 @@ internal sealed class AppendProcessor(
 
     /// <summary>True while backpressure holds appends back.</summary>
     public bool AreHeld => _areHeld;
-
-    /// <inheritdoc cref="PublishPacer"/>
-    public PublishPacer Pacer => node.Pacer;
 
     /// <summary>The number of queued appends.</summary>
     public int Count => queue.Count;
@@ -59,7 +57,7 @@ internal sealed class AppendProcessor(
         var before = state.Log.Next + state.Counters.AppendedAgain;
         var (taken, bytes) = (0, 0L);
         // Check for timed-out slow consumers first, so that appends blocked only by them proceed in this call.
-        if (node.Settings.OnLag == LagPolicy.Wait) state.Retention.Backpressure.TrackProgress(_areHeld, _raise);
+        flow.CheckBlockingReaders(_areHeld);
         // While backpressure blocked appends, newly added requests were not loaded from the queue. Load twice now: once
         // for the blocked requests, and once for those added since.
         var wereHeld = _areHeld;
@@ -81,7 +79,7 @@ internal sealed class AppendProcessor(
                 else Process(request);
             }
         }
-        node.Pacer.OnAppended(taken, bytes, node.At.Now);
+        flow.OnAppended(taken, bytes);
         queue.Release();
         if (_areHeld && !wereHeld) node.Links.RequestAcks();
         var hasTaken = state.Log.Next + state.Counters.AppendedAgain > before;

@@ -52,6 +52,9 @@ internal interface INodeDriver
     /// </summary>
     void WakeAt(long time);
 
+    /// <summary>Holds publishers back for a time. Each call replaces their previous pause, and 0 ends it.</summary>
+    void Pause(PublisherKind publishers, long durationMs);
+
     /// <summary>
     /// Starts a store write, whose result is passed back to the node as a <see cref="StoreResponse"/>. At most one
     /// write is in flight.

@@ -8,7 +8,7 @@ namespace FloodActors.Nodes;
 /// Passes record batches received from peers to the node's replication state, and notifies each link when its batch has
 /// been processed.
 /// </summary>
-internal sealed class InboundBatchDispatcher(NodeContext node)
+internal sealed class InboundBatchDispatcher(NodeContext node, PauseRequests pauseRequests)
 {
     private readonly List<(Link Link, ReceivedBatch Batch)> _unconfirmed = [];
 
@@ -19,9 +19,9 @@ internal sealed class InboundBatchDispatcher(NodeContext node)
         {
             var before = state.Log.Next;
             if (peer.IsStream && node.Settings.Validator is not null) Stamp(batch);
-            node.Pacer.OnReceiving(batch, node.At.Now);
+            pauseRequests.OnReceiving(peer, batch);
             isProcessed = state.Receive(peer, batch, node.At);
-            node.Pacer.OnReceived(peer, before);
+            pauseRequests.OnReceived(peer, before);
             node.ReportReceivedFrom(before);
             // Check the flow-control window. The check is unnecessary if the batch had no control records and was
             // processed immediately.

@@ -48,7 +48,10 @@ internal sealed class LinkTable(
     public Link Dial(DialledAddress target)
     {
         var setup = NewSetup();
-        var link = new Link { Session = setup.Session, Target = target, Address = target.Address };
+        var link = new Link
+        {
+            Session = setup.Session, Target = target, Address = target.Address, ArrivedFrames = setup.ArrivedFrames,
+        };
         _all.Add(link);
         link.Driver = driver.Dial(link, setup, target.Address.Text);
         return link;
@@ -74,6 +77,7 @@ internal sealed class LinkTable(
             HelloSession = hello.Session,
             Node = hello.Node,
             HeardAt = now,
+            ArrivedFrames = setup.ArrivedFrames,
             Address = address,
             DroppedAnnounced = setup.Self.Dropped,
             DeletedAnnounced = setup.Self.Deleted,

@@ -48,13 +48,14 @@ internal sealed partial class Node
         _context = new NodeContext(setup.Settings, driver, setup.Address, setup.CreateNodeInfo(), State, Durability);
         State.Pending.IsLargeMessageArriving = () => Reassembly.Reserved > 0;
         WriteScheduler = new StoreWriteScheduler(_context, () => Dialer!.HasOtherNodes);
-        AppendProcessor = new AppendProcessor(_context, setup.Queue, setup.RejectedAppends, WriteScheduler);
+        Flow = new FlowController(_context);
+        AppendProcessor = new AppendProcessor(_context, setup.Queue, setup.RejectedAppends, WriteScheduler, Flow);
         Dialer = new Dialer(_context);
         State.Retention.Window.ExpectsPeers = () => Dialer.HasOtherNodes;
         PendingCalls = new PendingApiCalls(_context, Dialer);
         GracefulLeave = new GracefulLeave(_context, AppendProcessor, WriteScheduler, Dialer, PendingCalls);
         LinkLifecycle = new LinkLifecycle(_context, Dialer, PendingCalls, GracefulLeave);
-        Inbound = new InboundBatchDispatcher(_context);
+        Inbound = new InboundBatchDispatcher(_context, Flow.Requests);
         Outbound = new OutboundBatchDispatcher(_context, AppendProcessor);
         State.Deadlines.AddPolled(() => Dialer.IdleUntil);
         State.Deadlines.TickWhile(() => State.StoredLog.HasStore || _context.IsLeaving || AppendProcessor.AreHeld);
@@ -98,6 +99,7 @@ internal sealed partial class Node
     internal MonotonicAndWallTime At => _context.At;
 
     internal StoreWriteScheduler WriteScheduler { get; }
+    internal FlowController Flow { get; }
     internal AppendProcessor AppendProcessor { get; }
     internal Dialer Dialer { get; }
     internal PendingApiCalls PendingCalls { get; }
@@ -230,6 +232,7 @@ internal sealed partial class Node
         // The loop terminates, because each round consumes queued appends, and links and subscribers can request more
         // batches only in later calls.
         while (AppendProcessor.AreHeld && AppendProcessor.Process()) Outbound.DispatchAll();
+        Flow.Update(Outbound);
         if (IsPending(PendingWork.CompleteFlushes)) PendingCalls.CompleteFlushes();
         if (IsPending(PendingWork.Save)) WriteScheduler.Poll();
         if (IsPending(PendingWork.RescheduleTimer)) ScheduleWake();

@@ -36,8 +36,6 @@ internal sealed class NodeContext(
     public LinkTable Links { get; } = new(
         driver, settings, self, state, state.StoredLog.HasStore ? durability.Checkpoints : null);
 
-    public PublishPacer Pacer { get; } = new(settings, state);
-
     /// <summary>The time that the driver passed with the call that the node is currently processing.</summary>
     public MonotonicAndWallTime At { get; private set; }
 

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Peers;
@@ -51,6 +52,9 @@ internal readonly record struct LinkCloseReason(LinkEnd Cause, string Reason)
 internal class Link
 {
     private Peer? _peer;
+
+    /// <summary>The number of frames that the peer has received, which the link's driver keeps up to date.</summary>
+    public StrongBox<long> ArrivedFrames { get; init; } = new();
 
     /// <summary>
     /// The random id that this node chose for the link. The peer includes it in every message, so that messages from

@@ -1,4 +1,3 @@
-using System.Text;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Scheduling;
@@ -20,28 +19,15 @@ namespace FloodActors.Retention;
 /// </item>
 /// </list></summary>
 internal sealed class AppendBackpressure(
-    FloodSettings settings, FloodLog log, StoredLog storedLog, PeerList peers, Subscribers subscribers,
-    SharedNodeContext call)
+    FloodSettings settings, FloodLog log, StoredLog storedLog, PeerList peers, Subscribers subscribers)
 {
-    private const long CheckIntervalMs = 200;
-
-    /// <summary>
-    /// How long a slow peer or subscriber may block appends without progress before a warning is logged. The time
-    /// doubles for each further warning.
-    /// </summary>
-    private const long FirstWarningMs = 60_000;
-
-    private Dictionary<object, SlowReaderProgress> _behind = [];
-    private Dictionary<object, SlowReaderProgress> _before = [];
-    private long _checkedAt;
-
     /// <summary>
     /// How many bytes beyond the log's capacity are retained for a slow reader before it has to skip messages.
     /// </summary>
     public long RetentionBytes { get; private set; } = settings.MaxLag;
 
-    /// <summary>Logs a warning about a reader that has blocked appends for a long time.</summary>
-    public Action<string>? LogWarning { get; set; }
+    /// <summary>The readers that have exceeded <c>lag-timeout</c>. <c>FlowController</c> maintains the set.</summary>
+    public HashSet<object> TimedOut { get; } = [];
 
     /// <summary>
     /// True if an append of this accounted size, in bytes, must wait for a connected peer or a subscriber.
@@ -82,67 +68,7 @@ internal sealed class AppendBackpressure(
         return isServedFromStore ? Math.Max(taken, storedLog.Stored) : taken;
     }
 
-    /// <summary>
-    /// Tracks the progress of slow readers. Call this while appends are blocked, and for each later append.
-    /// </summary>
-    /// <param name="areHeld">Whether appends are blocked.</param>
-    /// <param name="raise">Receives an event for each reader that has just timed out.</param>
-    public void TrackProgress(bool areHeld, Action<FloodEvent> raise)
-    {
-        if ((!areHeld && _behind.Count == 0) || call.Now - _checkedAt < CheckIntervalMs) return;
-        _checkedAt = call.Now;
-        (_behind, _before) = (_before, _behind);
-        _behind.Clear();
-        foreach (var peer in peers.All)
-            if (peer.Connected) TrackProgress(peer, NeededBy(peer), (peer.Cursor.Acked, 0));
-        foreach (var (subscriber, needed) in subscribers.Needs) TrackProgress(subscriber, needed, subscriber.Progress);
-        if (!areHeld) return;
-        foreach (var (reader, state) in _behind)
-        {
-            if (state.HasTimedOut) continue;
-            var stalledMs = call.Now - state.Since;
-            if (settings.LagTimeoutMs > 0 && stalledMs >= settings.LagTimeoutMs)
-            {
-                state.HasTimedOut = true;
-                raise(new LaggardGivenUp((reader as Peer)?.Id, (reader as Subscriber)?.Name));
-            }
-            else if (stalledMs >= state.WarnAfterMs)
-            {
-                state.WarnAfterMs = 2 * stalledMs;
-                LogWarning?.Invoke(
-                    $"With on-lag = wait, appends are blocked, and {Describe(reader)} has made no progress for "
-                    + $"{stalledMs / 1000} s. Resume or end it, or set flood.lag-timeout to let it skip messages");
-            }
-        }
-    }
-
-    private static string Describe(object reader) => reader switch
-    {
-        Peer peer => $"the peer {peer.Id}",
-        Subscriber { Name: { } name } => $"the subscriber '{name}'",
-        Subscriber { Topic: { } topic } => $"a subscriber of the topic '{Encoding.UTF8.GetString(topic.Name)}'",
-        _ => "a subscriber of all topics",
-    };
-
     private long LagOfSubscribers => log.BytesBetween(Math.Max(log.First, subscribers.Slowest), log.DataStart);
 
-    private bool IsWaitedFor(object reader) => !(_behind.TryGetValue(reader, out var state) && state.HasTimedOut);
-
-    private void TrackProgress(object reader, long needed, (long, long) progress)
-    {
-        if (log.BytesBetween(needed, log.DataStart) <= settings.MaxLag / 2) return;
-        if (!_before.TryGetValue(reader, out var state)) state = new SlowReaderProgress();
-        if (state.Progress != progress)
-            (state.Progress, state.Since, state.WarnAfterMs) = (progress, call.Now, FirstWarningMs);
-        _behind.Add(reader, state);
-    }
-
-    /// <summary>A slow reader's position, and the time at which it last advanced.</summary>
-    private sealed class SlowReaderProgress
-    {
-        public (long, long)? Progress { get; set; }
-        public long Since { get; set; }
-        public long WarnAfterMs { get; set; }
-        public bool HasTimedOut { get; set; }
-    }
+    private bool IsWaitedFor(object reader) => !TimedOut.Contains(reader);
 }

@@ -179,7 +179,7 @@ internal sealed partial class LogRetention(
     }
 
     /// <summary>The backpressure state for <c>on-lag = wait</c>.</summary>
-    public AppendBackpressure Backpressure { get; } = new(settings, log, storedLog, peers, subscribers, call);
+    public AppendBackpressure Backpressure { get; } = new(settings, log, storedLog, peers, subscribers);
 
     public CatchUpWindow Window { get; } = new(settings, log, storedLog, unreplicated, call);
 

@@ -36,7 +36,7 @@ internal enum RecordType : byte
     /// <summary>
     /// PRUNE: asks the receiver to send only message ids (lazy push) for the listed publishing nodes, because their
     /// messages arrive over another link first. Each node is identified by its 8-byte incarnation (process id).
-    /// <para>An empty record asks the receiver to pace its publishers; see <c>PublishPacer</c>.</para>
+    /// <para>An empty record asks the receiver to pace its publishers; see <c>PauseRequests</c>.</para>
     /// </summary>
     Prune = 20,
 
@@ -123,6 +123,12 @@ internal enum RecordType : byte
     /// and 1 if the receiver should only announce that node's values or 0 if it should send them.
     /// </summary>
     ValueRoutes = 48,
+
+    /// <summary>
+    /// Asks the receiver to pace its publishers. The first byte is the number of links that the request may cross,
+    /// including this one; 0 withdraws the request. See <c>PauseRequests</c>.
+    /// </summary>
+    Pause = 60,
 
     /// <summary>A digest of the sender's key table, or a request for one. See <see cref="KeyDigestRecord"/>.</summary>
     KeyDigest = 49,

@@ -50,6 +50,9 @@ internal enum LinkFeatures : ulong
 
     /// <summary>The node compares digests of the key tables before it sends many keys.</summary>
     KeyDigests = 4096,
+
+    /// <summary>The node forwards and withdraws requests to pace publishers.</summary>
+    PauseRequests = 1 << 22,
 }
 
 /// <summary>
@@ -86,6 +89,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.Place or RecordType.Mark or RecordType.Sync or RecordType.Synced => Has(LinkFeatures.Disks),
         RecordType.Have => Has(LinkFeatures.KeyIds),
         RecordType.Addressed => Has(LinkFeatures.Addressed),
+        RecordType.Pause => Has(LinkFeatures.PauseRequests),
         RecordType.ValueRoutes => Has(LinkFeatures.ValueRoutes),
         RecordType.KeyDigest => Has(LinkFeatures.KeyDigests),
         RecordType.Unhandled => Has(LinkFeatures.Unhandled),

@@ -191,7 +191,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
                 RecordType.Prune or RecordType.Graft or RecordType.Sync or RecordType.Synced => sizeof(ulong),
                 RecordType.CaughtUp or RecordType.CatchUpRequest or RecordType.Progress => 1,
                 RecordType.Place => WireReplicationCheckpoint.Size,
-                RecordType.Addressed or RecordType.KeyDigest => 1,
+                RecordType.Addressed or RecordType.KeyDigest or RecordType.Pause => 1,
                 RecordType.ValueRoutes => LinkRecord.ValueRouteSize,
                 RecordType.Mark => WireReplicationCheckpoint.MarkSize,
                 _ => MessageId.Size,

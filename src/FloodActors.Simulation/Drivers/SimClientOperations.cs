@@ -27,6 +27,7 @@ internal sealed class SimClientOperations(SimWorld world)
             return;
         }
         if (append.IsByHandler && node.ReentrantSubscriber is { } reentrant) reentrant.Append(append);
+        else if (append.Publisher is not null) node.Publisher.Publish(append);
         else Append(append, AppendCallerKind.Other, then: null);
     }
 

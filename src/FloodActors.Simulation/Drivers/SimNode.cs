@@ -98,6 +98,8 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
 
     public AppendQueue Queue { get; }
 
+    public SimPublisher Publisher => field ??= new SimPublisher(this);
+
     public RejectedAppendCounters RejectedAppends { get; } = new();
 
     public SeededRandom Random { get; }
@@ -347,6 +349,8 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
     void INodeDriver.ReceivedKey(FloodMessage message) => World.Oracle.Keys.OnStored(this, message);
 
     void INodeDriver.Received(long from) => World.Oracle.Delivery.OnReceived(this, from);
+
+    void INodeDriver.Pause(PublisherKind publishers, long durationMs) => Publisher.Pause(publishers, durationMs);
 
     void INodeDriver.WakeAt(long time)
     {

@@ -65,6 +65,9 @@ public sealed record SimulatedAppend(TimeSpan At, int Node, int Size, int Conten
     /// </summary>
     internal bool IsByHandler { get; init; }
 
+    /// <summary>If set, the append waits for the node's pauses of this kind, and for earlier such appends.</summary>
+    internal Nodes.PublisherKind? Publisher { get; init; }
+
     /// <summary>
     /// Whether the caller awaits the append's result. If not, a rejected append is reported only by an event.
     /// </summary>

@@ -46,6 +46,9 @@ public sealed partial class FloodActor
 
     void INodeDriver.ReceivedKey(FloodMessage message) => _diagnostics.Delivered(message);
 
+    void INodeDriver.Pause(PublisherKind publishers, long durationMs) =>
+        (publishers == PublisherKind.Paced ? _shared.PacedGate : _shared.LinkBoundGate).CloseFor(durationMs);
+
     void INodeDriver.WakeAt(long time) => _timer.Set(time - Now.Now);
 
     void INodeDriver.Write(WriteBatch writeBatch) => _storeWorker!.Write(writeBatch);

@@ -83,9 +83,8 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             EventLogging.Log(_log, @event);
             if (@event is SubscriberMissed missed) _diagnostics?.CountLost(missed);
         };
-        _node.State.Subscribers.Durable.DeadLetters.LogWarning = _node.State.Retention.Backpressure.LogWarning =
+        _node.State.Subscribers.Durable.DeadLetters.LogWarning = _node.Flow.LogWarning =
             warning => _log.Warning("{Text}", warning);
-        _node.AppendProcessor.Pacer.Pause = ms => shared.PublishPause = Task.Delay(TimeSpan.FromMilliseconds(ms));
         _nodeStart = _node.State.Subscribers.Now;
         shared.Subscribers = _node.State.Subscribers;
         if (validator is not null) validator.Counters = _node.State.Counters;

@@ -11,8 +11,14 @@ public sealed partial class Flood
 {
     private readonly DurableAppendBatcher _durableAppends;
 
-    /// <inheritdoc cref="FloodSharedState.PublishPause"/>
-    internal Task PublishPause => _shared.PublishPause;
+    /// <summary>Completes when <see cref="FlowController"/> lets a publish complete.</summary>
+    internal Task PublishPause => _shared.PacedGate.Opened;
+
+    /// <summary>
+    /// Completes when no link is falling behind. An adapter awaits this after each publish, so that its bursts also
+    /// arrive whole over a link that is slower than a paced publisher.
+    /// </summary>
+    internal Task LinkPause => _shared.LinkBoundGate.Opened;
 
     /// <summary>Returns the point at which a subscription starts that is requested now.</summary>
     internal SubscriptionStartPoint CreateStartPoint()

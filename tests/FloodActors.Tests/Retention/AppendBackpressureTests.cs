@@ -110,7 +110,7 @@ public sealed class AppendBackpressureTests
     {
         _node = new NodeHarness(s => s with { Capacity = 1, MaxLag = 4096, OnLag = LagPolicy.Wait, ListenerBatch = 1 });
         var warnings = new List<string>();
-        _node.Node.State.Retention.Backpressure.LogWarning = warnings.Add;
+        _node.Node.Flow.LogWarning = warnings.Add;
         var subscriber = Subscribe();
         var held = FillUp();
         for (var seconds = 0; seconds < 300; seconds++) _node.Advance(TimeSpan.FromSeconds(1));

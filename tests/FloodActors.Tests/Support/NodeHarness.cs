@@ -12,6 +12,7 @@ namespace FloodActors.Tests;
 internal sealed class NodeHarness : INodeDriver
 {
     private readonly List<FakeRemotePeer> _peers = [];
+    private readonly Dictionary<PublisherKind, long> _pausedUntil = [];
     private long _now = 1000;
     private ulong _random = 1_000_000;
 
@@ -38,6 +39,9 @@ internal sealed class NodeHarness : INodeDriver
     public bool HasLeft { get; private set; }
 
     public MonotonicAndWallTime Time => new(_now, 638_000_000_000_000_000 + (_now * TimeSpan.TicksPerMillisecond));
+
+    /// <summary>The remaining time of a pause, in milliseconds.</summary>
+    public long PauseOf(PublisherKind publishers) => Math.Max(0, _pausedUntil.GetValueOrDefault(publishers) - _now);
 
     /// <summary>Advances time, ticks the node once and serves its peers.</summary>
     public void Advance(TimeSpan by)
@@ -111,6 +115,8 @@ internal sealed class NodeHarness : INodeDriver
     void INodeDriver.ReceivedKey(FloodMessage message)
     {
     }
+
+    void INodeDriver.Pause(PublisherKind publishers, long durationMs) => _pausedUntil[publishers] = _now + durationMs;
 
     void INodeDriver.WakeAt(long time)
     {

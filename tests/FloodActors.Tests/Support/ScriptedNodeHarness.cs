@@ -112,6 +112,10 @@ internal sealed class ScriptedNodeHarness : INodeDriver
     {
     }
 
+    void INodeDriver.Pause(PublisherKind publishers, long durationMs)
+    {
+    }
+
     void INodeDriver.WakeAt(long time)
     {
     }

@@ -1,0 +1,212 @@
+using System.Text;
+using FloodActors.Core;
+using FloodActors.Peers;
+using FloodActors.Subscriptions;
+
+namespace FloodActors.Nodes;
+
+/// <summary>The publishers to which a pause applies.</summary>
+internal enum PublisherKind
+{
+    /// <summary>Every caller of <c>PublishAsync</c>.</summary>
+    Paced,
+
+    /// <summary>An adapter that also waits for slow links, such as the SignalR backplane.</summary>
+    LinkBound,
+}
+
+/// <summary>
+/// Slows publishers for the readers, peers and subscribers, that are falling behind. Encoding a message is cheaper than
+/// decoding it, so a tight loop would otherwise outrun every handler. There are three policies:
+/// <list type="bullet">
+/// <item><c>PublishAsync</c> is paced by a token bucket, down to 10,000 messages or 12.5 MiB per second. Readers on
+/// other nodes count too, through <see cref="PauseRequests"/>.</item>
+/// <item>Adapters wait for a slow link without that floor.</item>
+/// <item>With <c>on-lag = wait</c>, appends wait for a reader until it exceeds <c>lag-timeout</c>.</item>
+/// </list>
+/// The first two delay only the caller, never the message. They ignore a reader that makes no progress, and their pause
+/// ends when the backlog does.
+/// </summary>
+internal sealed class FlowController
+{
+    /// <summary>A reader without progress for this long no longer slows <c>PublishAsync</c>.</summary>
+    internal const long PacingTimeoutMs = 500;
+
+    /// <summary>
+    /// How long a link may take to work off a backlog while adapters wait. With the default <c>max-lag</c>, this is
+    /// enough for a link of 5 Mbit/s.
+    /// </summary>
+    internal const long LinkTimeoutMs = 15_000;
+
+    /// <summary>The floor of the pacing, in accounted bytes per millisecond.</summary>
+    private const long BytesPerMs = (25 << 20) / 2000;
+
+    /// <summary>What a small message counts, because a reader's cost for it does not depend on its size.</summary>
+    private const long MinMessageBytes = BytesPerMs / 10;
+
+    /// <summary>The longest pause for small messages. Appends that are not paced must not add to it forever.</summary>
+    private const long MaxPauseMs = 100;
+
+    /// <summary>While a reader is behind, scans are spaced by one millisecond for this many readers.</summary>
+    private const int ReadersPerMs = 16;
+
+    private const long BlockingCheckIntervalMs = 200;
+
+    private readonly NodeContext _node;
+    private readonly FloodState _state;
+    private Dictionary<object, ReaderProgress> _readers = [];
+    private Dictionary<object, ReaderProgress> _previousReaders = [];
+    private long _scannedBytes; // the log's TotalBytes at the last scan
+    private long _nextScanAt;
+    private long _nextBlockingCheckAt;
+    private bool _isAnyBehind;
+    private bool _isPacingForReader;
+    private bool _mayAnyBlock;
+    private long _tokens; // in bytes; negative during a pause
+    private long _refilledAt;
+    private long _pacedUntil;
+    private long _linkBoundUntil;
+
+    public FlowController(NodeContext node)
+    {
+        (_node, _state) = (node, node.State);
+        Requests = new PauseRequests(_state);
+        _tokens = BucketBytes;
+        _state.Deadlines.TickWhile(() => _isAnyBehind || !Requests.IsIdle);
+    }
+
+    public PauseRequests Requests { get; }
+
+    /// <summary>Logs a warning about a reader that has blocked appends for a long time.</summary>
+    public Action<string>? LogWarning { get; set; }
+
+    private long MaxLag => _node.Settings.MaxLag;
+
+    private long Now => _node.At.Now;
+
+    /// <summary>The size of the token bucket. It lets a steady publisher ride out a brief backlog.</summary>
+    private long BucketBytes => Math.Max(MaxLag / 16, 20 * BytesPerMs);
+
+    /// <summary>Counts local appends, and pauses their callers if they exceed the floor while a reader lags.</summary>
+    public void OnAppended(int count, long bytes)
+    {
+        if (count == 0 || !Requests.MustPace) return;
+        _tokens = Math.Min(BucketBytes, _tokens + ((Now - _refilledAt) * BytesPerMs));
+        _refilledAt = Now;
+        // A caller can miss the start of a pause, and then pays for two large messages at once.
+        var maxDebt = (MaxPauseMs * BytesPerMs) + (2 * bytes / count);
+        _tokens = Math.Max(-maxDebt, _tokens - Math.Max(bytes, count * MinMessageBytes));
+        Pause(PublisherKind.Paced, ref _pacedUntil, Now - (_tokens / BytesPerMs));
+    }
+
+    /// <summary>Starts and ends pauses after the log or a reader has advanced, or time has passed.</summary>
+    /// <param name="outbound">Sends the withdrawal of a pause request.</param>
+    public void Update(OutboundBatchDispatcher outbound)
+    {
+        // Readers that keep up are examined only as the log grows, so a message's cost is independent of their number.
+        if (_state.Log.TotalBytes - _scannedBytes >= Math.Max(MaxLag / 64, PauseRequests.MinBytes)
+            || (_isAnyBehind && Now >= _nextScanAt))
+            Scan();
+        Requests.Update(_isPacingForReader, outbound);
+        if (Requests.MustPace || _tokens >= 0) return;
+        _tokens = 0;
+        Pause(PublisherKind.Paced, ref _pacedUntil, Now);
+    }
+
+    /// <summary>
+    /// With <c>on-lag = wait</c>, warns about the readers that block appends without progress, and gives up on them
+    /// after <c>lag-timeout</c>. Call this while appends are blocked, and for each later append.
+    /// </summary>
+    /// <param name="areHeld">Whether appends are blocked.</param>
+    public void CheckBlockingReaders(bool areHeld)
+    {
+        if (_node.Settings.OnLag != LagPolicy.Wait || !(areHeld || _mayAnyBlock) || Now < _nextBlockingCheckAt) return;
+        (_nextBlockingCheckAt, _mayAnyBlock) = (Now + BlockingCheckIntervalMs, false);
+        Scan();
+        var (log, timedOut) = (_state.Log, _state.Retention.Backpressure.TimedOut);
+        timedOut.IntersectWith(_readers.Keys);
+        foreach (var (reader, progress) in _readers)
+        {
+            if (log.BytesBetween(progress.Needed, log.DataStart) <= MaxLag / 2)
+            {
+                progress.BlockingSince = null;
+                timedOut.Remove(reader);
+                continue;
+            }
+            _mayAnyBlock = true;
+            var stalledMs = Now - Math.Max(progress.AdvancedAt, progress.BlockingSince ??= Now);
+            if (areHeld && !timedOut.Contains(reader)) OnBlocking(reader, progress, stalledMs);
+        }
+    }
+
+    private void OnBlocking(object reader, ReaderProgress progress, long stalledMs)
+    {
+        if (_node.Settings.LagTimeoutMs > 0 && stalledMs >= _node.Settings.LagTimeoutMs)
+        {
+            _state.Retention.Backpressure.TimedOut.Add(reader);
+            _node.Raise(new LaggardGivenUp((reader as Peer)?.Id, (reader as Subscriber)?.Name));
+        }
+        else if (stalledMs >= progress.WarnAfterMs)
+        {
+            progress.WarnAfterMs = 2 * stalledMs;
+            LogWarning?.Invoke(
+                $"With on-lag = wait, appends are blocked, and {Describe(reader)} has made no progress for "
+                + $"{stalledMs / 1000} s. Resume or end it, or set flood.lag-timeout to let it skip messages");
+        }
+    }
+
+    private static string Describe(object reader) => reader switch
+    {
+        Peer peer => $"the peer {peer.Id}",
+        Subscriber { Name: { } name } => $"the subscriber '{name}'",
+        Subscriber { Topic: { } topic } => $"a subscriber of the topic '{Encoding.UTF8.GetString(topic.Name)}'",
+        _ => "a subscriber of all topics",
+    };
+
+    /// <summary>Examines every connected peer and every subscriber with a backlog.</summary>
+    private void Scan()
+    {
+        (_readers, _previousReaders) = (_previousReaders, _readers);
+        (_isAnyBehind, _isPacingForReader) = (false, false);
+        var linkBoundUntil = Now;
+        foreach (var peer in _state.Peers)
+        {
+            if (!peer.Connected) continue;
+            var progress = Examine(peer, peer.Cursor.Sent, (peer.Cursor.Acked, 0), peer.Link?.ArrivedFrames.Value ?? 0);
+            progress.Needed = _state.Retention.Backpressure.NeededBy(peer);
+            if (Now - progress.BehindSince < LinkTimeoutMs)
+                linkBoundUntil = Math.Max(linkBoundUntil, progress.ActiveAt + ReaderProgress.StallTimeoutMs);
+        }
+        foreach (var (subscriber, needed) in _state.Subscribers.Needs)
+            Examine(subscriber, needed, subscriber.Progress, frames: 0).Needed = needed;
+        _previousReaders.Clear();
+        (_scannedBytes, _nextScanAt) = (_state.Log.TotalBytes, Now + (_readers.Count / ReadersPerMs));
+        Pause(PublisherKind.LinkBound, ref _linkBoundUntil, linkBoundUntil);
+    }
+
+    private ReaderProgress Examine(object reader, long position, (long, long) handled, long frames)
+    {
+        var log = _state.Log;
+        // A reader of messages that have left the log is catching up, and no pause helps it.
+        var lag = position < log.First ? long.MaxValue : log.BytesBetween(position, log.Next);
+        var progress = _readers[reader] = _previousReaders.GetValueOrDefault(reader)
+            ?? new ReaderProgress(initialLag: Math.Max(0, lag - (log.TotalBytes - _scannedBytes)));
+        progress.Update(lag, handled, frames, MaxLag, Now);
+        if (progress.BehindSince is null) return progress;
+        _isAnyBehind = true;
+        _isPacingForReader |= Now - progress.ActiveAt < PacingTimeoutMs && MayLoseMessages(reader);
+        return progress;
+    }
+
+    /// <summary>False if the store serves the reader once it is <c>max-lag</c> behind.</summary>
+    private bool MayLoseMessages(object reader) => !_state.StoredLog.HasStore
+        || (_state.Retention.HasUnstoredTopics && reader is not Subscriber { Name: not null });
+
+    /// <summary>Moves the end of a pause, and tells the driver if that changes anything.</summary>
+    private void Pause(PublisherKind publishers, ref long endsAt, long until)
+    {
+        until = Math.Max(until, Now);
+        if (until != Math.Max(endsAt, Now)) _node.Driver.Pause(publishers, until - Now);
+        endsAt = until;
+    }
+}

@@ -1,0 +1,94 @@
+using System.Runtime.InteropServices;
+using FloodActors.Core;
+using FloodActors.Peers;
+using FloodActors.Wire;
+
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// Carries the need for pacing from a slow reader's node to the publishers. A node asks each peer that sends it new
+/// messages to pause. The request is a lease, which the node renews while messages arrive and withdraws when its
+/// readers have recovered.
+/// <para>
+/// A request travels back only as many links as the messages have crossed. Each relay lowers that number, so forwarded
+/// requests cannot sustain each other in a cycle.
+/// </para>
+/// <para>An earlier release uses a PRUNE record without origins, which it neither forwards nor withdraws.</para>
+/// </summary>
+internal sealed class PauseRequests(FloodState state)
+{
+    /// <summary>The accounted bytes that a peer must send for each request. Less traffic is never paced.</summary>
+    public const long MinBytes = 16 * 1024;
+
+    internal const long LeaseMs = 500;
+
+    /// <summary>The interval between renewals, and the lease of an earlier release's request.</summary>
+    internal const long RenewalMs = 100;
+
+    private readonly Dictionary<Peer, (int Hops, long ExpiresAt)> _received = [];
+    private readonly Dictionary<Peer, (int Hops, long RenewAt, long Bytes)> _sent = [];
+    private int _reach; // how many links this node's requests may cross; 0 if it makes none
+
+    /// <summary>True if a reader on this node or another is falling behind.</summary>
+    public bool MustPace => _reach > 0 || _received.Count > 0;
+
+    public bool IsIdle => _received.Count + _sent.Count == 0;
+
+    /// <summary>Notes a peer's requests. Call this before the batch is processed, because it may be reused.</summary>
+    public void OnReceiving(Peer from, ReceivedBatch batch)
+    {
+        for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
+        {
+            if (batch.Entries[i] is { Type: RecordType.Pause, Body.Span: [var hops, ..] })
+                _received[from] = (hops, state.Call.Now + LeaseMs);
+            else if (batch.Entries[i] is { Type: RecordType.Prune, Body.IsEmpty: true })
+                _received[from] = (1, state.Call.Now + RenewalMs);
+        }
+    }
+
+    /// <summary>Asks a peer to pause if necessary, after its batch has extended the log from a position.</summary>
+    public void OnReceived(Peer from, long position)
+    {
+        var log = state.Log;
+        position = Math.Max(position, log.First);
+        if (_reach == 0 || from.IsStream || position == log.Next) return;
+        ref var sent = ref CollectionsMarshal.GetValueRefOrAddDefault(_sent, from, out _);
+        if ((sent.Bytes += log.BytesBetween(position, log.Next)) < MinBytes) return;
+        sent.Bytes = 0;
+        if (!from.Capabilities.Supports(RecordType.Pause))
+        {
+            from.Outbox.EnqueueControl(new LinkRecord(RecordType.Prune, null, default));
+            return;
+        }
+        var hops = 1;
+        for (; position < log.Next; position++) hops = Math.Clamp(log[position].Hops, hops, _reach);
+        if (hops <= sent.Hops && state.Call.Now < sent.RenewAt) return;
+        (sent.Hops, sent.RenewAt) = (hops, state.Call.Now + RenewalMs);
+        Request(from, hops);
+    }
+
+    /// <summary>Forgets the requests that have ended, and withdraws this node's if their cause is gone.</summary>
+    /// <param name="isReaderBehind">Whether one of this node's own readers needs pacing.</param>
+    /// <param name="outbound">Sends the withdrawals.</param>
+    public void Update(bool isReaderBehind, OutboundBatchDispatcher outbound)
+    {
+        _reach = isReaderBehind ? byte.MaxValue : 0;
+        if (IsIdle) return;
+        foreach (var (peer, (hops, expiresAt)) in _received)
+        {
+            if (hops == 0 || state.Call.Now >= expiresAt || !peer.Connected) _received.Remove(peer);
+            else _reach = Math.Max(_reach, hops - 1);
+        }
+        foreach (var (peer, sent) in _sent)
+        {
+            if (_reach >= Math.Max(1, sent.Hops) && peer.Connected) continue;
+            _sent.Remove(peer);
+            if (sent.Hops == 0 || !peer.Connected) continue;
+            Request(peer, hops: 0);
+            outbound.Dispatch(peer.Link!);
+        }
+    }
+
+    private static void Request(Peer peer, int hops) =>
+        peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Pause, null, new[] { (byte)hops }));
+}

@@ -1,0 +1,57 @@
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// What <see cref="FlowController"/> knows about one peer or subscriber. Times are milliseconds of the monotonic clock.
+/// <para>
+/// A reader falls behind when its lag has grown by an eighth of <c>max-lag</c>, and recovers at half of that. The lag
+/// with which it joined or returned from a stall does not count, so a reader that is catching up slows nobody. A reader
+/// at three quarters of <c>max-lag</c> cannot keep up even with a paced publisher, and is ignored.
+/// </para>
+/// </summary>
+/// <param name="initialLag">The lag with which the reader joined, in accounted bytes.</param>
+internal sealed class ReaderProgress(long initialLag)
+{
+    /// <summary>A reader without progress for this long is stalled. A live link acknowledges twice as often.</summary>
+    public const long StallTimeoutMs = 1000;
+
+    private const long FirstWarningMs = 60_000;
+
+    private long _toleratedLag = initialLag;
+    private (long, long)? _handled;
+    private long _frames;
+    private bool _wasIdle;
+
+    /// <summary>When the reader last finished a message or a batch.</summary>
+    public long AdvancedAt { get; private set; }
+
+    /// <summary>When the reader last advanced, received part of a batch, or had nothing to read.</summary>
+    public long ActiveAt { get; private set; }
+
+    /// <summary>When the reader began to fall behind; null if it keeps up or is ignored.</summary>
+    public long? BehindSince { get; private set; }
+
+    /// <summary>The oldest log position that the reader needs in memory.</summary>
+    public long Needed { get; set; }
+
+    /// <summary>With <c>on-lag = wait</c>, when the reader was first found to block appends; otherwise null.</summary>
+    public long? BlockingSince { get; set; }
+
+    /// <summary>How long the reader may block appends without progress before the next warning.</summary>
+    public long WarnAfterMs { get; set; }
+
+    /// <param name="lag">The accounted bytes between the reader and the end of the log.</param>
+    /// <param name="handled">A value that changes whenever the reader finishes a message or a batch.</param>
+    /// <param name="frames">The number of frames that a peer has received. One batch can take seconds.</param>
+    /// <param name="maxLag">The value of <c>max-lag</c>.</param>
+    /// <param name="now">The current time.</param>
+    public void Update(long lag, (long, long) handled, long frames, long maxLag, long now)
+    {
+        if (handled != _handled) (AdvancedAt, WarnAfterMs) = (now, FirstWarningMs);
+        if (handled != _handled || frames != _frames || _wasIdle) ActiveAt = now;
+        (_handled, _frames, _wasIdle) = (handled, frames, lag == 0);
+        var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= maxLag / 4 * 3;
+        _toleratedLag = Math.Min(maxLag / 2, isIgnored ? lag : Math.Min(lag, _toleratedLag));
+        var isBehind = !isIgnored && lag - _toleratedLag > maxLag / (BehindSince is null ? 8 : 16);
+        BehindSince = isBehind ? BehindSince ?? now : null;
+    }
+}

@@ -1,0 +1,31 @@
+using FloodActors.Nodes;
+
+namespace FloodActors.Simulation;
+
+/// <summary>A loop that awaits each publish. It appends one message per millisecond unless it is paused.</summary>
+internal sealed class SimPublisher(SimNode node)
+{
+    private readonly Queue<SimulatedAppend> _waiting = new();
+    private readonly Dictionary<PublisherKind, long> _pausedUntil = [];
+
+    /// <summary>The total time for which a message has waited for a pause to end.</summary>
+    public long PausedMs { get; private set; }
+
+    public void Pause(PublisherKind publishers, long durationMs) => _pausedUntil[publishers] = node.Now + durationMs;
+
+    public void Publish(SimulatedAppend append)
+    {
+        _waiting.Enqueue(append);
+        if (_waiting.Count == 1) node.World.Later(1000, Step);
+    }
+
+    private void Step()
+    {
+        if (node.Process.HasEnded) return;
+        if (IsPaused(PublisherKind.Paced) || IsPaused(_waiting.Peek().Publisher!.Value)) PausedMs++;
+        else node.World.Users.Append(_waiting.Dequeue(), AppendCallerKind.Other, then: null);
+        if (_waiting.Count > 0) node.World.Later(1000, Step);
+    }
+
+    private bool IsPaused(PublisherKind publishers) => node.Now < _pausedUntil.GetValueOrDefault(publishers);
+}

@@ -1,0 +1,25 @@
+namespace FloodActors.Actors;
+
+/// <summary>
+/// Holds publishers back while the node pauses them. The gate opens on its own timer, so a node that is blocked or has
+/// ended cannot keep it closed.
+/// </summary>
+internal sealed class PublisherGate
+{
+    private TaskCompletionSource? _opened;
+
+    /// <summary>Completes when the current pause ends. The task never fails.</summary>
+    public Task Opened => Volatile.Read(ref _opened)?.Task ?? Task.CompletedTask;
+
+    private Timer Timer => field ??= new Timer(_ => Open());
+
+    /// <summary>Replaces the current pause; 0 opens the gate. Only the node's actor calls this method.</summary>
+    public void CloseFor(long durationMs)
+    {
+        if (durationMs == 0) Open();
+        else _opened ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Timer.Change(durationMs == 0 ? Timeout.Infinite : durationMs, Timeout.Infinite);
+    }
+
+    private void Open() => Interlocked.Exchange(ref _opened, null)?.SetResult();
+}
