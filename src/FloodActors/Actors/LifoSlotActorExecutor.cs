@@ -71,10 +71,10 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
     }
 
     /// <summary>
-    /// Runs work that is likely to block on a new thread.
+    /// Runs work that is likely to block on one of the <see cref="DedicatedThreads"/>.
     /// <para>
     /// Blocking a pool thread could delay the whole process, because the pool adds threads slowly. Blocking a thread
-    /// that polls sockets would delay its connections. Starting a thread is cheap in comparison.
+    /// that polls sockets would delay its connections.
     /// </para>
     /// </summary>
     public static void ScheduleOnDedicatedThread(MessageDispatcher dispatcher, IRunnable run)
@@ -119,7 +119,7 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
     {
         if (s_useDedicatedThread)
         {
-            RunOnDedicatedThread(run);
+            if (!DedicatedThreads.TryRun(run)) ToPool(run, mayBlock: true);
             return;
         }
         if (s_batch is { } batch)
@@ -150,21 +150,6 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
     /// <summary>Runs work on the current thread, followed by the actors that the work wakes.</summary>
     internal static void RunHere(IRunnable run) =>
         (s_slots ??= StarvationMonitor.Watch(new PerThreadActorQueue())).Run(run);
-
-    private static void RunOnDedicatedThread(IRunnable run)
-    {
-        try
-        {
-            new Thread(static run => ((IRunnable)run!).Run()) { IsBackground = true, Name = "flood callback" }
-                .UnsafeStart(run);
-        }
-        catch (Exception e) when (e is ThreadStartException or OutOfMemoryException)
-        {
-            // Fall back to the thread pool if no thread can be started, for example because a container limits the
-            // number of threads.
-            ToPool(run, mayBlock: true);
-        }
-    }
 
     private static void ToPool(IRunnable? run, bool mayBlock)
     {

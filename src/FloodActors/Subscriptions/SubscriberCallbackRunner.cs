@@ -1,5 +1,4 @@
 using Akka.Dispatch;
-using FloodActors.Actors;
 
 namespace FloodActors.Subscriptions;
 
@@ -18,14 +17,9 @@ namespace FloodActors.Subscriptions;
 internal sealed class SubscriberCallbackRunner(SubscriberDeliverySink sink, MessageDispatcher dispatcher)
     : ISubscriberDriver, IRunnable
 {
-    /// <summary>
-    /// A batch that takes at least this long has probably blocked, so the next batch runs on a dedicated thread.
-    /// </summary>
-    internal const int BlockingThresholdMs = 10;
-
+    private readonly CallbackScheduler _scheduler = new(dispatcher);
     private long _latestChange; // the node's change counter, used to detect new messages or events
     private int _isIdle;
-    private volatile bool _tookLong;
 
     // No wake-up can be lost: the node writes _latestChange and then reads _isIdle, while the listener writes _isIdle
     // and then reads _latestChange.
@@ -43,9 +37,9 @@ internal sealed class SubscriberCallbackRunner(SubscriberDeliverySink sink, Mess
 
     void IRunnable.Run()
     {
-        var began = Environment.TickCount64;
+        var began = CallbackScheduler.Now;
         var unfinished = sink.Deliver();
-        _tookLong = Environment.TickCount64 - began >= BlockingThresholdMs;
+        _scheduler.OnRun(began, CallbackScheduler.Now);
         if (unfinished is { } call)
         {
             // An asynchronous handler is still running. Deliver the rest of the batch on the callbacks' dispatcher when
@@ -68,11 +62,7 @@ internal sealed class SubscriberCallbackRunner(SubscriberDeliverySink sink, Mess
 
     void IThreadPoolWorkItem.Execute() => ((IRunnable)this).Run();
 
-    private void Schedule()
-    {
-        if (_tookLong) LifoSlotActorExecutor.ScheduleOnDedicatedThread(dispatcher, this);
-        else dispatcher.Schedule(this);
-    }
+    private void Schedule() => _scheduler.Schedule(this);
 
     private bool TryClearIdle() => Interlocked.Exchange(ref _isIdle, 0) != 0;
 }

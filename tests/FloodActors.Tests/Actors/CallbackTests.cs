@@ -63,8 +63,8 @@ public sealed class CallbackTests
                 OnChange = _ =>
                 {
                     // Being slow is the input under test. The runner reads this clock too, so load has no effect.
-                    var slowFrom = Environment.TickCount64 + SubscriberCallbackRunner.BlockingThresholdMs;
-                    SpinWait.SpinUntil(() => Environment.TickCount64 >= slowFrom);
+                    var slowFrom = CallbackScheduler.Now + CallbackScheduler.BlockingThresholdMs;
+                    SpinWait.SpinUntil(() => CallbackScheduler.Now >= slowFrom);
                     isOnPool.Enqueue(Thread.CurrentThread.IsThreadPoolThread);
                 },
             });

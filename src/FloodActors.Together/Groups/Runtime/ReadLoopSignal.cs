@@ -10,21 +10,21 @@ namespace FloodActors.Together.Groups;
 /// thread and create a timer for each batch.
 /// </summary>
 /// <remarks>
-/// The waiter calls the application's codec and ordering key function. After a slow run, it therefore continues on the
-/// thread pool, so that it does not occupy a socket thread again.
+/// The waiter calls the application's codec and ordering key function. Those may block, so a
+/// <see cref="CallbackScheduler"/> chooses its thread.
 /// </remarks>
 internal sealed class ReadLoopSignal : IValueTaskSource, IRunnable, IDisposable
 {
     private readonly Lock _gate = new();
-    private readonly MessageDispatcher _dispatcher;
+    private readonly CallbackScheduler _scheduler;
     private readonly Timer _timer;
     private ManualResetValueTaskSourceCore<bool> _completion;
     private int _intervalMs;
     private bool _isSet;
     private bool _isAwaited;
-    private volatile bool _tookLong;
 
-    public ReadLoopSignal(MessageDispatcher dispatcher) => (_dispatcher, _timer) = (dispatcher, new Timer(_ => Set()));
+    public ReadLoopSignal(MessageDispatcher dispatcher) =>
+        (_scheduler, _timer) = (new CallbackScheduler(dispatcher), new Timer(_ => Set()));
 
     /// <summary>Ends the current wait, or else the next one. The waiter never runs inside this call.</summary>
     public void Set()
@@ -35,8 +35,7 @@ internal sealed class ReadLoopSignal : IValueTaskSource, IRunnable, IDisposable
             if (_isSet) return;
             _isAwaited = false;
         }
-        if (_tookLong) ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
-        else _dispatcher.Schedule(this);
+        _scheduler.Schedule(this);
     }
 
     /// <summary>
@@ -71,9 +70,9 @@ internal sealed class ReadLoopSignal : IValueTaskSource, IRunnable, IDisposable
 
     public void Run()
     {
-        var began = Environment.TickCount64;
+        var began = CallbackScheduler.Now;
         _completion.SetResult(true);
-        _tookLong = Environment.TickCount64 - began >= SubscriberCallbackRunner.BlockingThresholdMs;
+        _scheduler.OnRun(began, CallbackScheduler.Now);
     }
 
     void IThreadPoolWorkItem.Execute() => Run();
