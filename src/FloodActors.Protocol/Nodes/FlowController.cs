@@ -100,17 +100,18 @@ internal sealed class FlowController
     }
 
     /// <summary>Starts and ends pauses after the log or a reader has advanced, or time has passed.</summary>
-    /// <param name="outbound">Sends the withdrawal of a pause request.</param>
-    public void Update(OutboundBatchDispatcher outbound)
+    /// <returns>True if there are new control records for peers.</returns>
+    public bool Update()
     {
         // Readers that keep up are examined only as the log grows, so a message's cost is independent of their number.
         if (_state.Log.TotalBytes - _scannedBytes >= Math.Max(MaxLag / 64, PauseRequests.MinBytes)
             || (_isAnyBehind && Now >= _nextScanAt))
             Scan();
-        Requests.Update(_isPacingForReader, outbound);
-        if (Requests.MustPace || _tokens >= 0) return;
+        var hasRecords = Requests.Update(_isPacingForReader);
+        if (Requests.MustPace || _tokens >= 0) return hasRecords;
         _tokens = 0;
         Pause(PublisherKind.Paced, ref _pacedUntil, Now);
+        return hasRecords;
     }
 
     /// <summary>

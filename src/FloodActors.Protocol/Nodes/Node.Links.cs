@@ -78,8 +78,7 @@ internal sealed partial class Node
         Outbound.Dispatch(link);
         if (IsPending(PendingWork.Save)) WriteScheduler.Read();
         State.Retention.TrimAfter(peer, needed);
-        Flow.Update(Outbound);
-        if (AppendProcessor.AreHeld) RunPendingWork();
+        if (Flow.Update() || AppendProcessor.AreHeld) RunPendingWork();
         else if (IsPending(PendingWork.CompleteFlushes)) PendingCalls.CompleteFlushes();
         ContinueLeaving();
     }

@@ -229,10 +229,10 @@ internal sealed partial class Node
             trigger = OutboundDispatchCause.Any; // check all links, because peers may need a new CaughtUp record
         }
         Outbound.DispatchAll(trigger, by);
+        if (Flow.Update()) Outbound.DispatchAll();
         // The loop terminates, because each round consumes queued appends, and links and subscribers can request more
         // batches only in later calls.
         while (AppendProcessor.AreHeld && AppendProcessor.Process()) Outbound.DispatchAll();
-        Flow.Update(Outbound);
         if (IsPending(PendingWork.CompleteFlushes)) PendingCalls.CompleteFlushes();
         if (IsPending(PendingWork.Save)) WriteScheduler.Poll();
         if (IsPending(PendingWork.RescheduleTimer)) ScheduleWake();

@@ -69,24 +69,26 @@ internal sealed class PauseRequests(FloodState state)
 
     /// <summary>Forgets the requests that have ended, and withdraws this node's if their cause is gone.</summary>
     /// <param name="isReaderBehind">Whether one of this node's own readers needs pacing.</param>
-    /// <param name="outbound">Sends the withdrawals.</param>
-    public void Update(bool isReaderBehind, OutboundBatchDispatcher outbound)
+    /// <returns>True if a withdrawal was queued.</returns>
+    public bool Update(bool isReaderBehind)
     {
         _reach = isReaderBehind ? byte.MaxValue : 0;
-        if (IsIdle) return;
+        if (IsIdle) return false;
         foreach (var (peer, (hops, expiresAt)) in _received)
         {
             if (hops == 0 || state.Call.Now >= expiresAt || !peer.Connected) _received.Remove(peer);
             else _reach = Math.Max(_reach, hops - 1);
         }
+        var hasWithdrawn = false;
         foreach (var (peer, sent) in _sent)
         {
             if (_reach >= Math.Max(1, sent.Hops) && peer.Connected) continue;
             _sent.Remove(peer);
             if (sent.Hops == 0 || !peer.Connected) continue;
             Request(peer, hops: 0);
-            outbound.Dispatch(peer.Link!);
+            hasWithdrawn = true;
         }
+        return hasWithdrawn;
     }
 
     private static void Request(Peer peer, int hops) =>

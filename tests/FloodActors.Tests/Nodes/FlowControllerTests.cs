@@ -111,7 +111,7 @@ public sealed class FlowControllerTests
     [Fact]
     public void Node_asks_the_sender_to_pause_until_its_subscriber_is_ignored()
     {
-        var sender = _node.Link("sender", 2);
+        var sender = _node.Link("sender", 2, LinkFeatures.PauseRequests);
         AddStalledSubscriber();
         Receive(sender, mebibytes: 3, hops: 2);
         Assert.Empty(RequestsTo(sender));
@@ -121,11 +121,21 @@ public sealed class FlowControllerTests
         Assert.Equal([2, 0], RequestsTo(sender));
     }
 
+    [Fact]
+    public void Sender_of_an_earlier_release_is_asked_with_an_empty_prune()
+    {
+        var sender = _node.Link("sender", 2);
+        AddStalledSubscriber();
+        Receive(sender, mebibytes: 5, hops: 1);
+        Assert.Contains(new LinkRecord(RecordType.Prune, null, default), sender.Records);
+        Assert.Empty(RequestsTo(sender));
+    }
+
     [Theory]
     [InlineData(1, 5, new int[0]), InlineData(3, 5, new[] { 2, 0 }), InlineData(3, 1, new[] { 1, 0 })]
     public void Relay_forwards_a_request_with_fewer_hops_and_then_its_withdrawal(byte asked, int hops, int[] expected)
     {
-        var (sender, reader) = (_node.Link("sender", 2), _node.Link("reader", 3));
+        var (sender, reader) = (_node.Link("sender", 2, LinkFeatures.PauseRequests), _node.Link("reader", 3));
         reader.Receive(PauseRequest(asked));
         Receive(sender, mebibytes: 1, hops);
         reader.Receive(PauseRequest(0));

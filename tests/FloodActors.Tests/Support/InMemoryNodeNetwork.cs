@@ -128,6 +128,10 @@ internal sealed class InMemoryNodeNetwork(int seed)
         {
         }
 
+        public void Pause(PublisherKind publishers, long durationMs)
+        {
+        }
+
         public void WakeAt(long time)
         {
         }

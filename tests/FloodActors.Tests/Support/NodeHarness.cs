@@ -52,9 +52,12 @@ internal sealed class NodeHarness : INodeDriver
     }
 
     /// <summary>Establishes an inbound link.</summary>
-    public FakeRemotePeer Link(string name, ulong incarnation)
+    public FakeRemotePeer Link(string name, ulong incarnation, LinkFeatures features = LinkFeatures.None)
     {
-        var info = LinkSamples.Info(name, At(name).Text, incarnation, Settings);
+        var info = LinkSamples.Info(name, At(name).Text, incarnation, Settings) with
+        {
+            Capabilities = new(LinkMessage.Version, features),
+        };
         Node.OnHello(new Hello(incarnation, LinkMessage.Version, info), new FakeHandshakeSender(At(name).Text), Time);
         var peer = _peers[^1];
         Node.OnReady(peer.Link, info, Time);
