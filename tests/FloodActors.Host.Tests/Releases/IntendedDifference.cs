@@ -36,6 +36,7 @@ internal sealed record IntendedDifference(string[] Releases, string Probes, stri
         new([Main4, Main5], "json/resolver-subclass", """{"User":"ada"}""", "A resolver decides what is written."),
         new([Main4, Main5], "configuration/empty-.*/warns", "True", "An empty variable erases no value silently."),
         new([Main4, Main5], "configuration/quoted-topic/warns", "True", "A name in quotation marks matches no topic."),
+        new([Main4, Main5], "lifecycle/handles-start", "True", "A handler's position is taken when the node starts."),
         new([Main4, Main5], "rule/", "valid", "Topic rules accept the spellings of other settings."),
     ];
 
