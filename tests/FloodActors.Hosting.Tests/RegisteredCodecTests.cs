@@ -29,6 +29,9 @@ public sealed class RegisteredCodecTests
         var context = await received.Reader.ReadAsync().AsTask().WaitAsync(Eventually.DefaultTimeout);
         Assert.Equal(new Invoice(12, "Ada"), context.Value);
         Assert.Contains("\"total_cents\":12", Encoding.UTF8.GetString(context.Message.Body.Span));
+        await flood.Topic("invoices", FloodCodec.Json<Invoice>()).PublishAsync(new Invoice(13, "Bob"));
+        context = await received.Reader.ReadAsync().AsTask().WaitAsync(Eventually.DefaultTimeout);
+        Assert.Equal(new Invoice(13, "Bob"), context.Value);
         await using var map = await flood.MapAsync<Invoice>("latest");
         Assert.Same(codec, map.Topic.Codec);
         Assert.Same(codec, ConsumerGroupTopicFactory.Of<Invoice>(flood, "invoices").Codec);

@@ -1,7 +1,6 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using FloodActors.AspNetCore;
-using FloodActors.Sections;
 
 namespace FloodActors.Host.Http;
 

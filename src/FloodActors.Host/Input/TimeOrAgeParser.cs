@@ -1,5 +1,4 @@
 using System.Globalization;
-using FloodActors.Sections;
 
 namespace FloodActors.Host.Input;
 

@@ -89,7 +89,8 @@ public static class FloodHandlerHosting
         var registration = new HandlerRegistration(
             typeof(THandler), topic, flood, isDurable, (provider, node, cancellation) =>
             {
-                var source = provider.GetService<IFloodCodec<T>>() is { } codec
+                // Without a named codec, a topic also reads the default JSON. Other formats accept only their own.
+                var source = provider.GetService<IFloodCodec<T>>() is { Name: not "json" } codec
                     ? node.Topic(topic, codec) : node.Topic<T>(topic);
                 return start(
                     provider, source, context => HandleInScopeAsync<THandler, T>(provider, context), cancellation);

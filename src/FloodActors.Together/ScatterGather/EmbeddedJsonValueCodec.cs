@@ -68,13 +68,14 @@ internal sealed class EmbeddedJsonValueCodec<T>
         var problem = _problem;
         if (value is not null && _lossless is not null)
         {
+            flood.WarnIfAmbiguous(_lossless);
             try
             {
                 return EncodeWith(_lossless);
             }
             catch (NotSupportedException e)
             {
-                problem = e.Message; // The value is of a derived type with additional members.
+                problem = e.Message; // The type is supported, but this value would lose a member.
             }
         }
         if (problem is not null && Interlocked.Exchange(ref s_hasWarned, 1) == 0)

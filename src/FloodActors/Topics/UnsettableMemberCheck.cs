@@ -33,9 +33,7 @@ internal static class UnsettableMemberCheck
     {
         var message = new CopyingWriter(into);
         var sent = Record(codec, value, message);
-        // Only readers of the derived types can read a message with an abstract type and no discriminator.
-        if (sent.All(values => values.All(IsEmpty)) || codec.AmbiguousBaseType is { IsAbstract: true }) return;
-        var arrived = Record(codec, codec.Decode(message.Copy.WrittenMemory), new ArrayBufferWriter<byte>());
+        if (sent.All(values => values.All(IsEmpty)) || ReadBack(codec, message.Copy) is not { } arrived) return;
         foreach (var values in sent)
         {
             var copies = arrived[values.Key];
@@ -45,6 +43,24 @@ internal static class UnsettableMemberCheck
                 throw new NotSupportedException(
                     $"{values.Key.DeclaringType.Name}.{JsonRoundTripValidator.DescribeUnsettable(values.Key)}.");
         }
+    }
+
+    /// <summary>
+    /// Returns null if the codec cannot read its own message, as with a converter that only writes. Such a message is
+    /// meant for readers of another type, and a reader with this codec reports it as undecodable.
+    /// </summary>
+    private static ILookup<JsonPropertyInfo, object?>? ReadBack<T>(JsonCodec<T> codec, ArrayBufferWriter<byte> message)
+    {
+        T copy;
+        try
+        {
+            copy = codec.Decode(message.WrittenMemory);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return null;
+        }
+        return Record(codec, copy, new ArrayBufferWriter<byte>());
     }
 
     private static ILookup<JsonPropertyInfo, object?> Record<T>(JsonCodec<T> codec, T value, IBufferWriter<byte> into)

@@ -46,6 +46,10 @@ public sealed partial class JsonContractTests
         });
 
     [Fact]
+    public void Value_with_a_constant_member_is_written_even_if_only_another_type_can_read_it() => Assert.Contains(
+        "created", Encode(FloodCodec.Json<(Entity, Refund)>(), (new Entity(), new Voucher("a"))));
+
+    [Fact]
     public void Source_generated_codec_refuses_a_nested_derived_value()
     {
         var codec = FloodCodec.Json(Context.Default.Garage);
