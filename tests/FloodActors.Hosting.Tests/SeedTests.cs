@@ -1,4 +1,6 @@
 using System.Collections.Concurrent;
+using System.IO.Hashing;
+using System.Text;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -83,6 +85,20 @@ public sealed class SeedTests : IDisposable
         await Eventually.Holds(() => !_handled.IsEmpty, "the job has run");
         await StopAsync(0);
         Assert.Empty(_log.Warnings);
+    }
+
+    [Fact]
+    public async Task Learned_address_that_Akka_cannot_parse_does_not_keep_the_members_from_linking()
+    {
+        await StartAsync(0, Seeds);
+        var address = $"akka.tcp://not a %name?@127.0.0.1:{_seedPort}/system/flood";
+        var key = Convert.ToHexStringLower(XxHash128.Hash(Encoding.UTF8.GetBytes(address)));
+        await FloodOf(0).Topic<string>("$flood.members")
+            .AppendAsync(address, new AppendOptions { Key = key, Lifetime = TimeSpan.FromMinutes(3) }).OrThrow();
+        for (var i = 1; i < 3; i++) await StartAsync(i, Seeds);
+        await FloodOf(2).WhenConnectedAsync(2).WaitAsync(Eventually.DefaultTimeout);
+        await TestHostHelpers.WaitUntilReady(_hosts[1]!);
+        for (var i = 2; i >= 0; i--) await StopAsync(i);
     }
 
     [Fact]
