@@ -80,7 +80,7 @@ internal sealed class FlowController
     /// <summary>Logs a warning about a reader that has blocked appends for a long time.</summary>
     public Action<string>? LogWarning { get; set; }
 
-    private long MaxLag => _node.Settings.MaxLag;
+    private long MaxLag => _state.Call.MaxLag;
 
     private long Now => _node.At.Now;
 
