@@ -27,6 +27,9 @@ internal sealed class PackedMessageQueue
     {
         var payload = message.Encoded.Span;
         var header = message.Header.AsSpan();
+        // Padding is a large part of a small message, so keep only the number that it encodes.
+        var nonce = PayloadPadding.NumberOf(header, payload);
+        if (nonce is not null) payload = payload[..^PayloadPadding.Count];
         var length = Unsafe.SizeOf<Fields>() + header.Length + payload.Length;
         if (_chunks.Count == 0 || _chunks[^1].Used + length > _chunks[^1].Bytes.Length) AddChunk(length);
         var chunk = _chunks[^1];
@@ -35,8 +38,8 @@ internal sealed class PackedMessageQueue
 
         var bytes = chunk.Bytes.AsSpan(chunk.Used, length);
         MemoryMarshal.Write(bytes, new Fields(
-            message.ReceivedTicks, message.Number, message.PublishedAtMs, payload.Length, (ushort)header.Length,
-            (ushort)(chunk.Sources.Count - 1)));
+            message.ReceivedTicks, message.Number, message.PublishedAtMs, nonce ?? 0, payload.Length,
+            (ushort)header.Length, (ushort)(chunk.Sources.Count - 1), IsPadded: nonce is not null));
         header.CopyTo(bytes[Unsafe.SizeOf<Fields>()..]);
         payload.CopyTo(bytes[^payload.Length..]);
         chunk.Count++;
@@ -53,7 +56,9 @@ internal sealed class PackedMessageQueue
         var bytes = chunk.Bytes.AsSpan(location.Offset + Unsafe.SizeOf<Fields>());
         var header = bytes[..fields.HeaderLength];
         if (!header.SequenceEqual(_lastHeader)) _lastHeader = header.IsEmpty ? null : header.ToArray();
-        var payload = bytes.Slice(header.Length, fields.PayloadLength).ToArray();
+        var value = bytes.Slice(header.Length, fields.PayloadLength);
+        var payload = fields.IsPadded ? new byte[value.Length + PayloadPadding.Count] : value.ToArray();
+        if (fields.IsPadded) PayloadPadding.Write(value, (long)fields.Nonce, payload);
         return new FloodMessage(id, payload, chunk.Sources[fields.SourceIndex], position, fields.ReceivedTicks)
         {
             Header = _lastHeader, Number = fields.Number, PublishedAtMs = fields.PublishedAtMs,
@@ -88,10 +93,11 @@ internal sealed class PackedMessageQueue
     /// <summary>The number of a message's chunk, and the message's offset in that chunk.</summary>
     public readonly record struct Location(uint Chunk, int Offset);
 
-    /// <summary>The 32 bytes before a message's header and payload.</summary>
+    /// <summary>The bytes before a message's header and payload.</summary>
+    [StructLayout(LayoutKind.Sequential, Pack = 1)]
     private readonly record struct Fields(
-        long ReceivedTicks, long Number, long PublishedAtMs, int PayloadLength, ushort HeaderLength,
-        ushort SourceIndex);
+        long ReceivedTicks, long Number, long PublishedAtMs, ulong Nonce, int PayloadLength, ushort HeaderLength,
+        ushort SourceIndex, bool IsPadded);
 
     private sealed class Chunk(int size)
     {

@@ -72,11 +72,15 @@ public sealed class PackedMessageTests
         var isLarge = random.Next(200) == 0;
         var payload = new byte[isLarge ? PackedMessageQueue.MaxPayloadBytes + random.Next(2) : random.Next(300)];
         random.NextBytes(payload);
+        if (payload.Length >= PayloadPadding.Count && random.Next(2) == 0)
+            PayloadPadding.Write([], random.NextInt64() << 1, payload.AsSpan(^PayloadPadding.Count));
+        byte[]?[] headers =
+            [null, new byte[MessageHeader.MaxLength], MessageHeader.Create(default, null, PayloadPadding.Count)];
         return new FloodMessage(
             new MessageId(1, (ulong)position), PayloadKind.Bytes, payload, new Origin((ulong)random.Next(3), "a", ""),
             position, random.NextInt64(), "peer", random.Next(3), decoder: null)
         {
-            Header = random.Next(3) == 0 ? null : new byte[random.Next(2) == 0 ? 1 : MessageHeader.MaxLength],
+            Header = headers[random.Next(headers.Length)],
             Number = random.NextInt64(), PublishedAtMs = -random.NextInt64(), IsLate = random.Next(2) == 0,
         };
     }

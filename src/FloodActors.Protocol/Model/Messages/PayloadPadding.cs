@@ -45,7 +45,10 @@ internal static class PayloadPadding
         var number = 0UL;
         for (var bit = 0; bit < Count; bit += 16)
         {
-            var isTab = Vector128.Equals(Vector128.Create(body[^(Count - bit)..]), Vector128.Create((byte)'\t'));
+            var bytes = Vector128.Create(body[^(Count - bit)..]);
+            var isTab = Vector128.Equals(bytes, Vector128.Create((byte)'\t'));
+            var isSpace = Vector128.Equals(bytes, Vector128.Create((byte)' '));
+            if ((isTab | isSpace) != Vector128<byte>.AllBitsSet) return null;
             number |= (ulong)isTab.ExtractMostSignificantBits() << bit;
         }
         return number;
