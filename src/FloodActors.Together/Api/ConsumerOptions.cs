@@ -32,6 +32,13 @@ public sealed record ConsumerOptions<T>
     /// </summary>
     public int? MaxAttempts { get; init => field = OptionCheck.Positive(value); } = 10;
 
+    /// <summary>
+    /// Whether a message that has used up its attempts is tried once more after another message has succeeded, so that
+    /// an outage leaves no dead letters. Until then it is also tried at growing intervals. Such a retry comes after
+    /// later messages with the same ordering key. The default is false; set it on all members.
+    /// </summary>
+    public bool RetryDeadLettersAfterSuccess { get; init; }
+
     /// <summary>The delays between attempts. The default doubles from 100 ms to 30 s.</summary>
     public RetryBackoff Backoff { get; init => field = value ?? throw new ArgumentNullException(nameof(value)); } =
         new(); // not RetryBackoff.Default, because the configuration binder writes into the existing instance
@@ -73,6 +80,6 @@ public sealed record ConsumerOptions<T>
     {
         MaxConcurrency = MaxConcurrency, MaxAttempts = MaxAttempts, Backoff = Backoff,
         HandlerTimeoutMs = HandlerTimeout is { } timeout ? (long)Math.Ceiling(timeout.TotalMilliseconds) : null,
-        PauseAfterFailures = PauseAfterFailures,
+        PauseAfterFailures = PauseAfterFailures, RetriesDeadLettersAfterSuccess = RetryDeadLettersAfterSuccess,
     };
 }

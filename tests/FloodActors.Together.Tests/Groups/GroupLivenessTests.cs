@@ -43,7 +43,8 @@ public sealed class GroupLivenessTests
     [Fact]
     public void Window_stops_growing_at_its_limit_and_the_member_reports_it()
     {
-        var node = new GroupMemberTestHarness(Defaults, timeouts: new() { WindowSize = 10 });
+        var node = new GroupMemberTestHarness(
+            Defaults, timeouts: new() { WindowSize = 10, ReadAheadBytes = 500 * WorkItem.AccountedSize });
         for (var i = 0; i < 2_000; i++) node.Publish(keyHash: 1);
 
         Assert.Equal(500, node.Run(5_000).LoadedCount);

@@ -12,6 +12,7 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
 
     private readonly Queue<Action> _pending = new();
     private readonly List<LogEntry> _log = [];
+    private readonly Dictionary<MessageId, int> _copiedAttempts = [];
     private readonly GroupDefinition _definition;
     private ulong _lastNumber;
 
@@ -164,12 +165,16 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
         _pending.Enqueue(() => Member.OnCheckpointWritten(isAccepted: true));
     }
 
-    public void CopyDeadLetter(DeadLetterWriteRequest copy) =>
+    public void CopyDeadLetter(DeadLetterWriteRequest copy)
+    {
+        _copiedAttempts[copy.Id] = copy.Attempts;
         _pending.Enqueue(() => Member.OnDeadLetterCopied(copy.Id, 1));
+    }
 
     public void ReplicateDeadLetter(ReplicatedDeadLetter letter)
     {
-        if (HasRoomForDeadLetterValues) _pending.Enqueue(() => Member.OnDeadLetterValue(letter, "", 1, 1UL));
+        if (HasRoomForDeadLetterValues)
+            _pending.Enqueue(() => Member.OnDeadLetterValue(letter, "", _copiedAttempts[letter.Id], 1UL));
     }
 
     public void Start(MessageHandlerInvocation call)

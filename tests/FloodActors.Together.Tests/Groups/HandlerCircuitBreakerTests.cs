@@ -36,7 +36,7 @@ public sealed class HandlerCircuitBreakerTests
     public void A_success_resets_the_count_of_failed_messages()
     {
         FailNew(7);
-        _breaker.OnSuccess();
+        _breaker.OnSuccess(position: 0);
         FailNew(7);
         Assert.False(IsOnStandbyAfter(0));
     }
@@ -70,7 +70,7 @@ public sealed class HandlerCircuitBreakerTests
     public void Standby_doubles_up_to_sixteen_periods_until_a_call_succeeds()
     {
         foreach (var periods in (int[])[1, 2, 4, 8, 16, 16]) AssertStandbyLasts(periods);
-        _breaker.OnSuccess();
+        _breaker.OnSuccess(position: 0);
         AssertStandbyLasts(1);
 
         void AssertStandbyLasts(int periods)

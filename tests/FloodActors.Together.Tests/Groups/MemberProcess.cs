@@ -125,6 +125,7 @@ internal static class MemberProgram
     {
         ["share", .. var rest] => ShareProgram.RunAsync(rest),
         ["singleton", .. var rest] => HostedSingletonProgram.RunAsync(rest),
+        ["backlog", var folder] => JobQueueTests.ConsumeBacklogAsync(folder),
         _ => RunAsync(arguments),
     };
 

@@ -83,6 +83,14 @@ public enum Faults
     /// numbers, and some copies lose their number.
     /// </summary>
     ContentIds = 1 << 22,
+
+    /// <summary>A batch of messages fails for a long time, and healthy messages follow it.</summary>
+    BadBatch = 1 << 23,
+
+    /// <summary>
+    /// A configuration, not a fault: dead letters are retried after a success, and postponing spends no attempt.
+    /// </summary>
+    LenientRetries = 1 << 24,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.

@@ -35,7 +35,8 @@ internal sealed partial class GroupSimulation
             Faults.Kills | Faults.Partitions | Faults.Pauses | Faults.FatalMessage | Faults.MixedReleases
             | Faults.LostStores | Faults.SlowSync | Faults.Overflow | Faults.ScaleToZero | Faults.Starvation;
         if (!IsRepaired && !Has(Uncounted) && !_policy.DeadLettersOnlyAfterSuccess
-            && job.Calls.Count(
+            && !(job.WasDeadLettered && _policy.RetriesDeadLettersAfterSuccess)
+            && job.Calls.Where(SpendsAttempt).Count(
                 earlier => !earlier.Call.IsCancelled || earlier.Call.TimedOutAt is not null) >= _policy.MaxAttempts)
             Fail($"{call} exceeds MaxAttempts = {_policy.MaxAttempts}");
         if (!IsRepaired && !Has(Uncounted | Faults.SkewedClocks) && !_policy.DeadLettersOnlyAfterSuccess
@@ -139,6 +140,27 @@ internal sealed partial class GroupSimulation
             && Now - _partitionEndsAt > SettleMs
             && Members.All(process => Now - process.StableSince >= SettleMs))
             Fail($"a standstill is not reported: {DescribeMembers()}");
+    }
+
+    /// <summary>
+    /// While healthy messages arrive, every suspect must get its last attempt. Only a second failure, such as another
+    /// outage, can then have left a healthy message in the dead-letter queue.
+    /// </summary>
+    private void CheckOutageLeavesNoDeadLetters()
+    {
+        Extend(2_000 * _jobs.Values.Count(job => job.WasDeadLettered));
+        RunUntil(
+            () =>
+            {
+                Publish(Producer, 100 + _jobs.Count, SimHandlerBehavior.Normal);
+                return !Producer.Store.Values.Values.Any(
+                    one => one.Value.Body is SimDeadLetter { Replicated.IsSuspected: true });
+            },
+            "a suspect was not retried");
+        RunUntil(HasDrained, "the group did not drain");
+        if (Has(Faults.Kills | Faults.Partitions | Faults.Pauses)) return;
+        foreach (var job in _jobs.Values.Where(job => job is { Kind: SimHandlerBehavior.Normal, HasSucceeded: false }))
+            if (job.Calls.Count <= _policy.MaxAttempts) Fail($"{job} was not retried after the outage");
     }
 
     private void CheckNothingIsLost()

@@ -11,6 +11,7 @@ internal sealed partial class GroupSimulation
     private const long HotJobMs = 200;
 
     private static readonly IOException Failure = new("The handler failed.");
+    private static readonly RetryAfterException Postponement = new(TimeSpan.Zero) { CountsAsAttempt = false };
 
     private readonly List<SimHandlerCall> _running = [];
     private readonly List<SimHandlerCall> _rounds = [];
@@ -46,10 +47,14 @@ internal sealed partial class GroupSimulation
         if (!call.IgnoresCancellation) EndAfter(call, Random.Next(1, 50), HandlerCallOutcome.Failed);
     }
 
-    private static HandlerCallOutcome OutcomeOf(SimWorkMessage job, bool isFirst) => job.Kind switch
+    private bool SpendsAttempt(SimHandlerCall call) =>
+        call.Outcome != HandlerCallOutcome.Postponed || !Has(Faults.LenientRetries);
+
+    private HandlerCallOutcome OutcomeOf(SimWorkMessage job, bool isFirst) => job.Kind switch
     {
         SimHandlerBehavior.FailsOnce when isFirst => HandlerCallOutcome.Failed,
         SimHandlerBehavior.Postpones when isFirst => HandlerCallOutcome.Postponed,
+        SimHandlerBehavior.InBadBatch when Now < FaultPeriodMs + MaxWaitBehindBadBatchMs => HandlerCallOutcome.Failed,
         SimHandlerBehavior.Poison => HandlerCallOutcome.Failed,
         SimHandlerBehavior.Rejected => HandlerCallOutcome.Rejected,
         SimHandlerBehavior.Unreadable => HandlerCallOutcome.Unreadable,
@@ -80,7 +85,8 @@ internal sealed partial class GroupSimulation
         _lastActivityAt = Now;
         Trace?.Invoke($"{call.Process} ends {call.Job}: {outcome}");
         if (call.HasSucceeded) CheckCommit(call);
-        var result = new HandlerCallResult(outcome, call.HasSucceeded ? null : Failure, RetryAfterMs);
+        Exception error = SpendsAttempt(call) ? Failure : Postponement;
+        var result = new HandlerCallResult(outcome, call.HasSucceeded ? null : error, RetryAfterMs);
         call.Process.Enter(member => member.OnCallEnded(call.Call, result));
     });
 }

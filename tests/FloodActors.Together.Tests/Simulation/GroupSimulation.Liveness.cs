@@ -14,6 +14,9 @@ internal sealed partial class GroupSimulation
     /// <summary>The bound covers a handover, and the wait for replayed messages to end.</summary>
     private const long MaxReadyWaitMs = 4_000;
 
+    /// <summary>Healthy messages behind a bad batch finish within this time, although their owner pauses.</summary>
+    private const long MaxWaitBehindBadBatchMs = 30_000;
+
     private Dictionary<(SimWorkMessage Job, SimProcess Owner, ViewId View), long> _readySince = [];
     private long _disturbedUntil;
 
@@ -26,6 +29,21 @@ internal sealed partial class GroupSimulation
 
     private void Disturb(long durationMs) =>
         _disturbedUntil = Math.Max(_disturbedUntil, Now + durationMs + DisturbanceAllowanceMs);
+
+    private void PublishBadBatch()
+    {
+        for (var i = 60 * _consumers.Length; i > 0; i--) Publish(Producer, 1_000 + i, SimHandlerBehavior.InBadBatch);
+        var firstHealthy = _jobs.Count;
+        // Let the batch spread first. A job that a member appends again could otherwise land inside the batch.
+        foreach (var key in Enumerable.Range(2_000, 15))
+            After(2 * PropagationMs, () => Publish(Producer, key, SimHandlerBehavior.Normal));
+        Extend(MaxWaitBehindBadBatchMs);
+        After(MaxWaitBehindBadBatchMs, () =>
+        {
+            if (_jobs.Values.FirstOrDefault(job => job.Index >= firstHealthy && !job.HasSucceeded) is { } waiting)
+                Fail($"{waiting} still waits behind a bad batch: {DescribeMembers()}");
+        });
+    }
 
     private void CheckNoReadyJobWaits()
     {

@@ -43,7 +43,7 @@ internal sealed partial class GroupSimulation
         _policy = Has(Faults.Singleton) ? new DeliveryPolicy() : ChoosePolicy();
         _timeouts = new GroupTimeouts
         {
-            WindowSize = Random.Next(2) == 0 ? 12 : 20_000, CheckpointGraceMs = 8_000,
+            WindowSize = Random.Next(2) == 0 && !Has(Faults.BadBatch) ? 12 : 20_000, CheckpointGraceMs = 8_000,
             HandoverGraceMs = mutation == InjectedGroupDefect.NoHandoverGrace ? 0 : 1_000,
         };
     }
@@ -98,10 +98,12 @@ internal sealed partial class GroupSimulation
         for (var i = Has(Faults.HotKey) ? HotJobs : 0; i > 0; i--)
             After(2_000 + i, () => Publish(Producer, key: 99, SimHandlerBehavior.Hot));
         for (var i = Random.Next(1, 6); i > 0; i--) After(Random.NextInt64(3_000, FaultPeriodMs), InjectFault);
+        if (Has(Faults.BadBatch)) After(FaultPeriodMs, PublishBadBatch);
         if (Has(Faults.Retention)) After(1_000, ApplyRetention);
 
         RunUntil(() => Now > _lastFaultEndsAt, "the faults did not end");
         RunUntil(HasDrained, "the group did not drain");
+        if (Has(Faults.LenientRetries)) CheckOutageLeavesNoDeadLetters();
         CheckNothingIsLost();
         IsRepaired = true;
         foreach (var node in _nodes) node.IsBroken = false;
@@ -153,6 +155,9 @@ internal sealed partial class GroupSimulation
             HandlerTimeoutMs = Has(Faults.Hangs) ? HandlerTimeoutMs : Has(Faults.LongJobs) ? 4 * LongJobMs : null,
             Backoff = new RetryBackoff { Max = TimeSpan.FromSeconds(4) },
         };
+        if (Has(Faults.BadBatch)) return policy with { PauseAfterFailures = 6 };
+        if (Has(Faults.LenientRetries))
+            return policy with { MaxAttempts = Random.Next(1, 5), RetriesDeadLettersAfterSuccess = true };
         return Random.Next(4) switch
         {
             0 => policy with { PauseAfterFailures = 6 },

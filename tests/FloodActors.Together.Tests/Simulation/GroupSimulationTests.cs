@@ -42,6 +42,9 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Workloads | Faults.Deployments,
         Workloads | Faults.Deployments | Faults.Quorum,
         Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation,
+        Faults.BadBatch | Faults.Deployments,
+        Faults.LenientRetries | Faults.Outages | Faults.Deployments,
+        Faults.LenientRetries | Faults.Outages | Operations | Failures,
     ];
 
     [Theory]

@@ -15,6 +15,7 @@ internal enum SimHandlerBehavior
     Fatal,
     Long,
     Hot,
+    InBadBatch,
 }
 
 /// <summary>A message of the group's topic, with everything that has happened to it.</summary>

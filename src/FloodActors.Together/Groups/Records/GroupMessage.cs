@@ -96,7 +96,9 @@ internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessag
 /// <param name="Reason">Why the last attempt failed.</param>
 /// <param name="Attempts">The number of attempts. With 0, the record only declines the retry requests.</param>
 /// <param name="Requests">The retry requests that this record serves.</param>
-internal sealed record WorkDeadLettered(MessageId Id, string Reason, int Attempts, IReadOnlyList<MessageId> Requests)
+/// <param name="IsSuspected">Whether an outage may be the cause, so that the message is retried automatically.</param>
+internal sealed record WorkDeadLettered(
+    MessageId Id, string Reason, int Attempts, IReadOnlyList<MessageId> Requests, bool IsSuspected = false)
     : GroupMessage;
 
 /// <summary>Asks for dead-lettered messages to be delivered again.</summary>
@@ -110,7 +112,21 @@ internal sealed record RetryRequested(IReadOnlyList<RetryRequest> Requests) : Gr
 /// Whether an owner without the payload has forwarded the request. <paramref name="KeyHash"/> then names a partition of
 /// a member that has the payload.
 /// </param>
-internal readonly record struct RetryRequest(MessageId Id, MessageId Message, ulong KeyHash, bool IsForwarded = false);
+/// <param name="Trigger">What caused the request.</param>
+internal readonly record struct RetryRequest(
+    MessageId Id, MessageId Message, ulong KeyHash, bool IsForwarded = false, RetryTrigger Trigger = default);
+
+/// <summary>The cause of a <see cref="RetryRequest"/>. The numbers are part of the record format.</summary>
+internal enum RetryTrigger
+{
+    Operator = 0,
+
+    /// <summary>Another message has succeeded. If the dead letter fails again, it is a poison message.</summary>
+    Success = 1,
+
+    /// <summary>No message has succeeded for a while, so the dead letter tests whether the outage is over.</summary>
+    Timer = 2,
+}
 
 /// <summary>Shares the delivery attempt counts of messages, so that they survive a crash or a rebalance.</summary>
 internal sealed record AttemptsRecorded(IReadOnlyList<AttemptRecord> Attempts) : GroupMessage;

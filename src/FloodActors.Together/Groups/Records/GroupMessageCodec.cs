@@ -58,7 +58,8 @@ internal static class GroupMessageCodec
         {
             Require(dead.Attempts is >= 0 and <= MaxAttempts, "the attempt count is out of range");
             Set(new WorkDeadLettered(
-                new MessageId(dead.Origin, dead.Number), dead.Reason, dead.Attempts, Decode(dead.Requests)));
+                new MessageId(dead.Origin, dead.Number), dead.Reason, dead.Attempts, Decode(dead.Requests),
+                dead.IsSuspected));
         }
         if (record.Retries is { } retries) Set(new RetryRequested([.. retries.Select(one => Decode(one, record))]));
         if (record.Attempts is { } attempts) Set(new AttemptsRecorded([.. attempts.Select(Validate)]));
@@ -96,14 +97,17 @@ internal static class GroupMessageCodec
         WorkDeadLettered dead => envelope with
         {
             DeadLettered = new WorkDeadLetteredDto(
-                dead.Id.High, dead.Id.Low, dead.Reason, dead.Attempts, Encode(dead.Requests)),
+                dead.Id.High, dead.Id.Low, dead.Reason, dead.Attempts, Encode(dead.Requests))
+            {
+                IsSuspected = dead.IsSuspected,
+            },
         },
         RetryRequested retry => envelope with
         {
             Retries =
                 [.. retry.Requests.Select(one => new RetryRequestDto(one.Id.Low, one.Message.High, one.Message.Low)
             {
-                KeyHash = one.KeyHash, IsForwarded = one.IsForwarded ? true : null,
+                KeyHash = one.KeyHash, IsForwarded = one.IsForwarded ? true : null, Trigger = one.Trigger,
             })],
         },
         AttemptsRecorded recorded => envelope with { Attempts = recorded.Attempts },
@@ -166,7 +170,7 @@ internal static class GroupMessageCodec
         var message = new MessageId(request.Origin, request.Number);
         return new RetryRequest(
             new MessageId(record.Member, request.Request), message, request.KeyHash ?? PartitionSet.KeyHashOf(message),
-            request.IsForwarded == true);
+            request.IsForwarded == true, request.Trigger);
     }
 
     private static AttemptRecord Validate(AttemptRecord attempt)

@@ -103,7 +103,12 @@ internal sealed record WorkDeadLetteredDto(
     [property: JsonPropertyName("number")] ulong Number,
     [property: JsonPropertyName("reason")] string Reason,
     [property: JsonPropertyName("attempts")] int Attempts,
-    [property: JsonPropertyName("wishes")] IReadOnlyList<MessageIdsDto> Requests);
+    [property: JsonPropertyName("wishes")] IReadOnlyList<MessageIdsDto> Requests)
+{
+    /// <inheritdoc cref="WorkDeadLettered.IsSuspected"/>
+    [JsonPropertyName("isSuspected"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSuspected { get; init; }
+}
 
 /// <inheritdoc cref="RetryRequest"/>
 [method: JsonConstructor]
@@ -117,6 +122,9 @@ internal readonly record struct RetryRequestDto(
 
     [JsonPropertyName("isPassedOn")]
     public bool? IsForwarded { get; init; }
+
+    [JsonPropertyName("trigger"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public RetryTrigger Trigger { get; init; }
 }
 
 /// <inheritdoc cref="OverdueMessagesQuery"/>

@@ -106,6 +106,10 @@ internal sealed record DeadLetterDto(
     [JsonPropertyName("sequence")]
     public IReadOnlyList<ulong>? Sequence { get; init; }
 
+    /// <inheritdoc cref="WorkDeadLettered.IsSuspected"/>
+    [JsonPropertyName("isSuspected"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsSuspected { get; init; }
+
     [JsonIgnore]
     public MessageId Id => new(Origin, Number);
 

@@ -188,7 +188,7 @@ internal sealed class DeadLetterStore(
         var value = new DeadLetterDto(
             id.High, id.Low, reason, copy.Attempts, copy.Since, Flood.ExportMessage(copy.Message))
         {
-            Sequence = sequenceId == id ? null : [sequenceId.High, sequenceId.Low],
+            Sequence = sequenceId == id ? null : [sequenceId.High, sequenceId.Low], IsSuspected = letter.IsSuspected,
         };
         var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
         var size = (value.Message.Length * 4 / 3) + reason.Length + ValueOverhead;

@@ -287,7 +287,7 @@ internal sealed partial class GroupRunner : IGroupDriver
             // Block on reading the message instead of awaiting it. The handler then starts on this dedicated thread,
             // and an actor handler receives its messages in order.
             var message = _definition.IsSingleton ? null
-                : call.Payload as FloodMessage ?? _deadLetters.ReadAsync(call.Item).GetAwaiter().GetResult();
+                : call.Payload as FloodMessage ?? ReadPayloadAsync(call.Item).GetAwaiter().GetResult();
             result = message is null && !_definition.IsSingleton
                 ? new HandlerCallResult(HandlerCallOutcome.Missing)
                 : await InvokeAsync(message, call, cancellation).ConfigureAwait(false);
@@ -321,7 +321,8 @@ internal sealed partial class GroupRunner : IGroupDriver
         // The handler is the application's code, and may throw anything.
         catch (Exception e)
         {
-            span?.SetStatus(ActivityStatusCode.Error, e.Message);
+            if (e is not RetryAfterException { CountsAsAttempt: false })
+                span?.SetStatus(ActivityStatusCode.Error, e.Message);
             return e switch
             {
                 RetryAfterException retry =>

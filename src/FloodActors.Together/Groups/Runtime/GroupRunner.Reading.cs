@@ -193,31 +193,13 @@ internal sealed partial class GroupRunner
         return new PeerSyncSnapshot(isCaughtUp, [.. isSynced[true]], [.. isSynced[false]]);
     }
 
-    private async Task ReadBacklogAsync()
-    {
-        (long From, long Before, int MaxCount)? wanted;
-        lock (_gate) wanted = _member.BacklogRequest;
-        if (wanted is not var (from, next, maxCount)) return;
-        var (entries, bytes) = (new List<LogEntry>(), 0);
-        var range = new FloodRange { From = from, Before = next, Topic = _definition.Topic };
-        await foreach (var message in _flood.ReadAsync(range, _ended.Token).ConfigureAwait(false))
-        {
-            if (EntryOf(message) is not { Payload: not null } entry) continue;
-            entries.Add(entry);
-            if ((bytes += entry.Size) < MaxBatchBytes && entries.Count < maxCount) continue;
-            next = entry.Position + 1;
-            break;
-        }
-        Enter(member => member.OnBacklog(entries, next));
-    }
-
     private LogEntry EntryOf(FloodMessage message)
     {
         var isOfTopic = !_definition.IsSingleton && message.Topic == _definition.Topic;
         var isSkipped = isOfTopic && message.Appended < _handler.StartFrom;
         return new LogEntry(
             message.Position, message.Id, message.From, message.Received - message.Appended >= LateAfter,
-            isOfTopic && !isSkipped ? message : null, message.Body.Length)
+            isOfTopic && !isSkipped ? message : null, message.AccountedSize)
         {
             SequenceId = message.SequenceId(), IsSkipped = isSkipped,
             AgeMs = (long)((message.Received - message.Appended)?.TotalMilliseconds ?? 0),
@@ -297,7 +279,7 @@ internal sealed partial class GroupRunner
         else if (value.DeadLetter is { } dead && !_definition.IsSingleton)
         {
             var payload = DeadLetterStore.Import(_flood, dead);
-            var letter = new ReplicatedDeadLetter(dead.Id, dead.SequenceId);
+            var letter = new ReplicatedDeadLetter(dead.Id, dead.SequenceId, dead.IsSuspected);
             Enter(member => member.OnDeadLetterValue(letter, dead.Reason, dead.Attempts, payload));
         }
     }

@@ -15,6 +15,9 @@ internal sealed partial class GroupRunner
     /// <summary>The interval is well below the second by which a voter's wait exceeds a lease.</summary>
     private const int SupervisionIntervalMs = 250;
 
+    /// <summary>A member reads ahead with at most a tenth of the memory that the process may use.</summary>
+    private const int ReadAheadHeapDivisor = 10;
+
     /// <summary>
     /// The creation task of each node's member of each group. An entry reserves the group from the start of the
     /// creation. If the creation fails, its entry is removed first and its task is then cancelled.
@@ -93,7 +96,12 @@ internal sealed partial class GroupRunner
         CancellationToken cancellation, GroupTimeouts? timeouts = null)
     {
         cancellation.ThrowIfCancellationRequested();
-        timeouts ??= new GroupTimeouts { HeartbeatTimeoutMs = (long)flood.Settings.PeerTimeout.TotalMilliseconds };
+        timeouts ??= new GroupTimeouts
+        {
+            HeartbeatTimeoutMs = (long)flood.Settings.PeerTimeout.TotalMilliseconds,
+            ReadAheadBytes = Math.Min(
+                GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReadAheadHeapDivisor, GroupTimeouts.MaxReadAheadBytes),
+        };
         var key = (Flood: flood.Actor, Group: definition.Id);
         var creation = new TaskCompletionSource<GroupRunner>(TaskCreationOptions.RunContinuationsAsynchronously);
         while (!Running.TryAdd(key, creation.Task))

@@ -15,6 +15,9 @@ internal sealed record DeliveryPolicy
     /// </summary>
     public bool DeadLettersOnlyAfterSuccess { get; init; }
 
+    /// <inheritdoc cref="ConsumerOptions{T}.RetryDeadLettersAfterSuccess"/>
+    public bool RetriesDeadLettersAfterSuccess { get; init; }
+
     public RetryBackoff Backoff { get; init; } = RetryBackoff.Default;
 
     public long? HandlerTimeoutMs { get; init; }

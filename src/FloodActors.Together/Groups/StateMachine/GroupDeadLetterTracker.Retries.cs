@@ -18,14 +18,13 @@ internal sealed partial class GroupDeadLetterTracker
     /// Asks the partition owners to deliver dead-lettered messages again. A listed message that is still being retried
     /// skips its backoff instead.
     /// </summary>
-    public void RequestRetry(IEnumerable<MessageId> messages)
+    public void RequestRetry(IEnumerable<MessageId> messages, RetryTrigger trigger = RetryTrigger.Operator)
     {
         var requests = new List<RetryRequest>();
         foreach (var entry in InPublishOrder(messages.Where(_entries.ContainsKey).Select(id => _entries[id])))
         {
             var id = entry.Id;
-            if (entry.IsDead)
-                requests.Add(new RetryRequest(NewRequestId(), id, entry.KeyHash ?? PartitionSet.KeyHashOf(id)));
+            if (entry.IsDead) requests.Add(new RetryRequest(NewRequestId(), id, KeyHashOf(entry), Trigger: trigger));
             else if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);
         }
         foreach (var batch in requests.Chunk(GroupRecordBatcher.MaxBatch))
@@ -68,7 +67,9 @@ internal sealed partial class GroupDeadLetterTracker
                 if (!item.IsDeadLetterRetry || item.KeyHash == keyHash) continue;
                 context.Queues.Close(item);
             }
-            if (context.Finished.Contains(id))
+            // Several members may request an automatic retry. The first one that fails makes the others obsolete.
+            var isObsolete = isOwn && entry is { SuspectedAt: null } && AutomaticRetryOf(id) is not null;
+            if (isObsolete || context.Finished.Contains(id))
             {
                 foreach (var request in RequestsFor(id)) Serve(request, isReported: isOwn);
             }
@@ -134,6 +135,8 @@ internal sealed partial class GroupDeadLetterTracker
     /// <summary>Restores each publisher's order, because retries of one ordering key run in request order.</summary>
     private static IEnumerable<TrackedDeadLetter> InPublishOrder(IEnumerable<TrackedDeadLetter> entries) =>
         entries.OrderBy(entry => (entry.SequenceId.High, entry.SequenceId.Low, entry.Position));
+
+    private static ulong KeyHashOf(TrackedDeadLetter entry) => entry.KeyHash ?? PartitionSet.KeyHashOf(entry.Id);
 
     private MessageId NewRequestId() => new(context.Self.Id, ++_lastRequestNumber);
 

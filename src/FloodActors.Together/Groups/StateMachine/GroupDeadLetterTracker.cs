@@ -88,6 +88,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         var entry = GetOrAdd(record.Id);
         // Keep the original failure reason if this record only says that the partition's owner lacks the message.
         if (!entry.IsDead || record.Reason != OwnerLacksMessage) Describe(entry, record.Reason, record.Attempts);
+        entry.SuspectedAt = record.IsSuspected ? context.Now : null;
         entry.ReplicateAt = context.Now + (isOwn ? 0 : ReplicationTurnMs);
         if (isOwn) (entry.IsValueStale, entry.ReplicationAttempts) = (true, 0);
         MarkDead(entry);
@@ -117,6 +118,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
             return;
         }
         var entry = GetOrAdd(id);
+        // A value with fewer attempts may be older than the last record, so it cannot ask for another retry.
+        if (!entry.IsValueStale && attempts >= entry.Attempts)
+            entry.SuspectedAt = value.IsSuspected ? entry.SuspectedAt ?? context.Now : null;
         if (!entry.IsValueStale) Describe(entry, reason, attempts);
         if (entry.SequenceId == id) entry.SequenceId = value.SequenceId;
         entry.IsReplicated = true;
@@ -268,7 +272,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
             || (entry.IsReplicated && !entry.IsValueStale) || context.Now < entry.ReplicateAt) return;
         (entry.IsValueStale, entry.ReplicateAt) = (false, context.Now + ReplicationRetryMs);
         entry.ReplicationAttempts++;
-        context.Driver.ReplicateDeadLetter(new ReplicatedDeadLetter(entry.Id, entry.SequenceId));
+        context.Driver.ReplicateDeadLetter(new(entry.Id, entry.SequenceId, entry.SuspectedAt is not null));
     }
 
     private sealed class TrackedDeadLetter(MessageId id, long createdAt, long seenAtPosition)
@@ -290,6 +294,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         /// True if the message is dead-lettered. False if it is listed as failing but is still being retried.
         /// </summary>
         public bool IsDead { get; set; }
+
+        /// <summary>When this member learnt of the last failure; null unless it is retried automatically.</summary>
+        public long? SuspectedAt { get; set; }
 
         /// <summary>
         /// Whether the entry was restored from the local table, and it is not yet known whether its message is

@@ -119,6 +119,9 @@ internal sealed partial class GroupMemberStateMachine
     /// </summary>
     public void OnBacklog(IReadOnlyList<LogEntry> entries, long next) => _intake.OnBacklog(entries, next);
 
+    /// <inheritdoc cref="UnfinishedMessageLoader.OnPayloads"/>
+    public void OnPayloads(IReadOnlyList<LogEntry> entries) => _intake.OnPayloads(entries);
+
     public void OnPresence(PresenceSnapshot presence) => _directory.OnPresence(presence);
 
     public void OnHeartbeat(ulong member) => _directory.OnHeartbeat(member);

@@ -103,6 +103,9 @@ internal sealed partial class GroupMemberStateMachine
     public (long From, long Before, int MaxCount)? BacklogRequest =>
         _intake.BacklogRequest is { } from ? (from, _intake.Head, _intake.BacklogBatchSize) : null;
 
+    /// <summary>Whether the member would keep messages that the driver passes to <see cref="OnPayloads"/>.</summary>
+    public bool HasRoomForPayloads => _intake.HasRoomForPayloads;
+
     public GroupStatus Status => _status.Snapshot();
 
     /// <summary>The dead-lettered messages of which the node has a copy.</summary>
@@ -239,6 +242,7 @@ internal sealed partial class GroupMemberStateMachine
         _deadLetters.Tick(
             _intake.Pending == 0 && _intake.AdmittedUpTo >= _intake.Head ? long.MaxValue : _intake.AdmittedUpTo);
         if (View is not { } view || _coordinator.HasLeft) return;
+        if (_context.Policy.RetriesDeadLettersAfterSuccess) _deadLetters.RetrySuspects(_coordinator.Owned);
         _deadLetters.AdmitRetries(_intake.ConfirmedEnd, view, _isRunning);
         QueryOverdue(view);
     }

@@ -6,6 +6,8 @@ namespace FloodActors.Together.Groups;
 /// </summary>
 internal sealed record GroupTimeouts
 {
+    public const long MaxReadAheadBytes = 1_000_000 * WorkItem.AccountedSize;
+
     /// <summary>How long a rebalance is delayed, so that members that join or leave together cause only one.</summary>
     public long RebalanceDelayMs { get; init; } = 200;
 
@@ -79,6 +81,12 @@ internal sealed record GroupTimeouts
     /// The number of unfinished messages that a member holds in memory. The rest of a backlog stays in the store.
     /// </summary>
     public int WindowSize { get; init; } = 20_000;
+
+    /// <summary>
+    /// The memory for the window's entries, without payloads, while the member reads ahead. It does so if it has
+    /// nothing to run, because messages that wait for their ordering keys or for other members fill the window.
+    /// </summary>
+    public long ReadAheadBytes { get; init; } = MaxReadAheadBytes;
 
     /// <summary>
     /// The capacity of the dead-letter queue. When it is full, failing messages are retried instead of dead-lettered.

@@ -73,7 +73,7 @@ internal sealed class HandlerCallScheduler(
                 Release(item, retryAt);
                 continue;
             }
-            if (failures.IsPaused) failures.OnProbe(isRetry: item.RetryAt != 0);
+            if (failures.IsPaused) failures.OnProbe(item.IsRetry);
             needsFlush |= Begin(item, history, runsAlone);
         }
         if (!needsFlush) return;
@@ -168,7 +168,11 @@ internal sealed class HandlerCallScheduler(
     {
         var (first, retry) = (Queues.PeekFirstAttempt(), Queues.PeekRetry());
         if (!failures.IsPaused) return retry is null || first?.Position < retry.Position ? first : retry;
-        if (first is not null && failures.MayProbe(isRetry: false)) return first;
+        if (first is not null && failures.MayProbe(isRetry: false))
+        {
+            var target = failures.ProbePosition(first.Position, Queues.FirstAttempts.Max(item => item.Position));
+            return Queues.FirstAttempts.MinBy(item => Math.Abs(item.Position - target));
+        }
         return retry is not null && failures.MayProbe(isRetry: true) ? retry : null;
     }
 
@@ -220,6 +224,7 @@ internal sealed class HandlerCallScheduler(
 
     private void Release(WorkItem item, long? retryAt)
     {
+        item.IsRetry |= retryAt is not null && attempts.Find(item.Id) is not { Count: 0 };
         Queues.Release(item, retryAt);
         coordinator.OnCallEnded(item);
     }

@@ -14,12 +14,16 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     private const long FirstProbeIntervalMs = 250;
     private const long MaxFirstAttemptProbeIntervalMs = 1_000;
 
+    /// <summary>The multiples of the golden ratio, modulo 1, always fall into the largest gap that is left.</summary>
+    private const double ProbeStride = 0.618_033_988_75;
+
     private readonly HashSet<MessageId> _failing = [];
     private readonly HashSet<MessageId> _failingOnlyHere = [];
     private int _failuresOnlyHere;
     private long _firstFailureOnlyHereAt;
     private long _lastProbeAt;
     private int _probes;
+    private long? _resumedAtPosition; // of the message whose success ended the last pause, until the next probe
     private long _standbyUntil;
     private long _noStandbyBefore = long.MinValue;
     private int _stays;
@@ -36,8 +40,9 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
 
     public string LastReason { get; private set; } = "";
 
-    public void OnSuccess()
+    public void OnSuccess(long position)
     {
+        if (IsPaused) _resumedAtPosition = position;
         Successes++;
         OnIdle();
         ClearEvidence();
@@ -72,13 +77,25 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     public bool MayProbe(bool isRetry)
     {
         var policy = context.Policy;
+        if (!isRetry && _resumedAtPosition is not null) return true;
         if (policy.DeadLettersOnlyAfterSuccess) return isRetry || context.Now - _lastProbeAt >= FirstProbeIntervalMs;
         var limit = isRetry ? (long)policy.Backoff.Max.TotalMilliseconds : MaxFirstAttemptProbeIntervalMs;
         return context.Now - _lastProbeAt >= Math.Min(limit, FirstProbeIntervalMs << Math.Min(_probes, 20));
     }
 
+    /// <summary>
+    /// Returns the log position near which to try a new message while delivery is paused. A batch of bad messages looks
+    /// like an outage at the head of the queue, so half of the probes take the newest message and half spread out. If
+    /// the batch pauses delivery again, the first probe returns at once to the place where a message succeeded.
+    /// </summary>
+    /// <param name="oldest">The position of the oldest ready message.</param>
+    /// <param name="newest">The position of the newest ready message.</param>
+    public long ProbePosition(long oldest, long newest) =>
+        _resumedAtPosition ?? newest - (long)(_probes % 2 == 0 ? 0 : _probes / 2 * ProbeStride % 1 * (newest - oldest));
+
     public void OnProbe(bool isRetry)
     {
+        _resumedAtPosition = null;
         if (!isRetry || !context.Policy.DeadLettersOnlyAfterSuccess)
             (_lastProbeAt, _probes) = (context.Now, _probes + 1);
     }

@@ -86,7 +86,8 @@ internal sealed record DeadLetterWriteRequest(
 /// <summary>What a replicated dead letter holds in addition to the row in a node's dead-letter table.</summary>
 /// <param name="Id">The message.</param>
 /// <param name="SequenceId">The message's origin and number; equal to <paramref name="Id"/> if unknown.</param>
-internal readonly record struct ReplicatedDeadLetter(MessageId Id, MessageId SequenceId);
+/// <param name="IsSuspected">Whether an outage may be the cause, so that the message is retried automatically.</param>
+internal readonly record struct ReplicatedDeadLetter(MessageId Id, MessageId SequenceId, bool IsSuspected = false);
 
 /// <summary>A failure or health change in a consumer group, which the driver logs or counts in a metric.</summary>
 internal sealed record GroupDiagnosticEvent(GroupDiagnosticEventKind Kind, string Text, Exception? Error = null);

@@ -74,6 +74,8 @@ internal readonly record struct HandlerCallResult(
     HandlerCallOutcome Outcome, Exception? Error = null, long RetryAfterMs = 0)
 {
     public string Reason => Error?.Message ?? "";
+
+    public bool CountsAsAttempt => Error is not RetryAfterException { CountsAsAttempt: false };
 }
 
 internal enum HandlerCallOutcome

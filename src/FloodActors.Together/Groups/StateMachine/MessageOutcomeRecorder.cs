@@ -44,9 +44,9 @@ internal sealed class MessageOutcomeRecorder(
     }
 
     /// <summary>Dead-letters a message, and announces that to the other members.</summary>
-    public void DeadLetter(MessageId id, string reason, int attempts)
+    public void DeadLetter(MessageId id, string reason, int attempts, bool isSuspected = false)
     {
-        var record = new WorkDeadLettered(id, reason, attempts, deadLetters.RequestsFor(id));
+        var record = new WorkDeadLettered(id, reason, attempts, deadLetters.RequestsFor(id), isSuspected);
         context.Outbox.Send(record);
         OnDeadLettered(record, isOwn: true);
     }

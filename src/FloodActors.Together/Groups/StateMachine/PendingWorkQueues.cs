@@ -47,6 +47,10 @@ internal sealed class PendingWorkQueues
 
     public long? NextRetryAt => _delayed.TryPeek(out _, out var at) ? at : null;
 
+    /// <summary>The ready messages that have not failed on this member, in no particular order.</summary>
+    public IEnumerable<WorkItem> FirstAttempts => _firstAttempts.UnorderedItems.Select(entry => entry.Element)
+        .Where(item => IsReady(item) && !IsOtherListRunning(item));
+
     public int InFlightIn(int partition) => _inFlight[partition];
 
     public WorkItem? Find(MessageId id) => _open.GetValueOrDefault(id);
@@ -56,7 +60,6 @@ internal sealed class PendingWorkQueues
         _open.Add(item.Id, item);
         if (_counts[item.Partition]++ == 0) WithWork = WithWork.With(item.Partition);
         if (item.IsUnreadable) UnreadableCount++;
-        PayloadBytes += item.PayloadSize;
         // A message without an ordering key has a hash that is derived from its id, and needs no list. Dead-letter
         // retries of one message share that hash, so they do.
         item.IsOrdered = item.IsDeadLetterRetry || item.KeyHash != PartitionSet.KeyHashOf(item.Id);
@@ -67,6 +70,12 @@ internal sealed class PendingWorkQueues
             (item.Previous, last) = (last, item);
         }
         Offer(item);
+    }
+
+    public void KeepPayload(WorkItem item, in LogEntry entry)
+    {
+        (item.Payload, item.PayloadSize) = (entry.Payload, entry.Size);
+        PayloadBytes += entry.Size;
     }
 
     /// <summary>Removes a message. If it is in flight here, it blocks its ordering key until the call ends.</summary>
@@ -135,6 +144,8 @@ internal sealed class PendingWorkQueues
         // queued again later.
         Peek(_firstAttempts);
         Peek(_retries);
+        // A probe of the circuit breaker need not be the first in its queue.
+        if (item.IsOffered) item.IsOffered = !_firstAttempts.Remove(item, out _, out _);
     }
 
     /// <summary>
@@ -209,7 +220,7 @@ internal sealed class PendingWorkQueues
     {
         if (item.IsOffered || !IsReady(item)) return;
         item.IsOffered = true;
-        (item.RetryAt == 0 ? _firstAttempts : _retries).Enqueue(item, item.Position);
+        (item.IsRetry ? _retries : _firstAttempts).Enqueue(item, item.Position);
     }
 
     private WorkItem? Peek(PriorityQueue<WorkItem, long> ready)

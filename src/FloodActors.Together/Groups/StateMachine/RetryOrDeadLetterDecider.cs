@@ -47,7 +47,8 @@ internal sealed class RetryOrDeadLetterDecider(
         var reason = history.WasInterrupted
             ? "The process died while it was handling this message."
             : history.Reason ?? "The attempts failed on another member; see its log.";
-        if (!TryDeadLetter(item, reason, history.Count, error: null)) retryAt = context.Now + StoreRetryMs;
+        if (!TryDeadLetter(item, reason, history.Count, error: null, mayBeOutage: !history.WasInterrupted))
+            retryAt = context.Now + StoreRetryMs;
         return true;
     }
 
@@ -65,11 +66,12 @@ internal sealed class RetryOrDeadLetterDecider(
     public long? Judge(MessageHandlerInvocation call, HandlerCallResult result)
     {
         var item = call.Item;
-        if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(item);
+        if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
         if (item.IsClosed) return null;
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
         if (result.Outcome == HandlerCallOutcome.StoreFailed || (call.IsCancelled && call.TimedOutAt is null))
             return OnInconclusive(call, result);
+        if (!result.CountsAsAttempt) return OnPostponed(call, result.RetryAfterMs);
 
         var history = attempts.GetOrAdd(item.Id);
         var reason = ReasonOf(call, result);
@@ -90,8 +92,11 @@ internal sealed class RetryOrDeadLetterDecider(
             if (call.IsRecorded || isFirstFailureHere || Policy.MaxAttempts is not null || isRequested
                 || delay > context.Timeouts.StallMs)
                 attempts.Publish(item.Id, history, delay);
-            if (MustDeadLetter(history, result, hasSucceededSince)
-                && TryDeadLetter(item, reason, history.Count, result.Error)) return null;
+            var mayBeOutage = result.Outcome is HandlerCallOutcome.Failed or HandlerCallOutcome.Postponed;
+            // An automatic retry of a dead letter has a single attempt.
+            var isOnlyAttempt = deadLetters.AutomaticRetryOf(item.Id) is not null;
+            if ((isOnlyAttempt || MustDeadLetter(history, result, hasSucceededSince))
+                && TryDeadLetter(item, reason, history.Count, result.Error, mayBeOutage)) return null;
             if (Policy.DeadLettersOnlyAfterSuccess && history.Count >= Policy.MaxAttempts)
                 Suspect(item, history, result.Error);
         }
@@ -111,11 +116,13 @@ internal sealed class RetryOrDeadLetterDecider(
     /// <summary>
     /// Completes the message of a call that succeeded after it had timed out, so that the message does not run again.
     /// </summary>
-    public void OnLateSuccess(MessageHandlerInvocation call) => OnSuccess(call.Item);
+    public void OnLateSuccess(MessageHandlerInvocation call) => OnSuccess(call);
 
-    private long? OnSuccess(WorkItem item)
+    private long? OnSuccess(MessageHandlerInvocation call)
     {
-        failures.OnSuccess();
+        var item = call.Item;
+        failures.OnSuccess(item.Position);
+        deadLetters.OnSuccess(call.StartedAt);
         if (context.Definition.IsSingleton)
         {
             attempts.Remove(item.Id);
@@ -128,6 +135,15 @@ internal sealed class RetryOrDeadLetterDecider(
         for (var room = 2L * Policy.MaxConcurrency; room > 0 && _suspects.TryDequeue(out var suspect);)
             if (context.Queues.Expedite(suspect)) room--;
         return null;
+    }
+
+    /// <summary>Delays a message without spending an attempt. The record lets the delay survive a handover.</summary>
+    private long OnPostponed(MessageHandlerInvocation call, long delayMs)
+    {
+        var history = attempts.GetOrAdd(call.Item.Id);
+        (history.Count, history.State) = (call.Attempt - 1, AttemptState.Ended);
+        if (!context.Definition.IsSingleton) attempts.Publish(call.Item.Id, history, delayMs);
+        return context.Now + Math.Max(delayMs, 1);
     }
 
     private long? OnMissing(WorkItem item)
@@ -170,14 +186,17 @@ internal sealed class RetryOrDeadLetterDecider(
             && _deadLetteredSinceSuccess < Policy.MaxConcurrency && result.Outcome != HandlerCallOutcome.Unreadable);
     }
 
-    private bool TryDeadLetter(WorkItem item, string reason, int count, Exception? error)
+    private bool TryDeadLetter(WorkItem item, string reason, int count, Exception? error, bool mayBeOutage)
     {
         if (deadLetters.IsFull && !item.IsDeadLetterRetry) return false;
         _deadLetteredSinceSuccess++;
+        var retry = deadLetters.AutomaticRetryOf(item.Id);
+        count += retry?.EarlierAttempts ?? 0;
+        var isSuspected = Policy.RetriesDeadLettersAfterSuccess && mayBeOutage && retry?.FollowsSuccess != true;
         context.Report(
             GroupDiagnosticEventKind.DeadLettered,
             $"Message {item.Id} is dead-lettered after {Plural.Count(count, "attempt")}: {reason}", error);
-        progress.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1));
+        progress.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected);
         return true;
     }
 

@@ -8,7 +8,7 @@ namespace FloodActors.Together.Groups;
 /// Whether the message arrived seconds after its timestamp, as in a catch-up sync or from a node whose clock is behind.
 /// </param>
 /// <param name="Payload">The message if the group is to handle it; otherwise null.</param>
-/// <param name="Size">The payload's size in bytes.</param>
+/// <param name="Size">The bytes that the message occupies in memory.</param>
 internal readonly record struct LogEntry(
     long Position, MessageId Id, string? From, bool IsLate, object? Payload, int Size)
 {
@@ -49,12 +49,6 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
 {
     private const long MaxBufferBytes = 16 << 20;
     private const long MaxWindowPayloadBytes = 16 << 20;
-
-    /// <summary>
-    /// The in-memory window of unfinished messages may grow to this multiple of its configured size, while messages
-    /// that wait for their ordering keys or for other members fill it and this member has nothing to run.
-    /// </summary>
-    private const int MaxWindowGrowth = 50;
 
     private const long AgeToleranceMs = 500;
     private const long ReplayLullMs = 1_000;
@@ -97,8 +91,9 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     public bool IsReplaying =>
         context.Now - _lastLateAt < ReplayLullMs && context.Now - _replayStartedAt < MaxReplayHoldMs;
 
-    public bool IsWindowExhausted =>
-        Pending > 0 && context.Queues.Count >= context.Timeouts.WindowSize * (long)MaxWindowGrowth;
+    public bool IsWindowExhausted => Pending > 0 && context.Queues.Count >= ReadAheadSize;
+
+    public bool HasRoomForPayloads => context.Queues.PayloadBytes < MaxWindowPayloadBytes;
 
     /// <summary>The position from which the driver is to read the group's messages, up to <see cref="Head"/>.</summary>
     public long? BacklogRequest => _bufferedUpTo < Head && _buffer.Count <= BufferSize / 2
@@ -108,6 +103,9 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     public int BacklogBatchSize => BufferSize / 2;
 
     private int BufferSize => Math.Max(2, context.Timeouts.WindowSize / 2);
+
+    private long ReadAheadSize =>
+        Math.Max(context.Timeouts.WindowSize + 1, context.Timeouts.ReadAheadBytes / WorkItem.AccountedSize);
 
     public void StartAt(long position) => Head = ConfirmedEnd = _bufferedUpTo = position;
 
@@ -173,6 +171,15 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         _unbuffered = 0;
     }
 
+    /// <summary>Keeps the payloads of this member's queued messages that the driver has read again.</summary>
+    public void OnPayloads(IReadOnlyList<LogEntry> entries)
+    {
+        var queues = context.Queues;
+        foreach (var entry in entries)
+            if (HasRoomForPayloads && queues.Find(entry.Id) is { Payload: null } item && queues.MayStart(item))
+                queues.KeepPayload(item, entry);
+    }
+
     /// <summary>
     /// Queues buffered messages for delivery, and asks the driver to read more of the backlog from the log.
     /// </summary>
@@ -184,7 +191,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
             foreach (var (peer, sync) in _syncs)
                 if (context.Now - sync.LostAt >= context.Timeouts.AbsentPeerMs) _syncs.Remove(peer);
         }
-        var limit = context.Timeouts.WindowSize * (isStarved ? MaxWindowGrowth : 1L);
+        var limit = isStarved ? ReadAheadSize : context.Timeouts.WindowSize;
         HeldForPeer = null;
         while (_buffer.TryPeek(out var entry))
         {
@@ -235,12 +242,16 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
                 $"This member cannot decode message {entry.Id} at position {entry.Position}, so it does not know the "
                 + "ordering key. Check the topic's codec and message type");
         }
-        var keepsPayload = context.Queues.PayloadBytes < MaxWindowPayloadBytes;
-        context.Queues.Add(new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))
+        var queues = context.Queues;
+        var item = new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))
         {
             SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
-            Payload = keepsPayload ? entry.Payload : null, PayloadSize = keepsPayload ? entry.Size : 0,
-        });
+        };
+        // A message that is read ahead may wait for long, so it leaves room for the payloads that are needed sooner.
+        var keepsPayload = queues.Count < context.Timeouts.WindowSize
+            ? HasRoomForPayloads : queues.MayStart(item) && queues.PayloadBytes < MaxWindowPayloadBytes / 2;
+        if (keepsPayload) queues.KeepPayload(item, entry);
+        queues.Add(item);
     }
 
     private void Buffer(in LogEntry entry)

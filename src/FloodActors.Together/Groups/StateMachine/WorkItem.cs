@@ -6,6 +6,9 @@ namespace FloodActors.Together.Groups;
 /// <param name="keyHash">The hash of the message's ordering key, which determines its partition.</param>
 internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
 {
+    /// <summary>The approximate bytes that an item and its index entries occupy, without the payload.</summary>
+    public const int AccountedSize = 240;
+
     public MessageId Id { get; } = id;
 
     /// <inheritdoc cref="LogEntry.SequenceId"/>
@@ -40,6 +43,9 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
 
     /// <summary>When a <see cref="WorkItemState.Delayed"/> item is tried again.</summary>
     public long RetryAt { get; set; }
+
+    /// <summary>Whether the item has been delayed after a failure, and was not merely postponed.</summary>
+    public bool IsRetry { get; set; }
 
     /// <summary>Whether the message has been finished or dead-lettered, here or elsewhere.</summary>
     public bool IsClosed { get; set; }

@@ -1,0 +1,53 @@
+using FloodActors.Subscriptions;
+
+namespace FloodActors.Together.Groups;
+
+/// <content>
+/// Retries the suspects: the dead letters that an outage may have caused. As in a durable subscription, a suspect is
+/// tried after another message has succeeded, and at growing intervals until then.
+/// </content>
+internal sealed partial class GroupDeadLetterTracker
+{
+    private long? _successStartedAt; // of the latest successful call since the last check
+    private long _nextSuspectCheckAt = long.MinValue;
+
+    public void OnSuccess(long startedAt) => _successStartedAt = startedAt;
+
+    /// <summary>Describes a dead letter's open retry; null if there is none, or if an operator asked for it.</summary>
+    public (int EarlierAttempts, bool FollowsSuccess)? AutomaticRetryOf(MessageId id)
+    {
+        if (!_requestsByMessage.TryGetValue(id, out var open) || !_entries.TryGetValue(id, out var entry)
+            || open.Exists(one => one.Request.Trigger == RetryTrigger.Operator)) return null;
+        // Only the first request is sure to precede the call.
+        return (entry.Attempts, open[0].Request.Trigger == RetryTrigger.Success);
+    }
+
+    /// <summary>
+    /// Requests retries for a few suspects, whose successes then trigger the next ones. A new outage therefore cannot
+    /// turn many suspects into poison messages.
+    /// </summary>
+    public void RetrySuspects(PartitionSet owned)
+    {
+        if (context.Now < _nextSuspectCheckAt) return;
+        _nextSuspectCheckAt = context.Now + SweepIntervalMs;
+        // A retry that its handler has delayed does not hold back the others.
+        var room = context.Policy.MaxConcurrency
+            - _requestsByMessage.Keys.Count(id => context.Queues.Find(id) is not { RetryAt: > 0 });
+        if (room <= 0) return;
+        var successStartedAt = _successStartedAt;
+        _successStartedAt = null;
+        var due = _entries.Values.Where(entry => entry is { SuspectedAt: not null, HasCopy: true }
+            && !_requestsByMessage.ContainsKey(entry.Id)
+            && (successStartedAt is null ? IsTimerDue(entry, owned) : entry.SuspectedAt <= successStartedAt));
+        RequestRetry(
+            InPublishOrder(due).Take(room).Select(entry => entry.Id),
+            successStartedAt is null ? RetryTrigger.Timer : RetryTrigger.Success);
+    }
+
+    private bool IsTimerDue(TrackedDeadLetter entry, PartitionSet owned)
+    {
+        var retries = Math.Clamp(entry.Attempts - context.Policy.MaxAttempts.GetValueOrDefault(), 0, 20);
+        var delayMs = Math.Min(DeadLetterQueues.MinRedeliveryDelayMs << retries, DeadLetterQueues.MaxRedeliveryDelayMs);
+        return context.Now - entry.SuspectedAt >= delayMs && owned.Contains(PartitionSet.PartitionOf(KeyHashOf(entry)));
+    }
+}
