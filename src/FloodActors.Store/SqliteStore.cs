@@ -21,8 +21,9 @@ internal sealed class SqliteStore : IMessageStore
 
     private const string Empty = "is empty: no node has written to it yet";
     internal const string InUse =
-        "is in use already: use a separate file for each node and each flood, and restart a node only after its "
-            + "previous process has exited";
+        "is in use already: use a separate file for each node and each flood (set flood.store.path, or start a .NET "
+            + "host with --Flood:Store:Path=data/second.db), and restart a node only after its previous process has "
+            + "exited";
 
     private readonly Lock _reading = new();
     private readonly Lock _writing = new();

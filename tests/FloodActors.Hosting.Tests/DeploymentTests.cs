@@ -195,7 +195,7 @@ public sealed partial class DeploymentTests
         // These classes create their instruments at first use.
         string[] lazy =
         [
-            "FloodActors.Diagnostics.LostMessages, FloodActors",
+            "FloodActors.Diagnostics.SubscriberCounter, FloodActors",
             "FloodActors.Together.Groups.GroupTelemetry, FloodActors.Together",
             "FloodActors.Together.Presence.InvalidRecords, FloodActors.Together",
         ];

@@ -94,6 +94,7 @@ public sealed partial class BadFileTests : StoreTestBase
             Assert.Equal(2, ReadAll(seen).Count);
         var refused = Assert.Throws<StoreIOException>(() => SqliteStore.Open(Setup with { Path = $"{File}2" }));
         Assert.Contains("is in use already", refused.Message, StringComparison.Ordinal);
+        Assert.Contains("--Flood:Store:Path=", refused.Message, StringComparison.Ordinal);
         Assert.Equal(["flood.db", "flood.db2", "real"], Names(Folder));
         Assert.Contains("flood.db-wal", Names(real));
     }

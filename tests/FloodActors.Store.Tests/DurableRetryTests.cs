@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
 using Akka.Actor;
 using FloodActors.Tests;
 
@@ -74,6 +75,46 @@ public sealed class DurableRetryTests : StoreTestBase
         Assert.Equal("The database is down.", letter.Reason);
         Assert.StartsWith("System.IO.IOException: The database is down.", letter.ExceptionDetails);
         Assert.Contains(nameof(DurableRetryTests), letter.ExceptionDetails);
+    }
+
+    [Fact]
+    public async Task Postponing_spends_no_attempt_is_counted_and_survives_a_restart()
+    {
+        await using var node = new RestartableNode("node", Folder);
+        node.Start();
+        var options = new SubscriptionOptions { DurableName = "postponing", MaxAttempts = 1 };
+        await node.Flood.SubscribeAsync<string>("jobs", Postpone, options);
+        await node.Flood.Topic<string>("jobs").PublishAsync("job");
+        await Eventually.Holds(() => PostponedCallsOf(options.DurableName) == 3, "the postponements are counted");
+        Assert.DoesNotContain(node.Log, line => line.Contains("threw"));
+
+        await RestartAsync(node, isCrash: false);
+        await node.Flood.SubscribeAsync<string>("jobs", Postpone, options);
+        await Eventually.HoldsAsync(
+            async () => await node.Flood.Store.ListSubscriptionsAsync() is [{ Running.TotalMilliseconds: > 100 }],
+            "the subscription is holding the message");
+        Assert.Equal(["job 1", "job 1", "job 1"], _calls);
+
+        Task Postpone(MessageContext<string> context)
+        {
+            Record(context);
+            throw new RetryAfterException(TimeSpan.FromHours(_calls.Count < 3 ? 0 : 1)) { CountsAsAttempt = false };
+        }
+    }
+
+    private static long PostponedCallsOf(string subscription)
+    {
+        var total = 0L;
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, self) =>
+        {
+            if (instrument.Name == "flood.subscriber.postponed") self.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>(
+            (_, value, tags, _) => total += tags.ToArray().Any(tag => subscription.Equals(tag.Value)) ? value : 0);
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return total;
     }
 
     private static async Task RestartAsync(RestartableNode node, bool isCrash)

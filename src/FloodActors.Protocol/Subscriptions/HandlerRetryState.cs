@@ -128,21 +128,22 @@ internal sealed class HandlerRetryState(
         Exception? error = null)
     {
         Attempts++;
+        WaitMs = 0;
         // The handler has just succeeded with another message, so the failing message is poison. Dead-letter it without
         // a backoff delay.
         if (IsRetryingSuspect && Attempts > attempts)
             return MoveToDeadLetters(batch, DeadLetterCause.Failed, reason, error);
-        if (IsRetryingSuspect || (_isDeadLettered && attempts is not null))
-        {
-            // Skip the backoff, so that new messages do not wait behind a possibly long list of retries.
-            WaitMs = 0;
-            return GiveUp(batch, reason, error);
-        }
+        // Skip the backoff, so that new messages do not wait behind a possibly long list of retries.
+        if (IsRetryingSuspect || (_isDeadLettered && attempts is not null)) return GiveUp(batch, reason, error);
         WaitMs = hasWaited ? 0 : retryAfterMs ?? NextWaitMs;
         _backoffs++;
         batch.LastError = reason;
         return Attempts >= attempts && GiveUp(batch, reason, error);
     }
+
+    /// <summary>Delays the current message at the handler's request, without spending an attempt.</summary>
+    public void Postponed(SubscriberBatchDemand batch, string reason, long delayMs) =>
+        (WaitMs, batch.LastError) = (Math.Max(delayMs, 1), reason);
 
     /// <summary>Dead-letters a message that cannot be deserialized, without calling the handler.</summary>
     public void CannotRead(SubscriberBatchDemand batch, string reason) =>

@@ -52,6 +52,7 @@ public sealed partial class FloodActor
         if (_node.State.Subscribers.Durable.CheckSubscribe(name, sink.Topic) is { } why)
             return new SubscribeResult(sink, why, Equals(other, sink.Watched) ? null : other);
         _durableSinks[(name, sink.Topic)] = sink;
+        (sink as DurableHandlerSink)?.OnPostponed = () => _diagnostics.CountPostponed(name, sink.Topic);
         if (sink is DurableHandlerSink { NeedsJournal: true } durable)
         {
             _attemptJournal ??= new DeliveryAttemptJournal($"{_shared.Settings.StorePath}-attempts", _log);

@@ -252,11 +252,19 @@ internal sealed class NodeDiagnostics(
     }
 
     /// <summary>Counts messages that retention deleted before a subscription or group had handled them.</summary>
-    public void CountLost(SubscriberMissed missed)
+    public void CountLost(SubscriberMissed missed) =>
+        CountForSubscriber(() => SubscriberCounter.Lost, missed.Subscriber, missed.Topic, missed.Count);
+
+    /// <summary>Counts a postponed message of a durable subscription. May be called on any thread.</summary>
+    public void CountPostponed(string subscriber, string? topic) =>
+        CountForSubscriber(() => SubscriberCounter.Postponed, subscriber, topic, 1);
+
+    // The first use of a counter calls the application's meter listeners, which may throw.
+    private void CountForSubscriber(Func<SubscriberCounter> counter, string subscriber, string? topic, long amount)
     {
         try
         {
-            LostMessages.Add(this, _tags, missed);
+            counter().Add(this, _tags, subscriber, topic, amount);
         }
         catch (Exception e)
         {

@@ -104,8 +104,8 @@ internal sealed class DeliveryAttemptJournal(string path, ILoggingAdapter log) :
         _slotCount = slots.Length;
         foreach (var (index, slot) in slots.Index().OrderByDescending(one => one.Item.Ticks))
         {
-            var isKept = slot.Attempts is > 0 and < int.MaxValue && _recovered.Count < MaxRecovered
-                && _recovered.TryAdd(slot.Key, (index, slot));
+            var isKept = slot is { Attempts: > 0 and < int.MaxValue } or { Attempts: 0, DelayMs: > 0 }
+                && _recovered.Count < MaxRecovered && _recovered.TryAdd(slot.Key, (index, slot));
             if (!isKept) Free(index);
         }
     }
@@ -183,7 +183,7 @@ internal sealed class DeliveryAttemptJournal(string path, ILoggingAdapter log) :
         /// <summary>Deletes the entry.</summary>
         public void Remove()
         {
-            if (Interlocked.Exchange(ref _isRemoved, 1) == 0) journal.Free(index, wasWritten: record.Attempts > 0);
+            if (Interlocked.Exchange(ref _isRemoved, 1) == 0) journal.Free(index, wasWritten: record.Ticks != 0);
         }
 
         private void Write(int attempts, int delayMs) => journal.Write(
@@ -195,7 +195,7 @@ internal sealed class DeliveryAttemptJournal(string path, ILoggingAdapter log) :
     internal readonly record struct SubscriptionMessageKey(long Subscription, long Position, MessageId Id);
 
     /// <summary>
-    /// The on-disk format of an entry. An attempt count of zero marks an unused slot. The timestamp decides which
+    /// The on-disk format of an entry. An unused slot has no attempts and no delay. The timestamp decides which
     /// entries are kept if there are too many to load. The delay is zero while the attempt runs. It occupies the upper
     /// half of the 64-bit count that earlier releases wrote.
     /// </summary>

@@ -23,6 +23,9 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     /// <summary>Opens the on-disk attempt counter for a message. Null without <see cref="NeedsJournal"/>.</summary>
     public Func<FloodMessage, bool, DeliveryAttemptJournal.MessageAttemptCounter>? Journal { get; set; }
 
+    /// <summary>Counts a call that postponed its message.</summary>
+    public Action? OnPostponed { get; set; }
+
     public override IActorRef? Watched => invoker.Source as IActorRef;
 
     public override object Handler => invoker.Source;
@@ -68,6 +71,12 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
                 _retry.CannotRead(batch, e.Message);
                 ReportUndecodable(message, e.Message);
             }
+            catch (RetryAfterException e) when (!e.CountsAsAttempt)
+            {
+                _retry.Postponed(batch, e.Message, ToMilliseconds(e.Delay));
+                entry?.RecordFailure(_retry.Attempts, _retry.WaitMs);
+                OnPostponed?.Invoke();
+            }
             catch (DeadLetterException e)
             {
                 _retry.FailedPermanently(batch, e.Message, e);
@@ -90,7 +99,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             }
         }
         WasAbandoned = _retry is { Next: not null, IsRetryingSuspect: false };
-        if (WasAbandoned && _retry.Attempts > 0) entry?.Suspend(_retry.Attempts);
+        if (WasAbandoned && (_retry.Attempts > 0 || entry?.RemainingDelayMs > 0)) entry?.Suspend(_retry.Attempts);
         else entry?.Remove();
     }
 

@@ -77,7 +77,8 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
         }
         catch (Exception e)
         {
-            span?.SetStatus(ActivityStatusCode.Error, e.Message);
+            if (e is not RetryAfterException { CountsAsAttempt: false })
+                span?.SetStatus(ActivityStatusCode.Error, e.Message);
             if (e is not OperationCanceledException || !token.IsCancellationRequested || _isAborted) throw;
             throw new TimeoutException(
                 $"The handler did not complete the message {message.Id} of the topic '{message.Topic}' within "

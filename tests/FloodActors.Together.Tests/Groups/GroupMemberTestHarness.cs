@@ -173,8 +173,9 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
 
     public void ReplicateDeadLetter(ReplicatedDeadLetter letter)
     {
+        var attempts = _copiedAttempts.GetValueOrDefault(letter.Id, 1);
         if (HasRoomForDeadLetterValues)
-            _pending.Enqueue(() => Member.OnDeadLetterValue(letter, "", _copiedAttempts[letter.Id], 1UL));
+            _pending.Enqueue(() => Member.OnDeadLetterValue(letter, "", attempts, 1UL));
     }
 
     public void Start(MessageHandlerInvocation call)
