@@ -85,6 +85,7 @@ internal sealed partial class GroupSimulation
     {
         var (job, process) = (call.Job!, call.Process);
         if (success.Process == process) Fail($"{call} repeats its own {success}");
+        if (job.MayBeForgotten && process.Node.Store.KnowsSince(job) is null) return;
         if (success is { Call.IsAbandoned: false, Process.Member.IsStopped: false }
             && IsUndisturbedSince(success.Process, Math.Min(success.StartedAt, Now - SettleMs))
             && _partitionEndsAt <= success.StartedAt - SettleMs)

@@ -229,7 +229,10 @@ internal sealed partial class GroupSimulation
                 ? long.MaxValue : store.RetainFrom ?? OldestOpen(store);
             while (store.First < Math.Min(limit, store.Log.Count - 1)
                 && Now - store.Log[store.First].ReceivedAt >= KeepForMs)
-                store.First++;
+            {
+                if (store.Log[store.First++].Message.Body is SimCoordinationRecord { Payload: WorkCompleted done })
+                    foreach (var id in done.ContentIds) _jobs[id].HasLostCompletion = true;
+            }
         }
         After(2_000, ApplyRetention);
     }

@@ -65,9 +65,11 @@ internal sealed partial class GroupSimulation
     /// <summary>
     /// The time that the group may take to finish its backlog. A member whose handler always fails gives up its
     /// partitions, but keeps them for twice <c>StandbyMs</c> if the group has reactivated it. A call that hangs blocks
-    /// its ordering key until it is abandoned. Calls that cannot overlap add their durations.
+    /// its ordering key until it is abandoned. Calls that cannot overlap add their durations. A member that
+    /// cannot identify a finished job learns of the completion from its query about overdue messages.
     /// </summary>
     private long RecoveryLimitMs => BaseRecoveryLimitMs
+        + (_jobs.Values.Any(job => job.MayBeForgotten) ? 2 * _timeouts.StallMs : 0)
         + (Has(Faults.BrokenMember) && !IsRepaired ? 2 * _timeouts.StandbyMs : 0)
         + ((IsRepaired ? 0 : _jobs.Values.Count(job => job.Kind == SimHandlerBehavior.HangsOnce))
             * (HandlerTimeoutMs + _timeouts.CancellationGraceMs))

@@ -41,6 +41,14 @@ internal sealed class SimWorkMessage(int index, MessageId id, int key, SimHandle
 
     public bool WasDiscarded { get; set; }
 
+    /// <summary>
+    /// Whether checkpoints may not identify the job, because its copies have different numbers or none, and retention
+    /// has deleted its completion record from some store.
+    /// </summary>
+    public bool MayBeForgotten => HasLostCompletion && (SequenceIds.Count > 1 || SequenceIds.Any(id => id.Low == 0));
+
+    public bool HasLostCompletion { get; set; }
+
     /// <summary>Whether a fault has destroyed the job's last copy, or a copy that a group member needed.</summary>
     public bool MayBeLost { get; set; }
 
