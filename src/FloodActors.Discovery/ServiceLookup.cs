@@ -13,7 +13,8 @@ namespace FloodActors.Discovery;
 /// <param name="NonCanonicalSelf">
 /// The address that the lookup returned for this node if that differs from the canonical address, or null.
 /// </param>
-internal sealed record LookupResult(IReadOnlySet<string> Addresses, string? NonCanonicalSelf);
+internal sealed record LookupResult(IReadOnlySet<string> Addresses, string? NonCanonicalSelf)
+    : INoSerializationVerificationNeeded;
 
 /// <summary>Looks up the service with Akka.Discovery and normalises the addresses.</summary>
 internal sealed class ServiceLookup(ServiceDiscovery method, DiscoverySettings settings, Address own)

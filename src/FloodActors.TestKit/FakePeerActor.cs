@@ -10,7 +10,7 @@ namespace FloodActors.TestKit;
 /// <summary>
 /// An event that the fake peer forwards to the Akka <c>TestProbe</c> on which a test's expectations wait.
 /// </summary>
-internal abstract record FakePeerEvent;
+internal abstract record FakePeerEvent : INoSerializationVerificationNeeded;
 
 internal sealed record FakePeerConnected(string Peer) : FakePeerEvent;
 
@@ -36,7 +36,7 @@ internal sealed record FakePeerReceived(FloodMessage Message) : FakePeerEvent
 internal sealed record FakePeerDisconnected(LinkEnd Cause, string Reason) : FakePeerEvent;
 
 /// <summary>A command that <c>FloodProbe</c> sends to its fake peer actor on behalf of a test.</summary>
-internal abstract record FakePeerCommand
+internal abstract record FakePeerCommand : INoSerializationVerificationNeeded
 {
     public sealed record Dial(IActorRef Flood) : FakePeerCommand;
 
@@ -88,7 +88,7 @@ internal sealed class FakePeerActor(FloodSettings settings, IActorRef probe, ulo
             case LinkLetter when _silent: break;
             case LinkLetter { Message: Hello hello }: OnHello(hello); break;
             case LinkLetter letter: OnLink(letter.Message); break;
-            case NodeHandshakeInfo: _link?.Open(Now); break;
+            case OpenLink: _link?.Open(Now); break;
             case FakePeerInboundBatch batch: OnBatch(batch); break;
             case PeriodicTimerTick: if (!_silent) _link?.Tick(Now); break;
             case LinkTimerElapsed: _link?.Wake(Now); break;
@@ -243,7 +243,7 @@ internal sealed class FakePeerActor(FloodSettings settings, IActorRef probe, ulo
     void ILinkOutput.Admit(NodeHandshakeInfo peer)
     {
         probe.Tell(new FakePeerConnected(peer.NodeName));
-        Self.Tell(peer);
+        Self.Tell(OpenLink.Instance);
     }
 
     void ILinkOutput.Deliver(ReceivedBatch batch) => Self.Tell(batch);

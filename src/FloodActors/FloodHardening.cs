@@ -51,6 +51,11 @@ public static class FloodHardening
         }
     }
 
+    /// <summary>True if the system is hardened, or runs Akka.Remote in untrusted mode.</summary>
+    internal static bool DistrustsPeers(ActorSystem system) =>
+        system.Settings.Config.GetBoolean("akka.remote.untrusted-mode", false)
+        || system.Settings.Config.GetBoolean("akka.remote.dot-netty.tcp.flood.check-messages", false);
+
     private static string PathOf(string flood) =>
         flood == Flood.DefaultName ? Flood.DefaultPath : $"{Flood.DefaultPath}-{flood}";
 }

@@ -14,6 +14,12 @@ public sealed partial record FloodSettings
 /// <content>The constructor and deconstructor from releases in which this event had no <c>Count</c>.</content>
 public sealed partial record MessageRefused
 {
+    /// <summary>Akka's JSON serializer uses this constructor, because it cannot choose a public one.</summary>
+    internal MessageRefused()
+        : this("", default, "", 0)
+    {
+    }
+
     /// <summary>Creates the event for a single refused message.</summary>
     public MessageRefused(string Peer, MessageId Message, string Reason)
         : this(Peer, Message, Reason, 1)
@@ -28,6 +34,12 @@ public sealed partial record MessageRefused
 /// <content>The constructor and deconstructor from releases in which this event had no <c>Count</c>.</content>
 public sealed partial record MessageNotSent
 {
+    /// <summary>Akka's JSON serializer uses this constructor, because it cannot choose a public one.</summary>
+    internal MessageNotSent()
+        : this("", default, "", 0)
+    {
+    }
+
     /// <summary>Creates the event for a single unsent message.</summary>
     public MessageNotSent(string Peer, MessageId Message, string Reason)
         : this(Peer, Message, Reason, 1)
@@ -42,6 +54,12 @@ public sealed partial record MessageNotSent
 /// <content>The constructor and deconstructor from releases in which this event had no <c>Count</c>.</content>
 public sealed partial record MessageRejected
 {
+    /// <summary>Akka's JSON serializer uses this constructor, because it cannot choose a public one.</summary>
+    internal MessageRejected()
+        : this(null!, 0)
+    {
+    }
+
     /// <summary>Creates the event for a single rejected append.</summary>
     public MessageRejected(FloodRejection Rejection)
         : this(Rejection, 1)
@@ -55,6 +73,12 @@ public sealed partial record MessageRejected
 /// <content>The constructor and deconstructor from releases in which this event had no <c>Hint</c>.</content>
 public sealed partial record PeerUnreachable
 {
+    /// <summary>Akka's JSON serializer uses this constructor, because it cannot choose a public one.</summary>
+    internal PeerUnreachable()
+        : this("", null)
+    {
+    }
+
     /// <summary>Creates the event without a hint.</summary>
     public PeerUnreachable(string Address)
         : this(Address, null)

@@ -241,7 +241,7 @@ internal sealed class JsonListenerActor(
         public static DisconnectAccepted Instance { get; } = new();
     }
 
-    private sealed record StreamEnded(FloodStream Stream, PeerDisconnected Ended);
+    private sealed record StreamEnded(FloodStream Stream, PeerDisconnected Ended) : INoSerializationVerificationNeeded;
 
-    private sealed record StreamAlreadyDisconnected(FloodStream Stream);
+    private sealed record StreamAlreadyDisconnected(FloodStream Stream) : INoSerializationVerificationNeeded;
 }

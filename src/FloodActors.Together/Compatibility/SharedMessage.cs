@@ -1,4 +1,7 @@
 using System.ComponentModel;
+using Akka.Actor;
+using Akka.Util;
+using FloodActors.Forwarding;
 
 namespace FloodActors;
 
@@ -8,7 +11,7 @@ namespace FloodActors;
 /// <param name="Message">The message that carries the value.</param>
 /// <typeparam name="T">The type of the value.</typeparam>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SharedMessage<T>(T Value, FloodMessage Message)
+public sealed record SharedMessage<T>(T Value, FloodMessage Message) : ISurrogated, INoSerializationVerificationNeeded
 {
     /// <summary>The fencing token: see <see cref="MessageContext{T}.FencingToken"/>.</summary>
     public long Number { get; init; }
@@ -25,4 +28,14 @@ public sealed record SharedMessage<T>(T Value, FloodMessage Message)
     {
         Number = context.FencingToken, Attempt = context.Attempt, Cancellation = context.Cancellation,
     };
+
+    ISurrogate ISurrogated.ToSurrogate(ActorSystem system) =>
+        new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, Number);
+
+    /// <summary>The form in which Akka sends this record to a remote actor. It has no cancellation token.</summary>
+    private sealed record Surrogate(T Value, ForwardedMessage Message, int Attempt, long Number) : ISurrogate
+    {
+        public ISurrogated FromSurrogate(ActorSystem system) =>
+            new SharedMessage<T>(Value, Message.Restore(system)) { Attempt = Attempt, Number = Number };
+    }
 }

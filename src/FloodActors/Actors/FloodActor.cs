@@ -187,7 +187,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
                 break;
             case SubscriberBatchRequest demand: _node.OnDemand(demand.Sink.State!, demand, Now); break;
             case FloodCommand command: Handle(command); break;
-            case StoreResponse response: _node.OnStoreResponse(response, Now); break;
+            case StoreCallCompleted call: _node.OnStoreResponse(call.Response, Now); break;
             case Tick: OnTick(); break;
             case TimerDeadlineReached: _node.Tick(Now); break;
             case LinkLetter letter: Handle(letter.Message); break;

@@ -130,7 +130,8 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         sender.Path.Address.HasLocalScope || sender.Path.Address.Equals(_dialledAddress);
 
     private bool IsLocal(IActorRef? remote) =>
-        _setup.Settings.LocalFrames && remote is { Path.Address.HasLocalScope: true };
+        _setup.Settings.LocalFrames && !Context.System.Settings.SerializeAllMessages
+        && remote is { Path.Address.HasLocalScope: true };
 
     void ILinkOutput.Send(LinkMessage message)
     {

@@ -26,12 +26,12 @@ internal sealed class StoreWorker(IMessageStore store, IActorRef flood, ILogging
             try
             {
                 var state = store.Write(writeBatch);
-                flood.Tell(new StoreResponse.Written(state), ActorRefs.NoSender);
+                flood.Tell(new StoreCallCompleted(new StoreResponse.Written(state)), ActorRefs.NoSender);
                 _warnings.OnWritten(writeBatch.At, state);
             }
             catch (Exception e)
             {
-                flood.Tell(new StoreResponse.Failed(ReasonOf(e)), ActorRefs.NoSender);
+                flood.Tell(new StoreCallCompleted(new StoreResponse.Failed(ReasonOf(e))), ActorRefs.NoSender);
             }
             finally
             {
@@ -109,7 +109,7 @@ internal sealed class StoreWorker(IMessageStore store, IActorRef flood, ILogging
             {
                 log.Error("Cannot read the log from the store: {Reason}", ReasonOf(e));
             }
-            flood.Tell(new StoreResponse.Read(range, page), ActorRefs.NoSender);
+            flood.Tell(new StoreCallCompleted(new StoreResponse.Read(range, page)), ActorRefs.NoSender);
         }
     }
 
@@ -119,3 +119,6 @@ internal sealed class StoreWorker(IMessageStore store, IActorRef flood, ILogging
     /// </summary>
     private static string ReasonOf(Exception e) => e is StoreIOException ? e.Message : $"{e.GetType()}: {e.Message}";
 }
+
+/// <summary>Carries the result of a store read or write to the node's actor.</summary>
+internal sealed record StoreCallCompleted(StoreResponse Response) : INodeInternalMessage;

@@ -72,6 +72,8 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// <summary>Completes when the actor has terminated and its name can be reused.</summary>
     internal Task Released { get; }
 
+    internal Payloads.PayloadCodec PayloadCodec => _shared.Codec;
+
     /// <summary>The flood's actor. Other nodes dial its path.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public IActorRef Actor { get; }

@@ -31,10 +31,7 @@ public sealed class FloodExtension : IExtension
     {
         _system = system;
         system.Settings.InjectTopLevelFallback(DefaultConfig());
-        _leaveTask = new ShutdownLeaveTask(system, () =>
-        {
-            lock (_gate) return [.. _floods.Values];
-        });
+        _leaveTask = new ShutdownLeaveTask(system, Floods);
         var config = system.Settings.Config;
         if (config.HasPath("akka.extensions")
             && config.GetStringList("akka.extensions")
@@ -67,6 +64,11 @@ public sealed class FloodExtension : IExtension
 
     internal static FloodExtension Of(ActorSystem system) =>
         system.WithExtension<FloodExtension, FloodExtensionProvider>();
+
+    internal Flood[] Floods()
+    {
+        lock (_gate) return [.. _floods.Values];
+    }
 
     internal Flood GetOrStart(string name)
     {

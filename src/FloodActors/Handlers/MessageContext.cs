@@ -1,10 +1,14 @@
+using Akka.Actor;
+using Akka.Util;
+using FloodActors.Forwarding;
+
 namespace FloodActors;
 
 /// <summary>One delivery of a message to the handler of a subscription or a consumer group.</summary>
 /// <param name="Value">The decoded value.</param>
 /// <param name="Message">The message that carried the value, with its id, topic and origin.</param>
 /// <typeparam name="T">The type of the topic's values.</typeparam>
-public sealed record MessageContext<T>(T Value, FloodMessage Message)
+public sealed record MessageContext<T>(T Value, FloodMessage Message) : ISurrogated, INoSerializationVerificationNeeded
 {
     /// <inheritdoc cref="FloodMessage.Headers"/>
     public IReadOnlyDictionary<string, string> Headers => Message.Headers;
@@ -22,4 +26,14 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message)
     /// shutdown deadline has passed. The token is valid only until the handler's task completes.
     /// </summary>
     public CancellationToken Cancellation { get; init; }
+
+    ISurrogate ISurrogated.ToSurrogate(ActorSystem system) =>
+        new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, FencingToken);
+
+    /// <summary>The form in which Akka sends this record to a remote actor. It has no cancellation token.</summary>
+    private sealed record Surrogate(T Value, ForwardedMessage Message, int Attempt, long FencingToken) : ISurrogate
+    {
+        public ISurrogated FromSurrogate(ActorSystem system) =>
+            new MessageContext<T>(Value, Message.Restore(system)) { Attempt = Attempt, FencingToken = FencingToken };
+    }
 }

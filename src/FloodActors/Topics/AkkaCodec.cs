@@ -25,9 +25,7 @@ internal sealed class AkkaCodec<T> : IFloodCodec<T>
     /// <exception cref="FloodConfigurationException">The system is hardened.</exception>
     public AkkaCodec(ExtendedActorSystem system)
     {
-        var config = system.Settings.Config;
-        if (config.GetBoolean("akka.remote.untrusted-mode", false)
-            || config.GetBoolean("akka.remote.dot-netty.tcp.flood.check-messages", false))
+        if (FloodHardening.DistrustsPeers(system))
             throw new FloodConfigurationException(
                 $"The Akka codec cannot be used in the hardened actor system '{system.Name}', because it lets every "
                 + "peer choose the serializers and types that this process runs. Use FloodCodec.Json. If all peers "

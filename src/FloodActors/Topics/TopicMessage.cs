@@ -1,4 +1,7 @@
 using System.Text;
+using Akka.Actor;
+using Akka.Util;
+using FloodActors.Forwarding;
 
 namespace FloodActors;
 
@@ -6,7 +9,7 @@ namespace FloodActors;
 /// <param name="Value">The value, decoded for this subscriber.</param>
 /// <param name="Message">The message that carried it.</param>
 /// <typeparam name="T">The type of the topic's values.</typeparam>
-public sealed record TopicMessage<T>(T Value, FloodMessage Message)
+public sealed record TopicMessage<T>(T Value, FloodMessage Message) : ISurrogated, INoSerializationVerificationNeeded
 {
     private readonly T _value = Value;
 
@@ -59,5 +62,15 @@ public sealed record TopicMessage<T>(T Value, FloodMessage Message)
         text.Append($"{nameof(Message)} = {Message}, {nameof(Topic)} = {Topic}, {nameof(Key)} = {Key}, ");
         text.Append($"{nameof(Origin)} = {Origin}, {nameof(Time)} = {Time}, {nameof(Id)} = {Id}");
         return true;
+    }
+
+    ISurrogate ISurrogated.ToSurrogate(ActorSystem system) =>
+        new Surrogate(_value, ForwardedMessage.Of(Message), HasNoValue);
+
+    /// <summary>The form in which Akka sends this record to a remote actor.</summary>
+    private sealed record Surrogate(T Value, ForwardedMessage Message, bool HasNoValue) : ISurrogate
+    {
+        public ISurrogated FromSurrogate(ActorSystem system) =>
+            new TopicMessage<T>(Value, Message.Restore(system)) { HasNoValue = HasNoValue };
     }
 }
