@@ -55,6 +55,10 @@ internal sealed class HandlerRetryState(
     public long NextWaitMs =>
         backoffMs?.Invoke(_backoffs + 1) ?? Math.Min(InitialBackoffMs << Math.Min(_backoffs, 20), MaxBackoffMs);
 
+    /// <summary>Replaces the constructor's arguments. Earlier attempts count towards the new limit.</summary>
+    public void SetPolicy(int? newAttempts, Func<int, long>? newBackoffMs, bool newRetriesDeadLetters) =>
+        (attempts, backoffMs, retriesDeadLetters) = (newAttempts, newBackoffMs, newRetriesDeadLetters);
+
     /// <summary>
     /// Starts handling a newly delivered message, which becomes the message for the next handler call.
     /// </summary>

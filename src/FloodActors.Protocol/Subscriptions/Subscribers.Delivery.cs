@@ -39,6 +39,18 @@ internal sealed partial class Subscribers
         Wake(subscriber, _log.Next);
     }
 
+    /// <summary>Makes the next batch report the items that did not fit in the subscriber's own queue.</summary>
+    /// <param name="subscriber">The subscriber.</param>
+    /// <param name="refused">The number of refused messages and events.</param>
+    /// <param name="unreported">The sum of the refused loss notices, which the counters already include.</param>
+    public void OnRefused(Subscriber subscriber, int refused, long unreported)
+    {
+        if (subscriber.HasEnded) return;
+        Skip(subscriber, refused);
+        subscriber.Skipped += unreported;
+        Wake(subscriber, _log.Next);
+    }
+
     /// <summary>True if the subscriber has a backlog beyond the batch that was just built.</summary>
     public bool HasMoreFor(Subscriber subscriber) => subscriber.Topic is not null
         ? subscriber.AwakeIndex >= 0 // a topic subscriber without a backlog is asleep

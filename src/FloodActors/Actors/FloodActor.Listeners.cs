@@ -28,7 +28,7 @@ public sealed partial class FloodActor
             // close before this actor is notified.
             if (!old.IsClosed && (!sink.Replay || sink.Name is not null))
             {
-                old.Owner = sink;
+                old.TransferTo(sink);
                 return new SubscribeResult(old);
             }
             Unsubscribe(old);
@@ -77,6 +77,7 @@ public sealed partial class FloodActor
         // A subscription with options does not wait for its replay, and keeps the marker for draining.
         if (sink is { Replay: true, Filter: null }) added.ReplayEnd = (state.Log.Next, state.Keys.Changes);
         if (sink.CommitsManually) added.ManualOffset = added.Next;
+        if (sink is ActorSink actorSink) actorSink.MaxBatchSize = _shared.Settings.ListenerBatch;
         _sinks.Add(sink);
         sink.OnStarted(Self, state.Counters, _subscriptionLog);
     }

@@ -45,8 +45,8 @@ public sealed partial class Flood
     /// that falls too far behind receives <see cref="SubscriberLagged"/>.
     /// </para>
     /// <para>
-    /// An actor that subscribes in <c>PreStart</c> keeps its subscription across restarts and receives each message
-    /// once.
+    /// The subscription and its backlog survive a restart of the actor. Subscribing again with
+    /// <paramref name="replay"/> starts over.
     /// </para>
     /// </summary>
     /// <param name="subscriber">An actor of this system.</param>

@@ -39,6 +39,11 @@ internal static class AppendCallerClassifier
         if (SubscriberDeliverySink.IsCalling) return AppendCallerKind.Subscriber;
         var byLoop = AwaitForeachBodyDetector.ClassifyCaller();
         if (byLoop == AppendCallerKind.Subscriber || Actor is not { } actor) return byLoop;
-        return Subscribers.ContainsKey(actor) ? AppendCallerKind.Subscriber : AppendCallerKind.Actor;
+        return IsSubscriber(actor) ? AppendCallerKind.Subscriber : AppendCallerKind.Actor;
     }
+
+    /// <summary>True for a subscribed actor, and for the children to which it forwards its messages.</summary>
+    private static bool IsSubscriber(IActorRef actor) => Subscribers.ContainsKey(actor)
+        || (actor is IInternalActorRef { Parent: var parent } && SubscriberMailbox.ForwardsToChildren(parent)
+            && IsSubscriber(parent));
 }

@@ -8,10 +8,7 @@ namespace FloodActors.Subscriptions;
 /// </summary>
 internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptions options) : SubscriberDeliverySink
 {
-    private readonly HandlerRetryState _retry = new(
-        options.Attempts,
-        options.Backoff is { } backoff ? failures => ToMilliseconds(backoff.DelayAfter(failures)) : null,
-        options.RetriesDeadLetters);
+    private readonly HandlerRetryState _retry = new(options.Attempts, BackoffOf(options), options.RetriesDeadLetters);
 
     public override bool CommitsManually => options.SetsPlace;
 
@@ -29,6 +26,15 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     public override IActorRef? Watched => invoker.Source as IActorRef;
 
     public override object Handler => invoker.Source;
+
+    private (HandlerInvoker, SubscriberOptions) Arguments => (invoker, options);
+
+    public override void TransferTo(SubscriberDeliverySink owner)
+    {
+        base.TransferTo(owner);
+        (invoker, options) = ((DurableHandlerSink)owner).Arguments;
+        _retry.SetPolicy(options.Attempts, BackoffOf(options), options.RetriesDeadLetters);
+    }
 
     public override void OnEvent(FloodEvent @event) => options.OnEvent?.Invoke(@event);
 
@@ -102,6 +108,9 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
         if (WasAbandoned && (_retry.Attempts > 0 || entry?.RemainingDelayMs > 0)) entry?.Suspend(_retry.Attempts);
         else entry?.Remove();
     }
+
+    private static Func<int, long>? BackoffOf(SubscriberOptions options) =>
+        options.Backoff is { } backoff ? failures => ToMilliseconds(backoff.DelayAfter(failures)) : null;
 
     private static long ToMilliseconds(TimeSpan delay) => (long)Math.Min(delay.TotalMilliseconds, int.MaxValue);
 

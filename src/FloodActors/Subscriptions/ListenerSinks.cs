@@ -1,8 +1,5 @@
 using System.Runtime.CompilerServices;
 using System.Threading.Channels;
-using Akka.Actor;
-using Akka.Event;
-using FloodActors.Storage;
 
 namespace FloodActors.Subscriptions;
 
@@ -61,74 +58,6 @@ internal sealed class CallbackSink(FloodCallbacks callbacks) : SubscriberDeliver
         if (callbacks.OnMessageAsync is { } onMessage && floodEvent is MessageReceived received)
             await onMessage(received.Message).ConfigureAwait(false);
         if (callbacks.OnEventAsync is { } onEvent) await onEvent(floodEvent).ConfigureAwait(false);
-    }
-}
-
-/// <summary>
-/// Sends events to an actor, one batch at a time, so that its mailbox stays small.
-/// <para>
-/// Each batch is followed by an <see cref="Identify"/>, which Akka answers after the actor has processed the batch.
-/// That reply serves as the acknowledgement, so the actor needs no code for it.
-/// </para>
-/// </summary>
-/// <param name="subscriber">The actor.</param>
-/// <param name="decode">Decodes a topic's message; null to send messages as events.</param>
-internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>? decode = null)
-    : SubscriberDeliverySink
-{
-    private readonly HashSet<FloodMessage> _undecodable = new(ReferenceEqualityComparer.Instance); // of this batch
-    private readonly IActorRef _actor = Flood.RequireLocal(subscriber);
-    private InlineActorRef? _replyTo;
-
-    public override IActorRef? Watched => _actor;
-
-    public override bool SkipsUnreadableWhenFull => true;
-
-    /// <summary>
-    /// False, because a message in the actor's mailbox is not yet handled and is lost if the actor stops.
-    /// </summary>
-    protected override bool AcksOnDelivery => false;
-
-    public override void OnStarted(IActorRef node, FloodCounters counters, ILoggingAdapter log)
-    {
-        AppendCallerClassifier.Begin(_actor);
-        base.OnStarted(node, counters, log);
-    }
-
-    public override void OnEnded() => AppendCallerClassifier.End(_actor);
-
-    public override void OnMessage(FloodMessage message, bool isDrop) =>
-        _actor.Tell(decode?.Invoke(message) ?? EventOf(message, isDrop), NodeActor);
-
-    public override void OnEvent(FloodEvent @event)
-    {
-        // A durable subscription dead-letters an undecodable message for later redelivery.
-        if (Name is not null && @event is MessageUndecodable(var message, var reason) && _undecodable.Add(message))
-            Batch.DeadLetterUpdates.Enqueue(
-                new DeadLetterUpdate(message, DeadLetterCause.Unreadable, reason, Attempts: 0));
-        if (Filter is null) _actor.Tell(@event, NodeActor);
-        else Filter.OnEvent(@event);
-    }
-
-    public override bool EndBatch()
-    {
-        _actor.Tell(new Identify(null), _replyTo ??= new InlineActorRef(NodeActor, OnBatchProcessed));
-        return false;
-    }
-
-    private void OnBatchProcessed(object reply)
-    {
-        // Akka also replies for a terminated actor, with a null Subject. That reply is not an acknowledgement.
-        if (reply is not ActorIdentity { Subject: not null }) return;
-        foreach (var notice in Batch.Notices.Take(DeliveredCount))
-        {
-            if (notice.Message is not { } handled) continue;
-            if (!notice.WasDeadLettered) Batch.Handled = Math.Max(Batch.Handled, handled.Position + 1);
-            else if (!_undecodable.Contains(handled))
-                Batch.DeadLetterUpdates.Enqueue(new DeadLetterUpdate(handled, DeadLetterCause.None, "", 1));
-        }
-        _undecodable.Clear();
-        SignalDemand();
     }
 }
 

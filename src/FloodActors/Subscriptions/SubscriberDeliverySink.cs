@@ -46,7 +46,7 @@ internal abstract class SubscriberDeliverySink
     /// Identifies the subscribe call that owns this subscription; only that caller can end it. Normally this is the
     /// sink itself. When a restarted actor subscribes again, its new call takes over the existing subscription.
     /// </summary>
-    public SubscriberDeliverySink Owner { get; set; }
+    public SubscriberDeliverySink Owner { get; private set; }
 
     /// <summary>The name of a durable subscription; otherwise null.</summary>
     public string? Name { get; set; }
@@ -61,7 +61,7 @@ internal abstract class SubscriberDeliverySink
     public virtual bool WantsDrops { get; init; }
 
     /// <summary>Applies the subscription's <see cref="SubscriptionOptions"/>; null for a superseded member.</summary>
-    public SubscriptionFilter? Filter { get; init; }
+    public SubscriptionFilter? Filter { get; set; }
 
     /// <summary>The application's delegate, actor or callbacks, which name the subscriber in the log.</summary>
     public virtual object Handler => this;
@@ -163,6 +163,9 @@ internal abstract class SubscriberDeliverySink
         (NodeActor, _counters, _log) = (node, counters, log);
         SignalDemand();
     }
+
+    /// <summary>Continues the subscription with the options of a new <see cref="Owner"/> of the same type.</summary>
+    public virtual void TransferTo(SubscriberDeliverySink owner) => (Owner, Filter) = (owner, owner.Filter);
 
     /// <summary>Called on the node's thread when the subscription or the node has ended.</summary>
     public virtual void OnEnded()

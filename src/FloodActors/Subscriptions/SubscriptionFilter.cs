@@ -26,10 +26,13 @@ internal sealed class SubscriptionFilter(Flood flood, string topic, Subscription
         && (options.IncludeRemovals || !message.IsRemoval)
         && (options.Start != StartPosition.Live || !message.PublishedBeforeStart);
 
-    public void OnEvent(FloodEvent @event)
+    public void OnEvent(FloodEvent @event) => OnEvent(@event, notice => actor?.Tell(notice, ActorRefs.NoSender));
+
+    public void OnEvent(FloodEvent @event, Action<FloodEvent> tell)
     {
-        if (@event is MessageUndecodable undecodable) TryNotify(options.OnUndecodable, undecodable);
-        if (@event is not (SubscriberLagged or MessagesMissed) || TryNotify(options.OnMessagesLost, @event)) return;
+        if (@event is MessageUndecodable undecodable) TryNotify(options.OnUndecodable, undecodable, tell);
+        if (@event is not (SubscriberLagged or MessagesMissed) || TryNotify(options.OnMessagesLost, @event, tell))
+            return;
         if (_hasLoggedLoss) return;
         _hasLoggedLoss = true;
         flood.Log.Warning(
@@ -39,9 +42,10 @@ internal sealed class SubscriptionFilter(Flood flood, string topic, Subscription
     }
 
     /// <summary>Calls the callback and returns true. Without a callback, sends the event to the actor.</summary>
-    private bool TryNotify<TEvent>(Action<TEvent>? callback, TEvent @event) where TEvent : FloodEvent
+    private static bool TryNotify<TEvent>(Action<TEvent>? callback, TEvent @event, Action<FloodEvent> tell)
+        where TEvent : FloodEvent
     {
-        if (callback is null) actor?.Tell(@event, ActorRefs.NoSender);
+        if (callback is null) tell(@event);
         else callback(@event);
         return callback is not null;
     }
