@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text;
 
 namespace FloodActors.TestKit;
@@ -5,10 +6,14 @@ namespace FloodActors.TestKit;
 /// <content>Checks that all running nodes have the same messages.</content>
 public sealed partial class FloodNetwork
 {
+    /// <summary>Where each node's log ended when the node with the index <c>Stopped</c> stopped.</summary>
+    private readonly ConcurrentBag<(int Stopped, FloodTestNode Node, long End)> _logEnds = [];
+
     /// <summary>
     /// Waits until every running node has every message exactly once, including all messages appended before the call.
     /// For keyed values, only the latest value of each key is required. The library's own records, such as those of
-    /// consumer groups, are ignored.
+    /// consumer groups, are ignored. Of the messages from before it stopped, a restarted node needs only the last
+    /// <c>capacity</c>, unless all nodes have stores.
     /// </summary>
     /// <param name="within">The timeout; 20 s by default.</param>
     /// <exception cref="FloodNotConvergedException">
@@ -23,10 +28,10 @@ public sealed partial class FloodNetwork
     /// <inheritdoc cref="AwaitConvergenceAsync"/>
     public Task AwaitMessagesAsync(int count, TimeSpan? within = null) => EventuallyAsync(
         async () =>
-            await IsAllDeliveredAsync().ConfigureAwait(false) && Running.All(node => node.Messages.Count >= count)
+            await IsAllDeliveredAsync().ConfigureAwait(false) && Running.All(node => CountOf(node) >= count)
                 && Differences() is null,
-        () => Differences() ?? (Running.FirstOrDefault(node => node.Messages.Count < count) is { } lacking
-            ? $"{lacking.Name} has {lacking.Messages.Count} of {count} messages"
+        () => Differences() ?? (Running.FirstOrDefault(node => CountOf(node) < count) is { } lacking
+            ? $"{lacking.Name} has {CountOf(lacking)} of {count} messages"
             : "a node has not delivered all its messages yet, or appends are still pending"),
         within);
 
@@ -61,15 +66,47 @@ public sealed partial class FloodNetwork
         {
             var counts = messages.GroupBy(message => message.Id)
                 .ToDictionary(group => group.Key, group => group.Count());
+            var optional = BeyondCatchUp(node).Concat(replaced).ToHashSet();
             Describe(
                 text, node, "is missing",
-                [.. all.Values.Where(m => !counts.ContainsKey(m.Id) && !replaced.Contains(m.Id))], all.Count);
+                [.. all.Values.Where(m => !counts.ContainsKey(m.Id) && !optional.Contains(m.Id))], all.Count);
             Describe(
                 text, node, "has duplicates of",
                 [.. all.Values.Where(message => counts.GetValueOrDefault(message.Id) > 1)], all.Count);
         }
         return text.Length == 0 ? null : text.ToString();
     }
+
+    private async Task RecordLogEndsAsync(int stopped)
+    {
+        foreach (var node in _nodes.ToList())
+        {
+            try
+            {
+                var end = await node.Flood.Read(state => state.State.Log.Next).ConfigureAwait(false);
+                _logEnds.Add((stopped, node, end));
+            }
+            catch (ObjectDisposedException)
+            {
+                _logEnds.Add((stopped, node, long.MaxValue)); // The node has ended, so its log no longer grows.
+            }
+        }
+    }
+
+    /// <summary>
+    /// Returns the messages that catch-up need not send to a restarted node: those that existed before the node
+    /// stopped, and are beyond <c>capacity</c>. Nodes with stores exchange their whole history.
+    /// </summary>
+    private IEnumerable<MessageId> BeyondCatchUp(FloodNode node)
+    {
+        if (_nodes.All(other => other.Flood.Settings is { StorePath.Length: > 0, Topics.Count: 0 })) return [];
+        return _logEnds.Where(log => log.Stopped == node.Index)
+            .SelectMany(log => log.Node.Evicted.Where(message => message.Position < log.End))
+            .Where(message => message.Key is null).Select(message => message.Id);
+    }
+
+    private int CountOf(FloodNode node) =>
+        node.Messages.Select(message => message.Id).Union(BeyondCatchUp(node)).Count();
 
     /// <summary>Returns the ids of keyed values that a later value has superseded.</summary>
     private static HashSet<MessageId> Replaced(IEnumerable<FloodMessage> messages) =>

@@ -26,6 +26,7 @@ public sealed partial class FloodNetwork
         _nodes[index].IsStopped = true;
         if (_sharedSystem is null) await _nodes[index].System.Terminate().ConfigureAwait(false);
         else await _nodes[index].Flood.LeaveAsync().ConfigureAwait(false);
+        await RecordLogEndsAsync(index).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -70,6 +71,7 @@ public sealed partial class FloodNetwork
         node.IsStopped = true;
         node.System.Stop(node.Flood.Actor);
         await node.Flood.Released.ConfigureAwait(false);
+        await RecordLogEndsAsync(node.Index).ConfigureAwait(false);
         await DropLinksToAsync(node).ConfigureAwait(false);
         if (_sharedSystem is null) await TerminateQuietlyAsync(node.System).ConfigureAwait(false);
     }

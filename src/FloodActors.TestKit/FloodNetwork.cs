@@ -26,7 +26,7 @@ public sealed partial class FloodNetwork : IAsyncDisposable
     private readonly FloodNetworkOptions _options;
     private readonly string? _storeFolder;
     private readonly List<FloodNode> _nodes = [];
-    private readonly List<TopologyLink> _partitionedLinks = [];
+    private readonly HashSet<(int A, int B)> _partitionedLinks = [];
 
     /// <summary>
     /// The pairs of node indexes that should be connected whenever both nodes are running. The lower index comes first.
@@ -135,11 +135,13 @@ public sealed partial class FloodNetwork : IAsyncDisposable
     /// </summary>
     public async Task PartitionAsync(params int[] side)
     {
-        foreach (var link in Topology.Links)
+        // A link keeps the direction that it has in the topology, so that the same node dials when it heals.
+        var links = Topology.Links.Select(link => (link.A, link.B)).Concat(_links.Keys);
+        foreach (var (a, b) in links.DistinctBy(link => Ordered(link.A, link.B)))
         {
-            if (side.Contains(link.A) == side.Contains(link.B) || _partitionedLinks.Contains(link)) continue;
-            _partitionedLinks.Add(link);
-            await UnlinkAsync(link.A, link.B).ConfigureAwait(false);
+            if (side.Contains(a) == side.Contains(b)) continue;
+            _partitionedLinks.Add((a, b));
+            await UnlinkAsync(a, b).ConfigureAwait(false);
         }
     }
 

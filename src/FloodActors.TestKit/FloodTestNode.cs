@@ -45,6 +45,10 @@ public abstract class FloodTestNode
     public IReadOnlyList<FloodMessage> Messages =>
         [.. _recovered, .. _events.Select(MessageOf).OfType<FloodMessage>()];
 
+    /// <summary>The <see cref="Messages"/> that are beyond the node's <c>capacity</c>.</summary>
+    internal IEnumerable<FloodMessage> Evicted => _recovered.Where(message => message.Key is null)
+        .SkipLast(Flood.Settings.Capacity).Concat(_events.OfType<MessageDropped>().Select(drop => drop.Message));
+
     /// <summary>
     /// Records the messages that the node loaded from its store, because loading raises no events. Call this before the
     /// node is connected to any peer.

@@ -31,6 +31,22 @@ public sealed partial class GuideTests : FloodActors.TestKit.Tests.LongTimeoutTe
         await prices.ExpectAsync(price => price.Rate == 4);
     }
 
+    [Fact]
+    public async Task Actor_continues_with_its_backlog_after_a_message_that_throws()
+    {
+        var flood = Flood.Start(Sys, configure: settings => settings with { ListenerBatch = 2 });
+        var prices = flood.Topic<Price>("prices");
+        await prices.PublishAsync(new Price(null!, 0));
+        for (var rate = 1; rate <= 20; rate++) await prices.PublishAsync(new Price($"tea {rate}", rate));
+
+        await EventFilter.Exception<ArgumentNullException>().ExpectOneAsync(async () =>
+        {
+            var board = Sys.ActorOf(Props.Create(() => new PriceBoard(flood)));
+            await AwaitConditionAsync(async () => await board.Ask<int>("tea 20") == 20);
+            for (var rate = 1; rate <= 20; rate++) Assert.Equal(rate, await board.Ask<int>($"tea {rate}"));
+        });
+    }
+
     /// <summary>The example in the package's README. FloodActors.Docs.Tests checks that it appears here.</summary>
     [Fact]
     public async Task Probe_receives_a_published_message()
@@ -166,15 +182,21 @@ public sealed partial class GuideTests : FloodActors.TestKit.Tests.LongTimeoutTe
     private sealed class PriceBoard : ReceiveActor
     {
         private readonly Dictionary<string, int> _rates = [];
+        private readonly FloodTopic<Price> _prices;
 
         public PriceBoard(Flood flood)
         {
-            var prices = flood.Topic<Price>("prices");
+            _prices = flood.Topic<Price>("prices");
             Receive<TopicMessage<Price>>(message => _rates[message.Value.Name] = message.Value.Rate);
-            ReceiveAsync<Price>(price => prices.PublishAsync(price));
+            ReceiveAsync<Price>(price => _prices.PublishAsync(price));
             Receive<string>(name => Sender.Tell(_rates.GetValueOrDefault(name)));
-            // Replaying the log covers a message that arrives before this actor has started.
-            prices.SubscribeAsync(Self, new SubscriptionOptions { Start = StartPosition.Oldest });
         }
+
+        // Replaying the log covers a message that arrives before this actor has started.
+        protected override void PreStart() =>
+            _prices.SubscribeAsync(Self, new SubscriptionOptions { Start = StartPosition.Oldest });
+
+        // The subscription survives a restart. Skip PreStart, which would replay the message that threw.
+        protected override void PostRestart(Exception reason) { }
     }
 }

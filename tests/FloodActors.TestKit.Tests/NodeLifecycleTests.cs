@@ -79,6 +79,51 @@ public sealed class NodeLifecycleTests : LongTimeoutTestKit
         Assert.Equal("while down", Assert.Single(restarted.Received).AsText());
     }
 
+    [Theory]
+    [InlineData(50), InlineData(150)]
+    public async Task Restarted_node_without_a_store_converges_on_what_catch_up_guarantees(int before)
+    {
+        await using var network = await FloodNetwork.InOneSystemAsync(Sys, Topology.Line(2));
+        var news = network[0].Flood.Topic<int>("news");
+        for (var i = 0; i < before; i++) await news.PublishAsync(i);
+        await network.AwaitConvergenceAsync();
+        await network.KillAsync(1);
+
+        await network.RestartAsync(1);
+
+        await network.AwaitMessagesAsync(before);
+        Assert.InRange(network[1].Messages.Count, Math.Min(before, 100), before);
+    }
+
+    [Fact]
+    public async Task Convergence_requires_every_message_that_was_published_while_a_node_was_down()
+    {
+        await using var network = await FloodNetwork.InOneSystemAsync(Sys, Topology.Line(2));
+        await network.KillAsync(1);
+        await network.PartitionAsync(1);
+        for (var i = 0; i < 150; i++) await network[0].Flood.Topic<int>("news").PublishAsync(i);
+        await network.RestartAsync(1);
+
+        var error = Assert.Throws<FloodNotConvergedException>(network.AssertConverged);
+
+        Assert.StartsWith("n1 is missing 150 of 150", error.Message, StringComparison.Ordinal);
+        await network.HealAsync();
+        await network.AwaitConvergenceAsync();
+    }
+
+    [Fact]
+    public async Task Partition_cuts_and_heals_a_link_that_the_test_added()
+    {
+        await using var network = await FloodNetwork.InOneSystemAsync(Sys, Topology.Line(3));
+        await network.LinkAsync(2, 0);
+
+        await network.PartitionAsync(0);
+        Assert.DoesNotContain(await network[0].Flood.PeersAsync(), peer => peer.Connected);
+
+        await network.HealAsync();
+        Assert.Equal(2, (await network[0].Flood.PeersAsync()).Count(peer => peer.Connected));
+    }
+
     [Fact]
     public async Task Replaced_node_starts_with_an_empty_store()
     {
