@@ -9,6 +9,7 @@ namespace FloodActors.Subscriptions;
 internal sealed class SubscribedTopic
 {
     private readonly SubjectTrie? _pattern; // holds only this pattern
+    private byte[]? _matchedHeader; // consecutive messages share their header
 
     public SubscribedTopic(string name, bool isPattern)
     {
@@ -41,6 +42,12 @@ internal sealed class SubscribedTopic
     /// </summary>
     public TopicBacklogIndex Backlog { get; } = new();
 
-    public bool Has(FloodMessage message) => message.Header is { } header
-        && (_pattern?.Match(header, into: null) ?? MessageHeader.TopicOf(header).SequenceEqual(Name));
+    public bool Has(FloodMessage message)
+    {
+        if (message.Header is not { } header) return false;
+        if (header == _matchedHeader) return true;
+        var isMatch = _pattern?.Match(header, into: null) ?? MessageHeader.TopicOf(header).SequenceEqual(Name);
+        if (isMatch) _matchedHeader = header;
+        return isMatch;
+    }
 }

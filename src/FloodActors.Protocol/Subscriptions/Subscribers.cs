@@ -25,6 +25,7 @@ internal sealed partial class Subscribers
     private readonly Dictionary<byte[], SubscribedTopic> _patterns = new(Utf8NameComparer.Comparer);
     private readonly SubjectTrie _patternIndex = new();
     private readonly List<SubscribedTopic> _matches = [];
+    private byte[]? _matchedHeader; // the header for which _matches is valid; consecutive messages share theirs
     private KeyEntry[]? _byChange; // all keys by change number, cached until the next change
 
     /// <summary>Creates an empty set of subscribers.</summary>
@@ -157,6 +158,7 @@ internal sealed partial class Subscribers
         }
         topic.Subscribers.Remove(subscriber);
         if (topic.Subscribers.Count > 0 || topic.StoppedAt is not null) return;
+        _matchedHeader = null;
         (topic.ExactName is null ? _patterns : _topics).Remove(topic.Name);
         if (topic.ExactName is null) _patternIndex.Set(topic.Name, null);
     }
@@ -268,6 +270,7 @@ internal sealed partial class Subscribers
         var topic = new SubscribedTopic(name, isPattern) { Last = _log.Next - 1 };
         var known = isPattern ? _patterns : _topics;
         if (!known.TryAdd(topic.Name, topic)) return known[topic.Name];
+        _matchedHeader = null;
         topic.Backlog.Begin(_log.Next);
         if (isPattern) _patternIndex.Set(topic.Name, topic);
         return topic;
@@ -276,6 +279,8 @@ internal sealed partial class Subscribers
     /// <summary>The subscribed topics and patterns that cover a message. The next call reuses the list.</summary>
     private List<SubscribedTopic> TopicsOf(FloodMessage message)
     {
+        if (_matchedHeader is not null && message.Header == _matchedHeader) return _matches;
+        _matchedHeader = message.Header;
         _matches.Clear();
         if (message.Header is not { } header) return _matches;
         var exact = _topics.GetAlternateLookup<ReadOnlySpan<byte>>();

@@ -9,16 +9,20 @@ internal sealed class HandlerSink(HandlerInvoker invoker, Action<FloodEvent>? on
 {
     public override object Handler => invoker.Source;
 
-    public override void OnMessage(FloodMessage message, bool isDrop) => Await(CallAsync(message));
+    public override void OnMessage(FloodMessage message, bool isDrop)
+    {
+        if (!isSynchronous) BeginCall();
+        var call = invoker.InvokeAsync(message, attempt: 1);
+        Await(call.IsCompletedSuccessfully ? call : ObserveAsync(call, message));
+    }
 
     public override void OnEvent(FloodEvent @event) => onEvent?.Invoke(@event);
 
-    private async Task CallAsync(FloodMessage message)
+    private async Task ObserveAsync(Task call, FloodMessage message)
     {
-        if (!isSynchronous) BeginCall();
         try
         {
-            await invoker.InvokeAsync(message, attempt: 1).ConfigureAwait(false);
+            await call.ConfigureAwait(false);
         }
         catch (UnreadableMessageException e)
         {

@@ -12,6 +12,9 @@ namespace FloodActors.Actors;
 /// <param name="flood">The node that reports JSON which seems to be written for another type, or null.</param>
 internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removalsThrow = false, Flood? flood = null)
 {
+    // A header that names this codec and is no tombstone's. Consecutive messages share their header.
+    private byte[] _checkedHeader = [];
+
     public IFloodCodec<T> Codec => codec;
 
     /// <summary>Whether a message that decodes as null is delivered, instead of being undecodable.</summary>
@@ -46,11 +49,17 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
     public T Decode(FloodMessage message)
     {
-        if (!HasCodec(message) && Fallback?.Reads(message) != true)
-            throw new UnreadableMessageException(
-                $"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
-                + $"'{message.Topic}' reads '{codec.Name}'.");
-        if (message.IsRemoval) return default!;
+        if (message.Header != _checkedHeader)
+        {
+            var hasCodec = HasCodec(message);
+            if (!hasCodec && Fallback?.Reads(message) != true)
+                throw new UnreadableMessageException(
+                    $"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
+                    + $"'{message.Topic}' reads '{codec.Name}'.");
+            if (message.IsRemoval) return default!;
+            // Other kinds can name their codec in the body.
+            if (hasCodec && message.Kind is PayloadKind.Json or PayloadKind.Text) _checkedHeader = message.Header!;
+        }
         T value;
         try
         {
