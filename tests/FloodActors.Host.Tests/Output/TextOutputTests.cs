@@ -74,6 +74,22 @@ public sealed class TextOutputTests
         $"* gone did not reconnect: {expected} not sent to it",
         Written(output => output.OnEvent(new PeerForgotten("gone", count))).Trim());
 
+    [Fact]
+    public void Headers_of_a_message_are_shown_as_text_and_as_JSON()
+    {
+        var message = new FloodMessage(default, PayloadKind.Bytes, new byte[1], new(1, "a", ""), 0, 0, "a", 1, null)
+        {
+            Header = MessageHeader.WithHeaders(
+                TopicCodecAndKey.Of("t", "bytes").Header(false), new Dictionary<string, string> { ["Tenant"] = "x" }),
+        };
+        using var json = new MemoryStream();
+        using (var sink = new BufferedLineWriter(json)) new JsonOutput(sink).StoredMessage(message);
+
+        Assert.Contains("[t, Tenant=x]", Written(output => output.StoredMessage(message)), StringComparison.Ordinal);
+        Assert.Contains(
+            "\"headers\":{\"Tenant\":\"x\"}", Encoding.UTF8.GetString(json.ToArray()), StringComparison.Ordinal);
+    }
+
     private static string Written(Action<TextOutput> write)
     {
         using var stream = new MemoryStream();

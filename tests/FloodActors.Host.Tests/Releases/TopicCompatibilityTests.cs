@@ -44,26 +44,28 @@ public sealed class TopicCompatibilityTests : IDisposable
 
     [ReleaseTheory]
     [MemberData(nameof(Versions))]
-    public async Task Node_of_an_earlier_release_relays_published_binary_values(string version)
+    public async Task Node_of_an_earlier_release_relays_published_binary_values_and_headers(string version)
     {
         var release = await Release.Built(version);
         await using var old = await NodeProcess.StartOf(release.Node, _folder, [], "--name", "old");
         await using var one = new CurrentReleaseNode("one");
         await using var other = new CurrentReleaseNode("other");
         var received = new ConcurrentQueue<string>();
-        await other.Flood.Topic<byte[]>("bytes").ListenAsync(m => received.Enqueue(Convert.ToHexString(m.Value)));
+        await other.Flood.Topic<byte[]>("bytes").ListenAsync(
+            m => received.Enqueue($"{Convert.ToHexString(m.Value)} {m.Message.Headers["tenant"]}"));
         await other.Flood.Topic("objects", FloodCodec.Objects<int>()).ListenAsync(m => received.Enqueue($"{m.Value}"));
         Assert.IsType<Connected>(await one.Flood.ConnectAsync(old.Address));
         Assert.IsType<Connected>(await other.Flood.ConnectAsync(old.Address));
 
         for (var i = 0; i < 2; i++)
         {
-            await one.Flood.Topic<byte[]>("bytes").PublishAsync([1, 2]);
+            var headers = new Dictionary<string, string> { ["id"] = "x", ["tenant"] = $"t{i}" };
+            await one.Flood.Topic<byte[]>("bytes").PublishAsync([1, 2], new() { Headers = headers });
             await one.Flood.Topic("objects", FloodCodec.Objects<int>()).PublishAsync(7);
         }
 
         await old.Until("the old node has relayed all four messages", () => received.Count == 4);
-        Assert.Equal(["0102", "0102", "7", "7"], received.Order(StringComparer.Ordinal));
+        Assert.Equal(["0102 t0", "0102 t1", "7", "7"], received.Order(StringComparer.Ordinal));
     }
 
     private sealed class CurrentReleaseNode : IAsyncDisposable
