@@ -102,6 +102,15 @@ public sealed class SeedTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Integration")]
+    public async Task Seed_that_is_listed_under_another_host_name_logs_the_address_to_write()
+    {
+        await StartAsync(0, ("Seeds", $"localhost:{_seedPort}"), ("PeerTimeout", "2s"));
+        await _log.ExpectAsync($"127.0.0.1:{_seedPort}: write that");
+        await StopAsync(0);
+    }
+
+    [Fact]
     public async Task Seed_without_a_port_fails_the_start()
     {
         var error = await Assert.ThrowsAsync<FloodConfigurationException>(() => StartAsync(1, ("Seeds", "localhost")));

@@ -46,8 +46,8 @@ internal sealed class Dialer(NodeContext node)
         }
     }
 
-    /// <summary>The value that applies if <c>alone-after</c> is not set.</summary>
-    public TimeSpan DefaultAloneAfter { get; set; }
+    /// <summary>The value of <c>alone-after</c>, for which the first seed has its own default.</summary>
+    public TimeSpan AloneAfter { get; set; } = node.Settings.AloneAfter;
 
     /// <summary>True if the node dials an address or has peer discovery, even one that has found nothing.</summary>
     public bool HasPeerSource => _targets.Count > 0 || _hasDiscovery;
@@ -62,9 +62,8 @@ internal sealed class Dialer(NodeContext node)
     /// </summary>
     public bool MustWaitForOthers()
     {
-        var alone = node.Settings.AloneAfter > TimeSpan.Zero ? node.Settings.AloneAfter : DefaultAloneAfter;
-        if (alone == TimeSpan.Zero || !HasOtherNodes) return HasOtherNodes;
-        _isReadyAlone |= node.At.Now - _triedSince >= alone.TotalMilliseconds;
+        if (AloneAfter == TimeSpan.Zero || !HasOtherNodes) return HasOtherNodes;
+        _isReadyAlone |= node.At.Now - _triedSince >= AloneAfter.TotalMilliseconds;
         return !_isReadyAlone;
     }
 

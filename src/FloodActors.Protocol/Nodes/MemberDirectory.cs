@@ -8,7 +8,9 @@ namespace FloodActors.Nodes;
 /// Knows the addresses of the members, which are the nodes that have <c>flood.seeds</c>. Each member keeps its address
 /// in a keyed value of <see cref="Topic"/>. It removes the value when it leaves, and the TTL removes it after a crash.
 /// </summary>
-internal sealed class MemberDirectory(NodeContext node)
+/// <param name="node">The node.</param>
+/// <param name="seeds">The addresses of the seeds, without this node's.</param>
+internal sealed class MemberDirectory(NodeContext node, IReadOnlySet<string> seeds)
 {
     public const string Topic = "$flood.members";
 
@@ -19,9 +21,15 @@ internal sealed class MemberDirectory(NodeContext node)
 
     internal static readonly TimeSpan Ttl = TimeSpan.FromMilliseconds(3 * RenewIntervalMs);
 
+    /// <summary>The number of expired members that are kept while no seed is reachable.</summary>
+    private const int MaxExpired = 8;
+
+    /// <summary>A seed is unreachable after this long without a renewal. No member expires sooner.</summary>
+    private const long SeedTimeoutMs = RenewIntervalMs * 3 / 2;
+
     private static readonly TopicCodecAndKey Subject = TopicCodecAndKey.Of(Topic, "text");
 
-    private readonly Dictionary<string, KeyEntry> _members = [];
+    private readonly Dictionary<string, (KeyEntry Entry, long SeenAt)> _members = [];
     private readonly HashSet<string> _reportedProblems = [];
     private readonly string _ownKey = KeyOf(node.Address.Text);
     private long _renewAt;
@@ -43,14 +51,23 @@ internal sealed class MemberDirectory(NodeContext node)
             || text.Any(char.IsControl) || value.Key != KeyOf(address.Text) || value.Lifetime is null)
             ReportOnce(value.Origin, $"its record in {Topic} is invalid, or names another flood");
         else if (FindProblem(address) is { } problem) ReportOnce(address.Text, problem);
-        else if (node.State.Keys.EntryOf(value.Header) is { } entry) _members[address.Text] = entry;
+        else if (node.State.Keys.EntryOf(value.Header) is { } entry) _members[address.Text] = (entry, node.At.Now);
     }
 
     /// <summary>Forgets the members that are gone, and writes this node's record if it is missing or due.</summary>
-    public void Refresh()
+    /// <param name="hasSeed">True if this node is a seed or is linked with one.</param>
+    public void Refresh(bool hasSeed)
     {
-        foreach (var (address, entry) in _members)
-            if (entry.IsRemoved) _members.Remove(address);
+        // An expired member may be running behind a partition. Without a seed, only its address can merge the sides.
+        hasSeed |= seeds.Any(seed => _members.TryGetValue(seed, out var member)
+            && node.At.Now - member.SeenAt < SeedTimeoutMs);
+        var room = hasSeed ? 0 : MaxExpired;
+        foreach (var (address, (entry, _)) in _members.Where(member => member.Value.Entry.IsRemoved)
+            .OrderByDescending(member => member.Value.SeenAt).ToList())
+        {
+            if (room > 0 && ExpiryTombstones.IsExpiry(entry.Message.Header)) room--;
+            else _members.Remove(address);
+        }
         if (node.At.Now < _renewAt && node.State.Keys.LatestOf(Topic, _ownKey) is not null) return;
         _renewAt = node.At.Now + RenewIntervalMs;
         Write(Subject.WithKey(_ownKey, Ttl), PayloadKind.Text, Encoding.UTF8.GetBytes(node.Address.Text));
@@ -68,6 +85,7 @@ internal sealed class MemberDirectory(NodeContext node)
 
     private string? FindProblem(FloodAddress address)
     {
+        if (seeds.Contains(address.Text)) return null;
         if (!HostPatterns.Allow(node.Settings.MemberHosts, address.Host))
             return "the member is not dialled, because its host is not in flood.member-hosts";
         if (HostPatterns.IsLoopback(address.Host) && !HostPatterns.IsLoopback(node.Address.Host))

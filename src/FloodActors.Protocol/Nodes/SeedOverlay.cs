@@ -36,6 +36,7 @@ internal sealed class SeedOverlay
     private readonly Dialer _dialer;
     private readonly NeighbourSelector _neighbours;
     private readonly HashSet<string> _seeds;
+    private readonly bool _isSeed;
     private readonly Dictionary<string, long> _dialledAt = [];
     private (long EndsAt, int Count) _dialWindow;
     private long _awaitsMembersUntil;
@@ -45,16 +46,19 @@ internal sealed class SeedOverlay
     /// <summary>Joins the overlay. Called when the node starts.</summary>
     public SeedOverlay(NodeContext node, Dialer dialer)
     {
-        (_node, _dialer, Members) = (node, dialer, new MemberDirectory(node));
+        (_node, _dialer) = (node, dialer);
         // Either neighbour dials at once, because a seed that has just returned knows no address.
         _neighbours = new NeighbourSelector(node.Address.Text, Shape) { IsKnown = false };
-        _seeds = [.. node.Settings.Seeds.Select(Resolve).Where(seed => seed != node.Address.Text)];
+        _seeds = [.. node.Settings.Seeds.Select(Resolve)];
+        _isSeed = _seeds.Remove(node.Address.Text);
+        Members = new MemberDirectory(node, _seeds);
         if (Resolve(node.Settings.Seeds[0]) == node.Address.Text && node.Settings.Peers.Count == 0)
         {
             // The first seed may start a flood alone, as in Akka.Cluster. Before that, the members of a running flood
             // need time to notice that their link to its previous process is dead, and to dial again.
-            dialer.DefaultAloneAfter = node.Settings.PeerTimeout + node.Settings.RedialMax;
-            _awaitsMembersUntil = node.At.Now + (long)dialer.DefaultAloneAfter.TotalMilliseconds;
+            if (dialer.AloneAfter == TimeSpan.Zero)
+                dialer.AloneAfter = node.Settings.PeerTimeout + node.Settings.RedialMax;
+            _awaitsMembersUntil = node.At.Now + (long)dialer.AloneAfter.TotalMilliseconds;
         }
         foreach (var restored in node.State.Keys.Latest(MemberDirectory.Topic)) Members.OnValue(restored);
         node.State.KeyReplicator.Received += Members.OnValue;
@@ -74,9 +78,9 @@ internal sealed class SeedOverlay
         _isSettled = false;
         if (now < _nextCheckAt || _node.IsLeaving) return;
         _nextCheckAt = now + MinCheckIntervalMs;
-        Members.Refresh();
-        HashSet<string> known = [.. _seeds, .. Members.Addresses];
         var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where).ToHashSet();
+        Members.Refresh(hasSeed: _isSeed || linked.Overlaps(_seeds));
+        HashSet<string> known = [.. _seeds, .. Members.Addresses];
         var isLinked = linked.Overlaps(known);
         if (isLinked) _awaitsMembersUntil = 0;
         _dialer.ExpectsMembers = known.Count > 0 || now < _awaitsMembersUntil;

@@ -42,6 +42,43 @@ public sealed class SeedOverlayTests
         Assert.Equal(startsAlone, node.HasCaughtUp);
     }
 
+    [Theory]
+    [InlineData(2), InlineData(30)]
+    public void First_seed_waits_for_alone_after_if_that_is_set(int seconds)
+    {
+        var node = _network.Start(1, Seeded with { AloneAfter = TimeSpan.FromSeconds(seconds) }).Node;
+        _network.Advance(seconds - 0.5);
+        Assert.False(node.HasCaughtUp);
+        _network.Advance(1);
+        Assert.True(node.HasCaughtUp);
+    }
+
+    [Fact]
+    public void Members_link_with_sequence_ids_and_a_validator_that_allows_no_topic()
+    {
+        var limits = new FloodLimits { OnlyTheseTopics = true };
+        for (var port = 1; port <= 3; port++)
+            _network.Start(port, Seeded with { MessageId = MessageIdMode.Sequence, Validator = limits });
+        _network.Advance(5);
+        AssertSettled();
+    }
+
+    [Theory]
+    [InlineData(-1000), InlineData(1000)]
+    public void Member_that_restarts_after_a_clock_jump_is_learned_again(int days)
+    {
+        Start(3);
+        _network.Leave(3);
+        _network.WallClockOffset = TimeSpan.FromDays(days);
+        // This member dials only the seed, so its other links show who has learned its address.
+        var member = _network.Start(3, Seeded with { MemberHosts = ["127.0.0.2"] });
+        _network.Advance(5);
+        Assert.Equal([1, 2], member.Linked);
+        OutlastTtl();
+        Start(4);
+        Assert.Equal([1, 2, 4], member.Linked);
+    }
+
     [Fact]
     public void Member_is_forgotten_at_once_after_a_leave_and_after_its_TTL_after_a_crash()
     {
@@ -84,6 +121,33 @@ public sealed class SeedOverlayTests
         Assert.Equal((count / 2, count / 2), (_network.CountReachable(1), _network.CountReachable(count)));
         _network.CutOff.Clear();
         _network.Advance(10);
+        AssertSettled();
+    }
+
+    [Theory]
+    [InlineData(6, true), InlineData(6, false), InlineData(26, true)]
+    public void Partition_that_outlasts_the_TTL_merges_without_the_seed(int count, bool isSeedKilledFirst)
+    {
+        Start(count);
+        _network.CutOff.UnionWith(Enumerable.Range(1, count / 2));
+        if (isSeedKilledFirst) _network.Kill(1);
+        OutlastTtl();
+        if (!isSeedKilledFirst) _network.Kill(1);
+        OutlastTtl();
+        _network.CutOff.Clear();
+        _network.Advance(10);
+        Assert.Equal(count - 1, _network.CountReachable(count));
+    }
+
+    [Fact]
+    public void Eight_crashed_members_are_dialled_until_the_seed_returns()
+    {
+        Start(40);
+        for (var port = 1; port <= 20; port++) _network.Kill(port);
+        OutlastTtl();
+        Assert.All(_network.Running.Values, node => Assert.InRange(node.Awaited.Count(port => port != 1), 0, 8));
+        Assert.Contains(_network.Running.Values, node => node.Awaited.Any(port => port != 1));
+        Start(1);
         AssertSettled();
     }
 
@@ -141,6 +205,29 @@ public sealed class SeedOverlayTests
         _network.Advance(5);
         Assert.Equal([1, 3], node.Dials);
         Assert.Contains("flood.member-hosts", OnlyRefusalOf(node), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Seed_outside_the_allowed_hosts_is_not_reported()
+    {
+        Start(1);
+        var node = _network.Start(2, Seeded with { MemberHosts = ["127.0.1.0/24"] });
+        _network.Advance(5);
+        Assert.Equal([1], node.Linked);
+        Assert.Empty(node.Events.OfType<PeerRefused>());
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1"), InlineData("localhost"), InlineData("[::1]")]
+    public void Node_with_a_public_address_does_not_dial_a_learned_loopback_address(string host)
+    {
+        var settings = new FloodSettings { Seeds = ["seed.invalid:1"] };
+        _network.Start(1, settings, "seed.invalid");
+        Advertise(InMemoryNodeNetwork.AddressOf(3, host).Text);
+        var node = _network.Start(2, settings, "member.invalid");
+        _network.Advance(5);
+        Assert.Equal([1], node.Dials);
+        Assert.Contains("loopback address", OnlyRefusalOf(node), StringComparison.Ordinal);
     }
 
     [Theory]

@@ -21,15 +21,18 @@ internal sealed class InMemoryNodeNetwork(int seed)
     /// <summary>The nodes on one side of a partition.</summary>
     public HashSet<int> CutOff { get; } = [];
 
-    public MonotonicAndWallTime At => new(_now, 638_000_000_000_000_000 + (_now * TimeSpan.TicksPerMillisecond));
+    public TimeSpan WallClockOffset { get; set; }
+
+    public MonotonicAndWallTime At =>
+        new(_now, 638_000_000_000_000_000 + WallClockOffset.Ticks + (_now * TimeSpan.TicksPerMillisecond));
 
     public static FloodAddress AddressOf(int port, string host = "127.0.0.1") =>
         FloodAddress.TryParse($"akka.tcp://f@{host}:{port}", "/flood", out var address)
             ? address : throw new ArgumentException("not a host", nameof(host));
 
-    public Instance Start(int port, FloodSettings settings)
+    public Instance Start(int port, FloodSettings settings, string host = "127.0.0.1")
     {
-        Running.Add(port, new Instance(this, AddressOf(port), settings));
+        Running.Add(port, new Instance(this, AddressOf(port, host), settings));
         Running[port].Node.Start(At);
         return Running[port];
     }
