@@ -26,7 +26,8 @@ public sealed class ConfigurationTests : IDisposable
     {
         var ports = new[] { "a", "b", "c" }.ToDictionary(name => name, _ => FreePort.Next());
         string[] Arguments(string name) =>
-            ["--config", $"hocon/node-{name}.conf", "--port", $"{ports[name]}", "--seed", $"127.0.0.1:{ports["a"]}"];
+            ["--config", $"hocon/node-{name}.conf", "--port", $"{ports[name]}",
+                .. ports.Where(p => p.Key != name).SelectMany(p => new[] { "--peer", $"127.0.0.1:{p.Value}" })];
         await using var c = await NodeProcess.StartWith(Arguments("c"));
         await using var a = await NodeProcess.StartWith(Arguments("a"));
         await using var b = await NodeProcess.StartWith(Arguments("b"));
@@ -60,14 +61,15 @@ public sealed class ConfigurationTests : IDisposable
         await two.Until("the oldest message is dropped", () => two.Count("dropped") == 1);
     }
 
-    [Fact]
-    public async Task Three_node_sample_files_each_name_the_first_node_as_their_seed()
+    [Theory]
+    [InlineData("a", 4061, 4062), InlineData("b", 4062, 4061), InlineData("c", 4063, 4061, 4062)]
+    public async Task Three_node_sample_files_link_every_pair_and_none_dials_the_optional_third_node(
+        string name, int port, params int[] peers)
     {
-        foreach (var name in new[] { "a", "b", "c" })
-        {
-            var text = await File.ReadAllTextAsync($"hocon/node-{name}.conf");
-            Assert.Contains("seeds = [\"127.0.0.1:4061\"]", text, StringComparison.Ordinal);
-        }
+        var config = Akka.Configuration.ConfigurationFactory.ParseString(
+            await File.ReadAllTextAsync($"hocon/node-{name}.conf"));
+        Assert.Equal(port, config.GetInt("akka.remote.dot-netty.tcp.port"));
+        Assert.Equal(peers.Select(peer => $"127.0.0.1:{peer}"), config.GetStringList("flood.peers"));
     }
 
     [Fact]

@@ -4,13 +4,12 @@ namespace FloodActors.Host.Tests;
 public sealed class SeedTests
 {
     [Fact]
-    public async Task Sample_nodes_and_a_node_with_the_seed_option_stay_connected_when_the_seed_is_killed()
+    public async Task Nodes_with_a_seed_from_a_file_or_an_option_stay_connected_when_the_seed_is_killed()
     {
         var port = $"{FreePort.Next()}";
-        using var fileA = await SampleAsync("node-a");
-        using var fileB = await SampleAsync("node-b");
-        await using var a = await NodeProcess.Start("a", "--config", fileA.Path);
-        await using var b = await NodeProcess.Start("b", "--config", fileB.Path, "--port", "0");
+        using var file = new TempConfigFile($"flood.seeds = [\"127.0.0.1:{port}\"]");
+        await using var a = await NodeProcess.Start("a", "--config", file.Path, "--port", port);
+        await using var b = await NodeProcess.Start("b", "--config", file.Path, "--port", "0");
         await using var c = await NodeProcess.Start("c", "--seed", $"127.0.0.1:{port}");
         await b.Until("b has learned the address of c", () => b.Count("connected", "c") > 0);
         Assert.Equal("", a.Errors + b.Errors);
@@ -19,8 +18,5 @@ public sealed class SeedTests
         await c.Disconnected("a");
         await c.Type("without the seed");
         await b.Until("the message has arrived", () => b.Received.Contains("without the seed"));
-
-        async Task<TempConfigFile> SampleAsync(string name) =>
-            new((await File.ReadAllTextAsync($"hocon/{name}.conf")).Replace("4061", port, StringComparison.Ordinal));
     }
 }
