@@ -132,7 +132,8 @@ public sealed class DiscoveredFloodExtension : IExtension
     private Func<Flood, Props> Prepare(DiscoverySettings settings)
     {
         settings.Validate();
-        var lookup = new ServiceLookup(LoadMethod(settings), settings, _system.Provider.DefaultAddress);
+        var method = IsolationSetup.IsIn(_system) ? null : LoadMethod(settings);
+        var lookup = new ServiceLookup(method, settings, _system.Provider.DefaultAddress);
         return flood => DiscoveredFloodActor.Props(flood, settings, lookup);
     }
 

@@ -17,7 +17,8 @@ internal sealed record LookupResult(IReadOnlySet<string> Addresses, string? NonC
     : INoSerializationVerificationNeeded;
 
 /// <summary>Looks up the service with Akka.Discovery and normalises the addresses.</summary>
-internal sealed class ServiceLookup(ServiceDiscovery method, DiscoverySettings settings, Address own)
+/// <remarks>An isolated node has no lookup method, and finds only itself.</remarks>
+internal sealed class ServiceLookup(ServiceDiscovery? method, DiscoverySettings settings, Address own)
 {
     /// <summary>This node's own address.</summary>
     public string Self { get; } = Normalize(own.Host, own.Port ?? 0);
@@ -30,6 +31,7 @@ internal sealed class ServiceLookup(ServiceDiscovery method, DiscoverySettings s
     /// <exception cref="Exception">The lookup failed. A discovery method can throw any exception.</exception>
     public async Task<LookupResult> ResolveAsync()
     {
+        if (method is null) return new LookupResult(new HashSet<string> { Self }, null);
         var lookup = new Lookup(settings.ServiceName, NullIfEmpty(settings.PortName), NullIfEmpty(settings.Protocol));
         // Not every discovery method honours its timeout.
         var resolved = await method.Lookup(lookup, settings.LookupTimeout)

@@ -185,6 +185,7 @@ public static class FloodHostingExtensions
             HoconAddMode.Append);
         if (options.Configuration is { } section)
         {
+            if (options.NodeKeys.Count == 0) new NodeConfigurationReader(section).ThrowIfIsolationIsSet();
             var path = options.Name == Flood.DefaultName ? "flood" : $"flood.instances.{options.Name}";
             builder.AddHocon(
                 ConfigurationToHoconConverter.Under(path, section, options.NodeKeys), HoconAddMode.Prepend);
@@ -196,7 +197,8 @@ public static class FloodHostingExtensions
             validate?.Invoke();
             // An isolated flood has no discovery, and no admin socket that the CLI could mistake for a service's.
             if (IsolationSetup.IsIn(system))
-                return Flood.Start(system, options.Callbacks, options.Configure, options.Name);
+                return options is { Callbacks: null, Configure: null } ? Flood.Get(system, options.Name)
+                    : Flood.Start(system, options.Callbacks, options.Configure, options.Name);
             var warnings = new ConfigurationWarnings(system, options);
             var flood = Start(system, options, warnings);
             warnings.CheckSection(flood.Settings);

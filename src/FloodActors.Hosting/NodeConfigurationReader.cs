@@ -47,6 +47,16 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
             + "an empty string to store nothing.");
     }
 
+    /// <exception cref="FloodConfigurationException">The section has the key <c>Isolated</c>.</exception>
+    public void ThrowIfIsolationIsSet()
+    {
+        if (Find(Isolated) is not { } setting) return;
+        throw Invalid(
+            setting,
+            "requires AddFloodNode, because with AddAkka the application owns the port and the cluster. Remove the "
+            + "key. In a test, listen on port 0, and call WithFlood without Seeds or Peers and with its own store.");
+    }
+
     /// <exception cref="FloodConfigurationException">A host or port is invalid, or no peer could dial it.</exception>
     public Config ToHocon()
     {

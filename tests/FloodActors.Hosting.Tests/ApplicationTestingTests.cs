@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using FloodActors.Discovery;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -47,6 +48,37 @@ public sealed class ApplicationTestingTests : IDisposable
             var folder = Path.GetDirectoryName(flood.Settings.StorePath);
             await Eventually.Holds(() => !Directory.Exists(folder), "the temporary store has been deleted");
         }
+    }
+
+    [Fact]
+    public async Task Isolated_node_looks_up_nothing_when_the_application_asks_for_its_discovery()
+    {
+        // Loading this lookup method would throw.
+        using var host = Build(Isolated, ("Discovery:ServiceName", "localhost"), ("Discovery:Method", "missing"));
+        await host.StartAsync();
+        var discovery = DiscoveredFlood.Get(host.Services.GetRequiredService<ActorSystem>());
+        await Eventually.HoldsAsync(
+            async () => await discovery.ViewAsync() is { IsListed: true, Addresses.Count: 0 }, "the node is alone");
+        await TestHostHelpers.WaitUntilReady(host);
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task Isolated_flood_that_the_application_has_started_can_be_injected()
+    {
+        using var host = Build(Isolated, ("Instances:prices:Store:Path", ""));
+        await host.StartAsync();
+        var prices = Flood.Get(host.Services.GetRequiredService<ActorSystem>(), "prices");
+        Assert.Same(prices, host.Services.GetRequiredKeyedService<Flood>("prices"));
+        await host.StopAsync();
+    }
+
+    [Fact]
+    public async Task Isolation_setting_under_WithFlood_fails_the_start_and_names_the_alternative()
+    {
+        var error = await Assert.ThrowsAsync<FloodConfigurationException>(() => TestHostHelpers.Start(
+            TestHostHelpers.Remote, akka => akka.WithFlood(TestHostHelpers.Configuration(Isolated))));
+        Assert.Matches("^Isolated = true requires AddFloodNode.*port 0", error.Message);
     }
 
     [Fact]

@@ -16,7 +16,8 @@ internal sealed partial class GroupRunner
         lock (_gate)
         {
             if (_definition.IsSingleton) return true;
-            if (_member.Head >= end) return _member.Status is { Lag: 0, InFlight: 0 };
+            if (_member.Head >= end)
+                return _member is { Status: { Lag: 0, InFlight: 0 }, IsWritingDeadLetters: false };
         }
         // Messages of other topics do not wake the reader.
         _readSignal.Set();

@@ -111,6 +111,8 @@ internal sealed partial class GroupMemberStateMachine
     /// <summary>The dead-lettered messages of which the node has a copy.</summary>
     public IEnumerable<MessageId> DeadLetterIds => _deadLetters.Ids;
 
+    public bool IsWritingDeadLetters => _deadLetters.HasPendingWrites;
+
     public long NextTickInMs
     {
         get
