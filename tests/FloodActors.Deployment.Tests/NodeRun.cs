@@ -10,6 +10,9 @@ internal sealed record HandlerCall(Order Order, long At, bool IsLate);
 /// <summary>The ledger's record of one process, from its start to its exit.</summary>
 internal sealed class NodeRun(int node, string name)
 {
+    /// <summary>Marks the warnings that Akka repeats while a node is down, which would swamp a report.</summary>
+    private static readonly string[] s_expectedWarnings = ["Association", "heartbeat", "/system/sharding/"];
+
     public int Node => node;
 
     public string Name => name;
@@ -40,8 +43,7 @@ internal sealed class NodeRun(int node, string name)
     {
         if (line.Split(' ') is not ["@", var timestamp, .. var words])
         {
-            // Akka.Remote warns about each dial that reaches the proxy of a stopped node.
-            if (!line.Contains("Association", StringComparison.Ordinal)) Log.Enqueue((Stopwatch.GetTimestamp(), line));
+            if (!s_expectedWarnings.Any(line.Contains)) Log.Enqueue((Stopwatch.GetTimestamp(), line));
             return;
         }
 

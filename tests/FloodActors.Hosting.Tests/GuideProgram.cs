@@ -19,7 +19,6 @@ internal static class GuideProgram
                 ChatProgram.Run(int.Parse(port, CultureInfo.InvariantCulture), peer),
             [DescriptorExhaustionProgram.Name] => DescriptorExhaustionProgram.Run(),
             [BlockedStartProgram.Name, .. var rest] => BlockedStartProgram.Run(rest),
-            [DeploymentProgram.Name, .. var rest] => DeploymentProgram.Run(rest),
             _ => Run(args),
         };
 

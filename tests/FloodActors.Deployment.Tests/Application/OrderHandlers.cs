@@ -45,7 +45,7 @@ internal sealed class OrderHandlers(Deployment deployment, int node)
     private static async Task HandleAsync(Order order, FloodMessage message)
     {
         // Some calls are slow, so that a stop often finds a call in flight and a backlog.
-        if (order.Number % 20 == 0) await Task.Delay(TimeSpan.FromMilliseconds(20));
+        if (order.Number % 21 == 0) await Task.Delay(TimeSpan.FromMilliseconds(20));
         Report.Handled(order, message.IsLate);
     }
 
