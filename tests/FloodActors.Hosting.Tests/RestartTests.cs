@@ -134,6 +134,33 @@ public sealed class RestartTests : IDisposable
     }
 
     [Fact]
+    public async Task Next_run_gets_what_was_published_while_the_node_left_its_cluster()
+    {
+        // No other member will take the messages, so the leave lasts for its whole timeout.
+        var section = TestHostHelpers.Configuration(
+            ("LeaveTimeout", "500ms"), ("Store:Path", Path.Combine(_folder.FullName, "app.db")));
+        using (var first = await StartAsync())
+        {
+            CoordinatedShutdown.Get(first.Services.GetRequiredService<ActorSystem>()).AddTask(
+                CoordinatedShutdown.PhaseClusterExiting, "publish", async () =>
+                {
+                    await PublishAsync(FloodOf(first));
+                    return Akka.Done.Instance;
+                });
+            await first.StopAsync();
+        }
+
+        using var second = await StartAsync();
+        await PublishLastAsync(second);
+
+        Assert.Equal(Enumerable.Range(1, Burst + 1), _recorder.Handled);
+
+        Task<IHost> StartAsync() => TestHostHelpers.Start(
+            TestHostHelpers.Clustered, akka => akka.WithClusteredFlood(section),
+            services => Add(services.AddSingleton(_recorder), Kind.Class));
+    }
+
+    [Fact]
     public async Task Next_run_gets_unhandled_keyed_values_once_and_a_notice_for_a_topic_that_is_not_stored()
     {
         _rules = "ticks: store = off";

@@ -88,8 +88,9 @@ public sealed class FloodSubscription : IAsyncDisposable
         var abandoned = due - _sink.FinishedMessages;
         if (abandoned <= 0) return 0;
         _flood.Log.Warning(
-            "The subscription to '{Topic}' abandoned {Count} messages when it stopped. Allow more "
-                + "time for the shutdown, or set SubscriptionOptions.DurableName to keep them",
+            "The subscription to '{Topic}' abandoned {Count} messages when it stopped. They are lost, unless a host "
+                + "restarts this node and its store or a peer still has them. Allow more time for the shutdown, or set "
+                + "SubscriptionOptions.DurableName to keep them",
             Topic, abandoned);
         return abandoned;
     }
