@@ -161,6 +161,27 @@ public sealed class RestartTests : IDisposable
     }
 
     [Fact]
+    public async Task Run_that_stops_before_it_has_subscribed_passes_the_backlog_on()
+    {
+        using (var first = Build(
+            "app", hasStore: true, services => Add(services.AddStep(stop: PublishAsync), Kind.Lambda)))
+        {
+            await first.StartAsync();
+            await first.StopAsync();
+        }
+        using (var second = Build("app", hasStore: true, _ => { }))
+        {
+            await second.StartAsync();
+            await second.StopAsync();
+        }
+
+        using var third = Build("app", hasStore: true, services => Add(services, Kind.Lambda));
+        await third.StartAsync();
+
+        Assert.Equal(await PublishLastAsync(third), _recorder.Handled);
+    }
+
+    [Fact]
     public async Task Next_run_gets_unhandled_keyed_values_once_and_a_notice_for_a_topic_that_is_not_stored()
     {
         _rules = "ticks: store = off";

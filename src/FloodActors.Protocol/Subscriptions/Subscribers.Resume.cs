@@ -59,7 +59,10 @@ internal sealed partial class Subscribers
         _call.PendingWork |= PendingWork.RecomputeRetention;
     }
 
-    public void EndStartup() => _endedDuringStartup = null;
+    public void EndStartup()
+    {
+        if (!_isShuttingDown) _endedDuringStartup = null;
+    }
 
     /// <summary>From now on, a subscription that ends is expected to continue in the next run.</summary>
     /// <param name="hasStartFailed">True if some subscribers may never have started.</param>
@@ -108,6 +111,10 @@ internal sealed partial class Subscribers
     {
         _isShuttingDown |= _isHosted;
         foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers)) MarkStopped(subscriber);
+        if (_endedDuringStartup is null || _restoredPoints is null) return;
+        // The shutdown has cut the startup short, so pass on the points that no subscriber has used yet.
+        foreach (var name in _restoredPoints.Keys.Except(_endedDuringStartup.Append(AllTopics)))
+            MarkStopped(Watch(name, isPattern: true), EarliestPoint([name, AllTopics]));
     }
 
     private void MarkStopped(Subscriber subscriber)

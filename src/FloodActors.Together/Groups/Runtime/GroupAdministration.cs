@@ -36,7 +36,8 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
             return [PresenceService.NameOf(flood)];
         // A node that has just started knows no members yet. Its peers may also have gone for good, so limit the wait.
         using var timeout = new CancellationTokenSource(flood.Settings.PeerTimeout);
-        await flood.WhenCaughtUpAsync(timeout.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await flood.WaitForInitialSyncAsync("a group command", timeout.Token)
+            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
         return [.. presence.Present.Where(node => node.Shares.Any(one => one.Name == _id)).Select(node => node.Name)];
     }
