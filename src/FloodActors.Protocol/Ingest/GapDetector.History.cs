@@ -36,12 +36,14 @@ internal sealed partial class GapDetector
     /// </summary>
     public bool MustWaitForHistory(in ReceivedRecord entry, Peer orderedBy)
     {
-        if (call.Now - orderedBy.InitialSync.Since >= MaxHistoryWaitMs || entry.Number == 0) return false;
+        if (!MayWait(orderedBy) || entry.Number == 0) return false;
         if (Find(entry.Author.Incarnation) is not { Received.Count: > 0 } progress)
             return IsSendingPartialHistory(orderedBy) && OtherPeerAt(_leadingSlot, orderedBy) is { } leader
                 && IsSendingPartialHistory(leader);
         var last = progress.RunEnd;
         if (entry.Number <= last + 1 || (!orderedBy.Gaps.GapsFollow && last >= progress.HistoryEnd)) return false;
+        // This link has joined the run already, so the jump has another cause, such as a relay's validator.
+        if (orderedBy.InitialSync.SuppliedOrigins.Contains(progress.Origin)) return false;
         // A leaving node closes its links one by one. The run then ends with the link that supplied it.
         return OtherPeerAt(progress.SupplierSlot, orderedBy) is not null
             || (subscribers.AreEnding && progress.SupplierSlot >= 0 && progress.SupplierSlot != orderedBy.Slot);
@@ -59,9 +61,13 @@ internal sealed partial class GapDetector
     {
         if (entry.IsLate) return;
         if (progress.Received.Count == 0 && IsSendingPartialHistory(orderedBy)) _leadingSlot = orderedBy.Slot;
+        if (progress.SupplierSlot != orderedBy.Slot && MayWait(orderedBy))
+            orderedBy.InitialSync.SuppliedOrigins.Add(progress.Origin);
         (progress.Received, progress.SupplierSlot) = (progress.Received.With(entry.Number), orderedBy.Slot);
         progress.IsResumed |= orderedBy.Gaps.InboundIsResumed;
     }
+
+    private bool MayWait(Peer peer) => call.Now - peer.InitialSync.Since < MaxHistoryWaitMs;
 
     private static bool IsSendingPartialHistory(Peer peer) => peer.Gaps.GapsFollow && !peer.InitialSync.IsDone;
 

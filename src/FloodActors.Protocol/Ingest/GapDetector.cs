@@ -129,6 +129,14 @@ internal sealed partial class GapDetector(
         if (Find(entry.Author.Incarnation) is { } progress && entry.Number == progress.RunEnd + 1) progress.RunEnd++;
     }
 
+    /// <summary>Records the number of a duplicate, which may be an equal value from another origin.</summary>
+    public void OnDuplicate(ref ReceivedRecord entry, Peer from)
+    {
+        // A response overtakes the records that its link holds back, so the lower numbers may still follow.
+        var isAhead = entry.Type == RecordType.Answer && entry.Number > (Find(entry.Author.Incarnation)?.Highest ?? 0);
+        if (!isAhead || from.Inbox.Length == 0) OnReceived(ref entry, from, isMissed: false);
+    }
+
     /// <summary>Records a message that has arrived, whether or not it enters the log.</summary>
     /// <param name="entry">The message.</param>
     /// <param name="orderedBy">The peer whose link determined the message's place in the delivery order.</param>
@@ -136,7 +144,7 @@ internal sealed partial class GapDetector(
     /// <param name="mayBeOtherAppend">
     /// If true, the peer's promise that its gaps are only history applies only once a version vector confirms it.
     /// </param>
-    public void OnReceived(ref ReceivedRecord entry, Peer orderedBy, bool isMissed, bool mayBeOtherAppend = false)
+    private void OnReceived(ref ReceivedRecord entry, Peer orderedBy, bool isMissed, bool mayBeOtherAppend = false)
     {
         var (origin, number) = (entry.Author.Incarnation, entry.Number);
         if (number == 0 || origin == self.Incarnation) return;

@@ -123,8 +123,7 @@ internal sealed class LogIngest(
                 break;
             case DeduplicationResult.Duplicate:
                 // The duplicate may be an equal value from another origin, or have first arrived without a number.
-                if (settings.MessageId != MessageIdMode.Sequence)
-                    gaps.OnReceived(ref entry, item.InOrderOf, isMissed: false);
+                if (settings.MessageId != MessageIdMode.Sequence) gaps.OnDuplicate(ref entry, item.InOrderOf);
                 OnDuplicate(from, entry, known);
                 break;
             case var refused:
@@ -178,11 +177,11 @@ internal sealed class LogIngest(
         item.Carrier.Gaps is { InboundMayHaveGaps: true, InboundCompleteMs: 0 } ? item.Carrier : item.InOrderOf;
 
     /// <summary>
-    /// True if one peer has pushed a new message, and another link has ordered its content id. That link may have
+    /// True if one peer has sent a new message, and another link has ordered its content id. That link may have
     /// offered an older, equal value, and then knows nothing of the new message's origin.
     /// </summary>
     private bool MayBeOtherAppend(in IngestItem item) =>
-        item.Carrier != item.InOrderOf && item.Entry.Type == RecordType.Message && !item.InOrderOf.InitialSync.IsDone
+        item.Carrier != item.InOrderOf && !item.InOrderOf.InitialSync.IsDone
             && settings.MessageId == MessageIdMode.Content;
 
     private void Accept(in IngestItem item)

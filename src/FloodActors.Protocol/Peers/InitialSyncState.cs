@@ -34,4 +34,7 @@ internal sealed class InitialSyncState(long since)
     /// nodes' clocks agree.
     /// </summary>
     public long OldKeyAt { get; set; }
+
+    /// <summary>The origins of which this link has supplied a message while it could wait for history.</summary>
+    public HashSet<ulong> SuppliedOrigins => field ??= [];
 }
