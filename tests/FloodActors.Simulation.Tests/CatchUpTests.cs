@@ -1,4 +1,3 @@
-using FloodActors.Retention;
 using static FloodActors.Simulation.Tests.StoreScenarios;
 
 namespace FloodActors.Simulation.Tests;
@@ -46,7 +45,7 @@ public sealed class CatchUpTests
         Assert.InRange(world.Nodes[1]!.Record.Delivered.Count, 1000, 1400);
     }
 
-    [Theory, InlineData(9_206_609), InlineData(9_206_814), InlineData(9_207_036)]
+    [Theory, InlineData(9_206_609), InlineData(9_206_814), InlineData(9_207_036), InlineData(9_207_526)]
     public void Message_that_the_validator_refuses_does_not_delay_the_history_after_it(ulong seed) =>
         Run(RandomSchedule.Create(seed, Weather.Good));
 
@@ -86,15 +85,50 @@ public sealed class CatchUpTests
         Assert.Equal(500, world.Nodes[1]!.Record.Delivered.Count + missed);
     }
 
-    [Theory, InlineData(1, true), InlineData(20, false)]
-    public void Window_is_released_under_saturation(int secondsForAll, bool isReleased)
+    [Theory, InlineData(20, 0.5, false), InlineData(80, 2, true), InlineData(80, 20, false)]
+    public void Window_is_released_only_under_sustained_saturation(int mebibytes, double seconds, bool isReleased)
     {
         const int size = 64 << 10;
-        var count = (int)(3 * CatchUpWindow.MinSaturationBytes / size);
-        var options = Pair(count, Second, secondsForAll * Second / 2 / count, size);
-        var state = Run(options).Nodes[1]!.Node.State;
-        Assert.Equal(isReleased ? 100 : count, state.Log.Next - state.Log.First);
+        var count = (mebibytes << 20) / size;
+        var state = Run(Pair(count, Second, seconds * Second / count, size)).Nodes[1]!.Node.State;
+        Assert.Equal(isReleased, state.Log.First == state.Log.DataStart);
         Assert.Equal(0, state.Retention.LagBytes);
+    }
+
+    [Fact]
+    public void Relay_passes_on_the_whole_window_that_it_has_just_caught_up_on()
+    {
+        var world = Run(Pair(1280, Second, Second / 100, size: 16 << 10) with
+        {
+            Topology = Topology.Line(3),
+            Faults =
+            [
+                new BlackholeFault(TimeSpan.Zero, 15 * Second, Node: 0),
+                new BlackholeFault(TimeSpan.Zero, 40 * Second, Node: 2),
+            ],
+        });
+        Assert.Equal(1280, world.Nodes[2]!.Record.Delivered.Count);
+    }
+
+    [Theory, InlineData(new[] { 0 }), InlineData(new[] { 0, 1, 2 })]
+    public void Stored_messages_predate_the_nodes_that_started_while_their_store_was_down(int[] stores)
+    {
+        var world = Run(Pair(300, Second, Second / 1000) with
+        {
+            Topology = Topology.Line(3),
+            Disks = stores.ToHashSet(),
+            NodeSettings = new Dictionary<int, FloodSettings> { [2] = new() { Capacity = 1000 } },
+            Faults =
+            [
+                new CrashFault(5 * Second, Minute, Node: 0, Restarts: true),
+                new CrashFault(TimeSpan.Zero, 10 * Second, Node: 2, Restarts: true),
+                new CrashFault(TimeSpan.Zero, 20 * Second, Node: 1, Restarts: true),
+                new BlackholeFault(TimeSpan.Zero, 80 * Second, Node: 2),
+            ],
+        });
+        var received = world.Nodes[2]!.Node.State.Log.Data.ToList();
+        Assert.NotEmpty(received);
+        Assert.DoesNotContain(received, message => !message.PublishedBeforeStart);
     }
 
     [Theory, InlineData(MessageIdMode.Content), InlineData(MessageIdMode.Sequence)]

@@ -15,26 +15,25 @@ internal static class DefaultSettingsRules
         };
         if (world.Run(isTimed: false).Broken is { } broken) return broken.ToString();
         var runs = linked.Select(node => node.Record).ToList();
-        // A node with a store accepts older history after newer history, and passes it on in that order.
-        var hasLateHistory = runs.Exists(run => run.Node.Store is not null && Discontinuity(world, run) is not null);
-        return alarm ?? runs.Select(run => hasLateHistory ? null : Discontinuity(world, run))
+        return alarm ?? runs.Select(run => Discontinuity(world, run))
             .Concat(world.Alive.Select(node => Loss(world, node.Record, runs)))
             .FirstOrDefault(text => text is not null);
     }
 
     /// <summary>
     /// Finds a message that does not directly follow the previous one of its publisher. History may begin anywhere, but
-    /// must then continue without a hole.
+    /// must then continue without a hole. Only a node with a store may add older history afterwards.
     /// </summary>
     private static string? Discontinuity(SimWorld world, ExpectedNodeState run)
     {
         var messages = world.Oracle.Model.Messages;
-        foreach (var delivered in run.History.GroupBy(index => messages[index].Authors[0]))
+        foreach (var all in run.History.GroupBy(index => messages[index].Authors[0]))
         {
-            var published = messages.Skip(delivered.First()).Where(message => message.Authors[0] == delivered.Key)
+            var delivered = all.Where(index => run.Node.Store is null || index >= all.First());
+            var published = messages.Skip(delivered.First()).Where(message => message.Authors[0] == all.Key)
                 .Select(message => message.Index).Append(-1);
             foreach (var (actual, expected) in delivered.Zip(published).Where(pair => pair.First != pair.Second))
-                return $"{run.Node.Name} delivered message {actual} of {delivered.Key.Name} instead of {expected}";
+                return $"{run.Node.Name} delivered message {actual} of {all.Key.Name} instead of {expected}";
         }
         return null;
     }

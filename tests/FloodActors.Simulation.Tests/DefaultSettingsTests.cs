@@ -45,6 +45,12 @@ public sealed class DefaultSettingsTests
     public void Overlapping_history_is_merged_into_an_unbroken_run(ulong seed) =>
         Assert.Null(Violation(seed, Mutation.None));
 
+    [Theory]
+    [InlineData(45)] // a node that is filling its store supplies a starting node
+    [InlineData(329), InlineData(1058)] // a killed node had acknowledged messages that it had not stored yet
+    public void Node_with_a_store_leaves_no_hole_in_the_history(ulong seed) =>
+        Assert.Null(DefaultSettingsRules.Violation(new SimWorld(DefaultSettingsSchedule.CreateWithStores(seed))));
+
     [Fact]
     public void Strict_rules_detect_a_node_without_a_catch_up_window() =>
         Assert.Contains(Enumerable.Range(1, 20), seed => Violation((ulong)seed, new DisablesWindow()) is not null);

@@ -1,14 +1,16 @@
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Replication;
+using FloodActors.Retention;
 using FloodActors.Scheduling;
-using FloodActors.Subscriptions;
 
 namespace FloodActors.Core;
 
 /// <content>Connecting, disconnecting and forgetting peers.</content>
 internal sealed partial class FloodState
 {
+    public PeerPositions PeerPositions { get; }
+
     /// <summary>
     /// Connects a peer. A peer that reconnects within <c>peer-grace</c> without having restarted resumes from its last
     /// position in this node's log. Any other peer begins at the messages within <c>capacity</c>, or earlier if an
@@ -23,15 +25,13 @@ internal sealed partial class FloodState
     /// <param name="link">The link, or null in a simulation without links.</param>
     public Peer Connect(string id, ulong incarnation, long droppedAnnounced = long.MaxValue, Link? link = null)
     {
-        var (known, departed) = (_peers.Find(id), Retention.Window.TakePositionOf(id));
-        var owedFrom = Math.Min(departed?.Position ?? Log.Next, Retention.Window.BeginHandover());
+        var known = _peers.Find(id);
+        var previous = known is null ? PeerPositions.Take(id) : PeerPositions.PositionOf(known);
+        var owedFrom = Math.Min(previous?.Position ?? Log.Next, Retention.Window.BeginHandover());
         var peer = FindOrAddPeer(id, incarnation, droppedAnnounced, owedFrom, link);
-        if (peer != known)
-        {
-            // The same incarnation, back after a long partition, needs no history from before its own start.
-            peer.Gaps.IsResumed = known is not null || (departed is { } run && run.Incarnation != incarnation);
-            CatchUpRequests.ExcludeUnbuffered(peer);
-        }
+        if (peer != known) CatchUpRequests.ExcludeUnbuffered(peer);
+        // The same incarnation, back after a long partition, finds its losses by itself.
+        if (previous is { } run && run.Incarnation != incarnation) CatchUpRequests.Resume(peer, run);
         KeyReplicator.QueueInitialSync(peer, link?.Node?.DroppedTombstoneVersion ?? 0);
         CatchUp.Begin(peer);
         Gaps.OnConnected(peer);
@@ -45,7 +45,8 @@ internal sealed partial class FloodState
     /// </summary>
     public Peer ConnectStream(string id, ulong incarnation, StreamPeer stream, Link? link = null)
     {
-        var peer = FindOrAddPeer(id, incarnation, droppedAnnounced: long.MaxValue, owedFrom: Log.Next, link);
+        var owedFrom = _peers.Find(id)?.Cursor.Acked ?? Log.Next;
+        var peer = FindOrAddPeer(id, incarnation, droppedAnnounced: long.MaxValue, owedFrom, link);
         peer.BecomeStream(stream.Kinds);
         var first = Log.TopicBuffers is null || StoredLog.HasStore
             ? Math.Max(peer.Cursor.Acked, Log.First) : peer.Cursor.Acked;
@@ -59,15 +60,12 @@ internal sealed partial class FloodState
     /// <summary>Returns the existing peer for a new link, or creates one.</summary>
     private Peer FindOrAddPeer(string id, ulong incarnation, long droppedAnnounced, long owedFrom, Link? link)
     {
-        var peer = _peers.Find(id);
-        var (start, joined) =
-            (Log.TopicBuffers is null ? Math.Min(droppedAnnounced, Log.DataStart) : NewPeerStart, Log.Next);
+        var (peer, joined) = (_peers.Find(id), Log.Next);
         if (peer is not null && peer.Incarnation != incarnation)
         {
             // The peer restarted and lost its state. Replace its entry, and let the new entry inherit the messages that
             // the old one had not acknowledged, except for those that were skipped in the meantime.
             Retention.Report(peer);
-            owedFrom = Math.Min(owedFrom, UnhandledMessages.ResumePositionOf(peer, Log));
             joined = Math.Max(peer.Cursor.Acked, peer.JoinPosition);
             Remove(peer);
             peer = null;
@@ -78,12 +76,11 @@ internal sealed partial class FloodState
         if (peer is null)
         {
             if (_peers.Count >= _settings.MaxPeers && _peers.LongestDisconnected() is { } silent) Forget(silent);
-            start = Math.Min(start, owedFrom);
-            if (Log.TopicBuffers is null) start = Math.Max(start, Retention.Window.First);
+            var (start, windowStart) = CatchUpRequests.FirstPosition(owedFrom, droppedAnnounced);
             peer = new Peer(id, incarnation, _peers.AllocateSlot(), start)
             {
                 JoinPosition = joined,
-                WindowStart = Math.Min(owedFrom, Log.DataStart),
+                WindowStart = windowStart,
                 BehindSince = Now,
             };
             peer.SkipCounts.BeginLink(Math.Max(0, (Log.TopicBuffers is null ? start : Log.Dropped) - droppedAnnounced));
@@ -103,14 +100,6 @@ internal sealed partial class FloodState
         Routes.InvalidateEagerPeers();
         return peer;
     }
-
-    /// <summary>
-    /// The log position from which a new peer is served when topics have their own buffers. With a store, the peer gets
-    /// about <c>capacity</c> messages. Without a store, it starts at the oldest buffered message.
-    /// </summary>
-    private long NewPeerStart => StoredLog.HasStore
-        ? Math.Max(Math.Min(StoredLog.First, Log.First), Math.Min(Log.DataStart, Log.Next - _settings.Capacity))
-        : Log.DataFirst;
 
     /// <summary>Disconnects a peer whose link has ended.</summary>
     /// <param name="peer">The peer.</param>
@@ -155,6 +144,7 @@ internal sealed partial class FloodState
     private void Depart(Peer peer)
     {
         Retention.Window.OnRemoved(peer);
+        PeerPositions.OnRemoved(peer);
         Remove(peer);
     }
 

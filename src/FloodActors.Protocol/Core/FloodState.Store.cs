@@ -7,6 +7,15 @@ namespace FloodActors.Core;
 /// <content>Recovery from the store.</content>
 internal sealed partial class FloodState
 {
+    /// <summary>Dates the restored state, once the wall clock is known.</summary>
+    public void OnStarted(MonotonicAndWallTime at)
+    {
+        Gaps.OnStarted(at);
+        PeerPositions.OnStarted(at.WallTicks);
+        StoredLog.PublishTimes.StartTicks = at.WallTicks;
+        StoredLog.PublishTimes.Apply(Log.Data, uptimeMs: 0);
+    }
+
     /// <summary>Restores the state that this node saved in its store before it was restarted.</summary>
     private void Restore(RecoveredState stored)
     {
@@ -37,5 +46,6 @@ internal sealed partial class FloodState
         Retention.LimitData();
         _unreplicated.Restore();
         Retention.Window.RestoredEnd = Log.Next;
+        if (stored.PeerPositions is { } positions) PeerPositions.Restore(positions);
     }
 }

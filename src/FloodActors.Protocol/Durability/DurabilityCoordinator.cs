@@ -31,7 +31,8 @@ internal sealed class DurabilityCoordinator
         Local = new LocalDurabilityTracker(log, state.Keys, seen, refused, call);
         Replicas = new ReplicaAckTracker(call, state.Deadlines);
         WriteBuffer = new StoreWriteBuffer(
-            storedLog, log, state.Keys, seen, Checkpoints, state.Subscribers.Durable, state.Gaps);
+            storedLog, log, state.Keys, seen, Checkpoints, state.Subscribers.Durable, state.Gaps,
+            state.PeerPositions);
         if (stored is null) return;
         // Set these flags permanently, so that every call to the node checks for unsaved data and recomputes which
         // messages must stay in memory. A store that recovers from a failure may need the messages that it missed.

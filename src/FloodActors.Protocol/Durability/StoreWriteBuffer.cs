@@ -2,6 +2,7 @@ using FloodActors.Deduplication;
 using FloodActors.Ingest;
 using FloodActors.Keys;
 using FloodActors.Log;
+using FloodActors.Retention;
 using FloodActors.Storage;
 using FloodActors.Subscriptions;
 
@@ -17,7 +18,7 @@ namespace FloodActors.Durability;
 /// </remarks>
 internal sealed class StoreWriteBuffer(
     StoredLog storedLog, FloodLog log, KeyMap keys, SeenSet seen, ReplicationCheckpoints checkpoints,
-    DurableSubscriptions subscribers, GapDetector gaps)
+    DurableSubscriptions subscribers, GapDetector gaps, PeerPositions peerPositions)
 {
     /// <summary>
     /// After this many bytes of messages, the next write also saves offsets, checkpoints and sequence ranges (a full
@@ -56,7 +57,7 @@ internal sealed class StoreWriteBuffer(
 
     /// <summary>True if the store is up to date.</summary>
     public bool IsEmpty => log.Next == storedLog.End && !keys.Unsaved.Any && !checkpoints.HasUnsaved
-        && !subscribers.HasUnsaved && !gaps.HasUnsavedLoss;
+        && !subscribers.HasUnsaved && !gaps.HasUnsavedLoss && !peerPositions.HasUnsaved;
 
     /// <summary>The size of the messages not yet written.</summary>
     public long Bytes => log.BytesBetween(Math.Max(log.First, storedLog.Stored), log.Next);
@@ -136,6 +137,7 @@ internal sealed class StoreWriteBuffer(
             KeyWatermarks = keys.Watermarks,
             IsFull = isFull,
             Progress = gaps.TakeSnapshot(at.Now),
+            PeerPositions = isFull ? peerPositions.TakeSnapshot(at.WallTicks) : null,
             Origins = isFull || _fullBatchEnd < log.DataStart ? OriginsOf(from) : [],
             Checkpoints = isFull ? [.. checkpoints.Unsaved] : [],
             // Include the offsets whenever the batch has a dead-lettered message. The message and the offset that moves
@@ -153,6 +155,7 @@ internal sealed class StoreWriteBuffer(
         storedLog.End = _batchEnd;
         storedLog.PublishTimes.Add(writeBatch.Messages);
         if (writeBatch.Progress is not null) gaps.OnSnapshotSaved();
+        if (writeBatch.PeerPositions is not null) peerPositions.OnSnapshotSaved();
         storedLog.Stored = Math.Max(storedLog.Stored, _batchEnd);
         storedLog.UnstoredEvicted = 0;
         HasStored |= writeBatch.Messages.Count > 0;

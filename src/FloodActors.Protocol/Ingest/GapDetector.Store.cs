@@ -13,8 +13,8 @@ namespace FloodActors.Ingest;
 ///   last missed  8 bytes: see Subscribers.LastMissedAt
 ///   length       4 bytes: the length of the vector
 ///   vector       a progress record; GapsFollow means that a link had announced gaps
-///   received     a progress record with the number 0 and, in place of the age, how many consecutive messages the
-///                node has received up to the origin's highest; earlier releases wrote other numbers, and the age 0
+///   received     a progress record with the end of the backfill and, in place of the age, how many consecutive
+///                messages the node has received up to the origin's highest; with the age 0, the number has no meaning
 /// </code>
 /// A message with the next number of its origin needs no new snapshot, because a restarted node counts the messages
 /// after the snapshot.</content>
@@ -39,6 +39,7 @@ internal sealed partial class GapDetector
     private bool _hasStore;
     private bool _hasRunBefore;
     private long? _lastStoredTicks; // when the newest message of the previous runs arrived
+    private long _downtimeMs;
     private bool _wasInterrupted; // the last run was warned of gaps, but stopped before the version vector arrived
     private bool _hasHadVector;
 
@@ -61,7 +62,7 @@ internal sealed partial class GapDetector
         var received = new VersionVectorProgressRecord(ProgressRecordFlags.None, 0,
         [
             .. _origins.Values.Where(static progress => progress.Received.Last == progress.Highest)
-                .Select(static progress => new VersionVectorEntry(progress.Origin, 0, progress.Received.Count)),
+                .Select(static run => new VersionVectorEntry(run.Origin, run.BackfillEnd, run.Received.Count)),
         ]);
         var header = new byte[SnapshotHeader];
         BinaryPrimitives.WriteInt64BigEndian(header, log.Next);
@@ -137,8 +138,12 @@ internal sealed partial class GapDetector
         foreach (var (origin, number, ageMs) in vector.Entries) Advance(Add(origin), number, -1 - ageMs);
         // A store that has left out messages does not have all that the node has received. Peers may supply them again.
         var hasAll = stored is { LostBefore: 0, State.Unstored: 0 } && !TopicRules.Of(settings).HasUnstoredTopics;
-        foreach (var (origin, _, count) in received.Entries)
-            if (Find(origin) is { } progress) progress.Received = new NumberRun(progress.Highest, hasAll ? count : 0);
+        foreach (var (origin, backfillEnd, count) in received.Entries)
+        {
+            if (Find(origin) is not { } progress) continue;
+            progress.Received = new NumberRun(progress.Highest, hasAll ? count : 0);
+            if (count > 0) OnBackfill(progress, backfillEnd);
+        }
         foreach (var (origin, count) in stored.UnloadedSinceProgress) CountStored(origin, count);
         foreach (var message in stored.Recent.Where(message => message.Position >= position))
         {
@@ -154,9 +159,13 @@ internal sealed partial class GapDetector
     /// <summary>Dates the messages of the previous runs, once the wall clock is known.</summary>
     public void OnStarted(MonotonicAndWallTime at)
     {
+        var downtimeMs = Math.Clamp(
+            (at.WallTicks - (_lastStoredTicks ?? 0)) / TimeSpan.TicksPerMillisecond, 1, int.MaxValue);
+        // With unstored topics, the node may have received messages for long after the last one that it stored.
+        if (_hasRunBefore && !TopicRules.Of(settings).HasUnstoredTopics) _downtimeMs = downtimeMs;
         // A gap after the last stored message has no known time.
-        if (_lastStoredTicks is { } ticks && _lastGapAt < log.Next)
-            MissingUpToMs = -Math.Clamp((at.WallTicks - ticks) / TimeSpan.TicksPerMillisecond, 1, MaxTrustedDowntimeMs);
+        if (_lastStoredTicks is not null && _lastGapAt < log.Next)
+            MissingUpToMs = -Math.Min(downtimeMs, MaxTrustedDowntimeMs);
     }
 
     /// <summary>Adds stored messages that follow the snapshot to the version vector.</summary>

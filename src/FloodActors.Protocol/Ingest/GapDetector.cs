@@ -15,8 +15,8 @@ namespace FloodActors.Ingest;
 /// a message. A jump therefore counts only while the peer has announced that gaps follow. A node that finds a hole
 /// announces gaps to all its peers, so the announcement travels as far as the loss does.</para>
 /// <para>A hole is history, and not a loss, if a message's age or the peer's announcement shows that it predates this
-/// node. In case of doubt, the node reports a loss. In particular, a message without a number, which comes from an
-/// earlier release or its store, fills no hole.</para>
+/// node's first run. In case of doubt, the node reports a loss. In particular, a message without a number, which comes
+/// from an earlier release or its store, fills no hole.</para>
 /// </remarks>
 internal sealed partial class GapDetector(
     FloodSettings settings, Origin self, FloodLog log, SharedNodeContext call, PeerList peers, Subscribers subscribers)
@@ -69,10 +69,13 @@ internal sealed partial class GapDetector(
     public long MissingUpToMs { get; private set; } = long.MinValue;
 
     /// <summary>True if some messages are missing and have neither arrived nor been reported as lost yet.</summary>
-    public bool IsPending => _withHoles.Count > 0 || _missed != default;
+    public bool IsPending => _withHoles.Count > 0 || _missed != default || HasUnreportedRestartLoss;
 
     /// <summary>Called to log a warning about missed messages, at most once a minute.</summary>
     public Action<FloodEvent>? Warn { get; set; }
+
+    /// <summary>Called with the count of each loss notice.</summary>
+    public Action<long>? Reported { get; set; }
 
     /// <summary>Initializes gap detection for a new link to a peer.</summary>
     public void OnConnected(Peer peer)
@@ -181,6 +184,12 @@ internal sealed partial class GapDetector(
     public void OnProgress(Peer from, VersionVectorProgressRecord record)
     {
         var gaps = from.Gaps;
+        if (record.Flags.HasFlag(ProgressRecordFlags.Resumes)) IsResumed = gaps.InboundIsResumed = true;
+        if (record.Flags.HasFlag(ProgressRecordFlags.Preamble))
+        {
+            OnPreamble(from, record);
+            return;
+        }
         foreach (var (origin, number, ageMs) in record.Entries)
         {
             var (known, publishedAtMs) = (Find(origin), call.UptimeMs - ageMs);
@@ -199,7 +208,7 @@ internal sealed partial class GapDetector(
         gaps.GapsFollow = record.Flags.HasFlag(ProgressRecordFlags.GapsFollow);
         gaps.GoneCovered = Math.Max(gaps.GoneCovered, record.Gone);
         gaps.InboundCompleteMs = record.CompleteBeforeStartMs;
-        gaps.InboundIsResumed |= record.Flags.HasFlag(ProgressRecordFlags.Resumes);
+        if (record.Flags.HasFlag(ProgressRecordFlags.Initial | ProgressRecordFlags.Resumes)) OnResumed(from, record);
         _hasHadVector |= record.Flags.HasFlag(ProgressRecordFlags.Initial);
         _irregularChanges++;
     }
@@ -223,7 +232,7 @@ internal sealed partial class GapDetector(
     /// <summary>Describes this node's start and its messages to a new peer.</summary>
     public CatchUpRequest CreateCatchUpRequest()
     {
-        var request = new CatchUpRequest(call.UptimeMs + 1, []);
+        var request = new CatchUpRequest(call.UptimeMs + 1, []) { DowntimeMs = _downtimeMs };
         foreach (var progress in _origins.Values)
             if (progress.Received.Count > 0) request.Received.Add(progress.Origin, progress.Received);
         return request;
@@ -238,15 +247,18 @@ internal sealed partial class GapDetector(
         // A HashSet allows removal during enumeration.
         foreach (var progress in _withHoles)
             Expire(progress, idleBefore: isSyncing ? long.MinValue : now - SettleMs, foundBefore: now - MaxSettleMs);
+        ExpireRestartLoss(isSyncing);
         if (_missed == default) return;
         var (sinceStart, beforeStart) = _missed;
         (_missed, _nextReportAt, _isSaveUrgent) = (default, now + SettleMs, true);
         _irregularChanges++;
         subscribers.OnMissed(sinceStart, beforeStart);
-        if (sinceStart > 0) call.Events.Raise(new MessagesMissed(sinceStart), log.Next);
+        var notice = new MessagesMissed(sinceStart + beforeStart);
+        call.Events.Raise(notice, log.Next);
+        Reported?.Invoke(notice.Count);
         if (now < _nextLogAt) return;
         _nextLogAt = now + LogIntervalMs;
-        Warn?.Invoke(new MessagesMissed(sinceStart + beforeStart));
+        Warn?.Invoke(notice);
     }
 
     private void Advance(OriginSequenceTracker progress, long number, long publishedAtMs) =>
@@ -287,8 +299,7 @@ internal sealed partial class GapDetector(
     private void Settle(OriginSequenceTracker progress, long number, bool isHistory)
     {
         if (isHistory) progress.HistoryEnd = Math.Max(progress.HistoryEnd, number);
-        // After a restart, durable subscriptions still need the messages from the downtime.
-        if (!_hasRunBefore) progress.DropHistory();
+        if (!KnowsPreviousRun) progress.DropHistory();
         Expire(progress, idleBefore: long.MinValue, foundBefore: long.MinValue);
         _irregularChanges++;
     }

@@ -104,7 +104,7 @@ internal sealed class LogIngest(
             return true;
         }
         entry.IsLate = gaps.IsLate(entry);
-        if (entry.IsLate && gaps.IsSurplusHistory(entry, item.InOrderOf) && !seen.Contains(entry.Id, now, out _))
+        if (gaps.IsSurplusHistory(entry) && !seen.Contains(entry.Id, now, out _))
         {
             // Do not mark the id as seen: no local subscriber has had the value, so an equal value is still new.
             gaps.OnSurplusHistory(ref entry, item.InOrderOf);

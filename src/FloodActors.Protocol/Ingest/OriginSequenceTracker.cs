@@ -52,8 +52,14 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// <summary>The slot of the peer whose link supplied the end of <see cref="Received"/>, or -1.</summary>
     public int SupplierSlot { get; set; } = -1;
 
-    /// <summary>True if a message has come from a peer that continues this node's previous run.</summary>
-    public bool IsResumed { get; set; }
+    /// <summary>This node's previous run had the lower numbers, according to a peer that continues that run.</summary>
+    public long? ResumedFrom { get; set; }
+
+    /// <summary>History up to this number may be in the log after later messages.</summary>
+    public long BackfillEnd { get; set; }
+
+    /// <summary>The highest <see cref="BackfillEnd"/> that a peer has announced for its own log.</summary>
+    public long PeerBackfillEnd { get; set; }
 
     public bool HasHoles => _holes is not null;
 

@@ -118,7 +118,7 @@ internal sealed partial class Node
     {
         if (!Begin(at)) return;
         State.Call.StartedAt = at.Now;
-        State.Gaps.OnStarted(at);
+        State.OnStarted(at);
         State.ExpireKeys(at);
         foreach (var address in Settings.Peers) Dialer.Connect(address, null, null);
         if (Settings.Seeds.Count > 0) _overlay = new SeedOverlay(_context, Dialer);

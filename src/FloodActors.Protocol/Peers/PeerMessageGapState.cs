@@ -90,6 +90,12 @@ internal sealed class PeerMessageGapState
     /// <summary>True if the peer has said that it continues from where this node's previous run had stopped.</summary>
     public bool InboundIsResumed { get; set; }
 
+    /// <summary>How many messages the peer cannot supply, of those that this node's previous run has missed.</summary>
+    public long InboundMissed { get; set; }
+
+    /// <summary>The state that the last <see cref="ProgressRecordFlags.Preamble"/> on this link described.</summary>
+    public (bool IsResumed, long Missed, long BackfillChanges) SentPreamble { get; set; }
+
     /// <summary>
     /// True if a jump in a publishing node's message numbers, in the messages from this peer, may mean that messages
     /// were lost.
@@ -122,7 +128,7 @@ internal sealed class PeerMessageGapState
         _hasSkipped |= IsAnnounced || acked <= _closedAt;
         (IsAnnounced, NeedsInitialVector, Vector, VectorChange, GapsFollow) = (false, true, null, 0, false);
         GoneSent = GoneReceived = GoneCovered = InboundCompleteMs = 0;
-        PeerStartMs = null;
+        (PeerStartMs, SentPreamble) = (null, default);
     }
 
     /// <summary>

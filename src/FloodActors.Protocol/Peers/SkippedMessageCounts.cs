@@ -7,6 +7,13 @@ namespace FloodActors.Peers;
 internal sealed class SkippedMessageCounts
 {
     private long _historyEnd;
+    private long _lostReportedBy;
+
+    /// <summary>
+    /// The estimated number of messages that the peer cannot get from this node: those that were skipped for it or for
+    /// its previous run, and those that this node has missed itself.
+    /// </summary>
+    public long Lost { get; private set; }
 
     /// <summary>The number of messages that the peer missed, excluding those from before it first connected.</summary>
     public long Count { get; private set; }
@@ -63,6 +70,7 @@ internal sealed class SkippedMessageCounts
     public bool Skip(long count, long logEnd, long before = long.MaxValue)
     {
         ToReport += count;
+        AddLost(count, logEnd);
         GapsBefore = logEnd;
         if (before > _historyEnd)
         {
@@ -73,6 +81,15 @@ internal sealed class SkippedMessageCounts
         History += count;
         return true;
     }
+
+    /// <summary>Adds to <see cref="Lost"/>. The peer learns of the loss when it reaches the given position.</summary>
+    public void AddLost(long count, long reportedBy)
+    {
+        if (count > 0) (Lost, _lostReportedBy) = (Math.Min(Lost + count, int.MaxValue), reportedBy);
+    }
+
+    /// <summary>Returns <see cref="Lost"/>, or 0 if a peer at this position has learnt of every loss.</summary>
+    public long UnreportedAt(long position) => position < _lostReportedBy ? Lost : 0;
 
     /// <summary>Counts a message that cannot be sent to the peer and is reported separately.</summary>
     public void CountUnsendable() => Count++;

@@ -8,13 +8,43 @@ using FloodActors.Wire;
 namespace FloodActors.Replication;
 
 /// <summary>
-/// Exchanges catch-up requests on a new link. A new peer's cursor begins at the messages within <c>capacity</c>. Its
-/// request moves the cursor back to the peer's start, and excludes the messages that the peer already has.
+/// Decides where a new peer begins in the log. The cursor is placed when the link comes up. The peer's catch-up request
+/// then moves it back to the peer's start, and excludes the messages that the peer already has.
 /// </summary>
+/// <remarks>Between two nodes with stores, the peer's replication checkpoint replaces that position.</remarks>
 internal sealed class CatchUpNegotiator(
-    FloodLog log, StoredLog storedLog, TopicRules topics, CatchUpWindow window, GapDetector gaps,
-    SharedNodeContext call)
+    FloodSettings settings, FloodLog log, StoredLog storedLog, TopicRules topics, CatchUpWindow window,
+    GapDetector gaps, SharedNodeContext call)
 {
+    /// <summary>
+    /// Returns a new peer's first position, and the position from which it gets every message. Between the two, it gets
+    /// only the history that the handshake has promised or that topic buffers hold.
+    /// </summary>
+    /// <param name="owedFrom">The oldest position that the peer is known to need.</param>
+    /// <param name="droppedAnnounced">The start of the history, as announced in the handshake.</param>
+    public (long Cursor, long WindowStart) FirstPosition(long owedFrom, long droppedAnnounced = long.MaxValue)
+    {
+        var windowStart = Math.Max(Math.Min(owedFrom, log.DataStart), window.Oldest);
+        var history = log.TopicBuffers is null ? Math.Max(droppedAnnounced, window.First)
+            : storedLog.HasStore ? Math.Max(Math.Min(storedLog.First, log.First), log.Next - settings.Capacity)
+            : log.DataFirst;
+        return (Math.Min(history, windowStart), windowStart);
+    }
+
+    /// <summary>Counts the messages that a restarted peer's previous run has missed, and that it cannot get.</summary>
+    public void Resume(Peer peer, PeerPosition previous)
+    {
+        var from = previous.Position;
+        var end = storedLog.HasStore ? peer.Cursor.Acked : peer.WindowStart;
+        var expired = Math.Max(0, end - from);
+        for (var kept = log.TopicBuffers?.NextFrom(from); kept?.Position < end;
+            kept = log.TopicBuffers!.NextFrom(kept.Position + 1)) expired--;
+        // Only the store has the positions before the in-memory log, and topic rules may have left out any of them.
+        var unstored = Math.Min(storedLog.CountBetween(Math.Max(from, end), log.Next), storedLog.State.Unstored);
+        peer.Gaps.IsResumed = true;
+        peer.SkipCounts.AddLost(previous.Missed + expired + (settings.Topics.Count == 0 ? 0 : unstored), log.Next);
+    }
+
     /// <summary>Sends this node's request, once the capabilities of a new link are known.</summary>
     public void Begin(Peer peer)
     {
@@ -33,7 +63,7 @@ internal sealed class CatchUpNegotiator(
         var startedAt = peer.Link!.HeardAt - request.UptimeMs;
         peer.Gaps.PeerStartMs = startedAt - call.StartedAt;
         if (!peer.AwaitsStart) return;
-        var from = Math.Max(Math.Min(window.PositionSince(startedAt), peer.WindowStart), window.First);
+        var (_, from) = FirstPosition(Math.Min(window.PositionSince(startedAt - request.DowntimeMs), peer.WindowStart));
         if (from > window.RestoredEnd)
             peer.Gaps.UnsentUpToMs = Math.Max(peer.Gaps.UnsentUpToMs, call.UptimeMs - log.AgeBefore(from, call.Now));
         if (peer.AwaitsCatchUpRequest) Rewind(peer, from);
@@ -63,7 +93,8 @@ internal sealed class CatchUpNegotiator(
     {
         peer.AwaitsCatchUpRequest = false;
         if (log.TopicBuffers is not null)
-            for (var position = from; position < peer.WindowStart; position++) log.ClearKnown(position, peer.Slot);
+            for (var position = Math.Max(from, log.First); position < peer.WindowStart; position++)
+                log.ClearKnown(position, peer.Slot);
         if (from >= peer.Cursor.Acked) return;
         peer.Cursor.Rewind(from);
         if (peer.Outbox.HasDataToOffer) peer.Outbox.DataToOffer = (peer.Outbox.DataToOffer.Next, from);

@@ -29,6 +29,7 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
     public void Send(OutboundBatchBuilder builder)
     {
         var (peer, gaps) = (builder.Peer, builder.Peer.Gaps);
+        SendPreamble(builder);
         if (!HasRecordsFor(peer)) return;
         if (gaps.IsAnnounced ? CompleteMs(gaps) < gaps.AnnouncedCompleteMs : gaps.HasUncoveredGap(detector.GapCount))
         {
@@ -42,7 +43,7 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
             var (vector, position) = gaps.Vector ?? Collect(gaps);
             if (peer.Cursor.Sent < position || peer.Outbox.HasDataToOffer || !peer.Cursor.InFlight.HasCapacity) return;
             var gapsFollow = gaps.HasUncoveredGap(detector.GapCount);
-            if (gaps.IsAnnounced || vector.Entries.Count > 0)
+            if (gaps.IsAnnounced || gaps.IsResumed || vector.Entries.Count > 0)
             {
                 var record = RecordOf(
                     gapsFollow ? vector with { Flags = vector.Flags | ProgressRecordFlags.GapsFollow } : vector, gaps);
@@ -50,6 +51,24 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
             }
             gaps.OnVectorSent(peer.Cursor.Sent, gapsFollow);
         }
+    }
+
+    /// <summary>Puts a preamble before the batch's messages if its content has changed.</summary>
+    private void SendPreamble(OutboundBatchBuilder builder)
+    {
+        var (peer, gaps) = (builder.Peer, builder.Peer.Gaps);
+        // After the initial version vector, the peer finds further losses by itself.
+        var isResuming = gaps.IsResumed
+            && (gaps.NeedsInitialVector || gaps.Vector?.Record.Flags == ProgressRecordFlags.Initial);
+        var missed = isResuming ? peer.SkipCounts.Lost : gaps.SentPreamble.Missed;
+        var state = (gaps.IsResumed, missed, detector.BackfillChanges);
+        if (state == gaps.SentPreamble || peer.AwaitsStart || peer.IsStream
+            || !peer.Capabilities.Has(LinkFeatures.Preambles)) return;
+        gaps.SentPreamble = state;
+        var flags = ProgressRecordFlags.Preamble | (gaps.IsResumed ? ProgressRecordFlags.Resumes : default);
+        var record = new LinkRecord(
+            RecordType.Progress, null, new VersionVectorProgressRecord(flags, missed, detector.Backfills()).ToBytes());
+        builder.PrependOrdered(record, WeightOf(record));
     }
 
     private (VersionVectorProgressRecord, long) Collect(PeerMessageGapState gaps)

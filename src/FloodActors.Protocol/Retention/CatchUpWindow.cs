@@ -1,7 +1,6 @@
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Storage;
-using FloodActors.Subscriptions;
 
 namespace FloodActors.Retention;
 
@@ -21,8 +20,8 @@ internal sealed class CatchUpWindow(
     FloodSettings settings, FloodLog log, StoredLog storedLog, UnreplicatedAppendCounter unreplicated,
     SharedNodeContext call)
 {
-    /// <summary>The lowest traffic, in accounted bytes per second, that suspends the window.</summary>
-    internal const long MinSaturationBytes = 8 << 20;
+    /// <summary>The lowest traffic, in accounted bytes per second, that suspends the window if it lasts.</summary>
+    private const long MinSaturationBytes = 8 << 20;
 
     // A peer must still recognize a message that it is offered again, so stay within half of the deduplication window.
     private readonly long _maxAgeMs =
@@ -34,12 +33,14 @@ internal sealed class CatchUpWindow(
     private readonly bool _isServedFromStore = storedLog.HasStore && settings.Topics.Count == 0
         && settings.StoreKeepFor >= settings.CatchUpWindow && settings.StoreKeepBytes / 2 >= settings.MaxLag;
 
-    private OrderedDictionary<string, (long Position, ulong Incarnation, long At)>? _departed; // removed peers
+    private (long First, long Until) _restored; // the previous run's window in the store, and when it expires
     private (long From, long End, long At) _handover; // own messages that had to wait for a link
     private (long At, long Bytes) _second; // the time and the log's total size when the current second began
-    private bool _wasSaturated;
+    private long _calmBytes; // the log's total size at the end of the last second with less than saturating traffic
     private long _expectsReturnUntil;
     private long _start; // the oldest position that is within the limits
+
+    public bool IsEnabled => _maxAgeMs > 0;
 
     /// <summary>Returns whether other nodes are configured or discovered.</summary>
     public Func<bool> ExpectsPeers { get; set; } = static () => false;
@@ -56,10 +57,17 @@ internal sealed class CatchUpWindow(
         _isServedFromStore ? Math.Min(log.First, Math.Max(_start, storedLog.First)) : log.First;
 
     /// <summary>
+    /// The oldest position from which a returning peer can be served. The previous run's window has no metadata, so it
+    /// expires as a whole: when its newest message does, or when a later message leaves the window.
+    /// </summary>
+    public long Oldest => First <= RestoredEnd && call.Now < _restored.Until
+        ? Math.Min(First, Math.Max(_restored.First, Math.Max(storedLog.First, log.Next - _maxCount))) : First;
+
+    /// <summary>
     /// The position of the oldest own message that no peer has acknowledged. Such messages wait for a link regardless
     /// of their age.
     /// </summary>
-    public long FirstWaiting => _maxAgeMs > 0 && ExpectsPeers() ? unreplicated.FirstUnacknowledged : log.Next;
+    public long FirstWaiting => IsEnabled && ExpectsPeers() ? unreplicated.FirstUnacknowledged : log.Next;
 
     /// <summary>When the oldest message that only the window retains reaches the age limit.</summary>
     public long NextExpiryAt => Math.Max(_start, First) is var oldest && oldest < log.DataStart
@@ -81,20 +89,14 @@ internal sealed class CatchUpWindow(
             ? waiting : Math.Min(start, Math.Max(waiting, log.OldestWithin(settings.MaxLag)));
     }
 
-    /// <summary>Remembers how far a removed peer had got, in case a node with its id returns.</summary>
+    /// <summary>Prevents a suspension of the window for <c>peer-grace</c>, in case a removed peer returns.</summary>
     public void OnRemoved(Peer peer)
     {
-        if (peer.IsStream || _maxAgeMs == 0) return;
-        (_departed ??= []).Remove(peer.Id);
-        _departed.Add(peer.Id, (UnhandledMessages.ResumePositionOf(peer, log), peer.Incarnation, call.Now));
-        if (_departed.Count > settings.MaxPeers) _departed.RemoveAt(0);
-        _expectsReturnUntil = call.Now + settings.PeerGraceMs;
+        if (!peer.IsStream) _expectsReturnUntil = call.Now + settings.PeerGraceMs;
     }
 
-    /// <summary>Returns and forgets the position and incarnation of a recently removed peer, or returns null.</summary>
-    public (long Position, ulong Incarnation)? TakePositionOf(string id) =>
-        _departed is not null && _departed.Remove(id, out var left) && call.Now - left.At < _maxAgeMs
-            ? (Math.Max(left.Position, First), left.Incarnation) : null;
+    /// <summary>Adds the previous run's window, given its first position and the age of its newest message.</summary>
+    public void Restore(long first, long ageMs) => _restored = (first, call.Now + _maxAgeMs - ageMs);
 
     /// <summary>Returns the position from which a new peer must be sent own messages that wait for a link.</summary>
     public long BeginHandover()
@@ -130,11 +132,19 @@ internal sealed class CatchUpWindow(
     /// True if the window would cover only a few seconds. Keeping it would then achieve little, but every message would
     /// survive into the garbage collector's oldest generation, which lowers throughput.
     /// </summary>
+    /// <remarks>
+    /// The traffic must first have replaced the whole window twice, which neither a burst that fits in the window nor a
+    /// peer's catch-up does.
+    /// </remarks>
     private bool IsSaturated()
     {
-        var isOver = log.TotalBytes - _second.Bytes > Math.Max(MinSaturationBytes, settings.MaxLag / 4);
+        var bytesPerSecond = Math.Max(MinSaturationBytes, settings.MaxLag / 4);
         if (call.Now - _second.At >= 1000)
-            (_wasSaturated, _second) = (isOver && call.Now - _second.At < 2000, (call.Now, log.TotalBytes));
-        return isOver || _wasSaturated;
+        {
+            if (log.TotalBytes - _second.Bytes <= bytesPerSecond || call.Now - _second.At >= 2000)
+                _calmBytes = log.TotalBytes;
+            _second = (call.Now, log.TotalBytes);
+        }
+        return (log.TotalBytes - _calmBytes) / 2 > Math.Max(MinSaturationBytes, settings.MaxLag);
     }
 }

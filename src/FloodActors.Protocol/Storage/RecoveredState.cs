@@ -81,6 +81,9 @@ internal sealed record RecoveredState(ulong Log, StoreExtentAndSize State, long 
     /// </summary>
     public IReadOnlyDictionary<ulong, long> UnloadedSinceProgress { get; init; } = new Dictionary<ulong, long>();
 
+    /// <summary>The last saved <see cref="WriteBatch.PeerPositions"/>, or null.</summary>
+    public byte[]? PeerPositions { get; init; }
+
     /// <summary>The read error that left <see cref="UnloadedSinceProgress"/> incomplete, or null.</summary>
     public string? CountFailure { get; init; }
 }
@@ -179,7 +182,10 @@ internal sealed record WriteBatch
     /// <summary>The encoded points at which non-durable subscribers stopped at a graceful shutdown, or null.</summary>
     public byte[]? ResumePoints { get; init; }
 
-    public bool IsEmpty => Progress is null && ResumePoints is null
+    /// <summary>A snapshot of the positions of the peers without a store, or null to keep the stored one.</summary>
+    public byte[]? PeerPositions { get; init; }
+
+    public bool IsEmpty => Progress is null && ResumePoints is null && PeerPositions is null
         && Messages.Count + Keys.Count + DeletedKeys.Count + EvictedTombstones.Count + Origins.Count
         + Checkpoints.Count + Subscribers.Count + DeadLetters.Count + DeadLetterCommands.Count == 0;
 }

@@ -5,6 +5,7 @@ namespace FloodActors.Subscriptions;
 internal sealed partial class Subscribers
 {
     private long _missedSinceStart;
+    private bool _hasMissedLiveMessages;
 
     /// <summary>
     /// The end of the log when the node last reported missed messages, or -1. A durable subscription that resumes at or
@@ -17,16 +18,17 @@ internal sealed partial class Subscribers
 
     /// <summary>Notifies the topic subscribers and durable subscriptions that the node has missed messages.</summary>
     /// <param name="sinceStart">The number of missed messages that were published after the node started.</param>
-    /// <param name="beforeStart">The number of earlier messages, which concern only durable subscriptions.</param>
+    /// <param name="beforeStart">The number of earlier messages, which the previous run has missed.</param>
     public void OnMissed(long sinceStart, long beforeStart)
     {
         LastMissedAt = _log.Next;
         MissedReports++;
-        _missedSinceStart += sinceStart;
+        _missedSinceStart += sinceStart + beforeStart;
+        _hasMissedLiveMessages |= sinceStart > 0;
         foreach (var subscriber in _allTopicSubscribers)
             if (subscriber.Name is not null) QueueMissed(subscriber, sinceStart + beforeStart);
         foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers))
-            QueueMissed(subscriber, subscriber.Name is null ? sinceStart : sinceStart + beforeStart);
+            QueueMissed(subscriber, sinceStart + beforeStart);
     }
 
     private void QueueMissed(Subscriber subscriber, long count)
@@ -36,10 +38,14 @@ internal sealed partial class Subscribers
         Wake(subscriber, _log.Next);
     }
 
-    private static void AddMissedNotice(Subscriber subscriber, List<SubscriberDeliveryItem> into)
+    private void AddMissedNotice(Subscriber subscriber, List<SubscriberDeliveryItem> into)
     {
         if (subscriber.MissedByNode == 0) return;
-        into.Add(new SubscriberDeliveryItem(null, new MessagesMissed(subscriber.MissedByNode), false));
+        var notice = new MessagesMissed(subscriber.MissedByNode)
+        {
+            PredatesStart = subscriber.Name is null && !_hasMissedLiveMessages,
+        };
+        into.Add(new SubscriberDeliveryItem(null, notice, false));
         subscriber.MissedByNode = 0;
     }
 }

@@ -13,8 +13,8 @@ internal readonly record struct NumberRun(long Last, long Count)
 
 /// <summary>
 /// The body of <see cref="RecordType.CatchUpRequest"/>. It has the layout of a
-/// <see cref="VersionVectorProgressRecord"/>, with the uptime in place of <c>gone</c> and each run's length in place of
-/// the age.
+/// <see cref="VersionVectorProgressRecord"/>, with the uptime in place of <c>gone</c>, the downtime in place of
+/// <c>complete</c>, and each run's length in place of the age.
 /// </summary>
 /// <remarks>
 /// The highest number alone would not do, because a node can lack lower numbers that the peer is able to supply.
@@ -23,6 +23,9 @@ internal readonly record struct NumberRun(long Last, long Count)
 /// <param name="Received">For each origin, the latest run of messages that the sender has received.</param>
 internal sealed record CatchUpRequest(long UptimeMs, SortedDictionary<ulong, NumberRun> Received)
 {
+    /// <summary>How long before its start the sender last stored a message; 0 if it resumes from no store.</summary>
+    public long DowntimeMs { get; init; }
+
     /// <summary>True if the sender of the request is known to have the message.</summary>
     public bool Has(FloodMessage message) =>
         Received.TryGetValue(message.Author.Incarnation, out var run) && run.Contains(message.Number);
@@ -30,13 +33,16 @@ internal sealed record CatchUpRequest(long UptimeMs, SortedDictionary<ulong, Num
     public byte[] ToBytes() => new VersionVectorProgressRecord(
         ProgressRecordFlags.None,
         UptimeMs,
-        [.. Received.Select(run => new VersionVectorEntry(run.Key, run.Value.Last, run.Value.Count))]).ToBytes();
+        [.. Received.Select(run => new VersionVectorEntry(run.Key, run.Value.Last, run.Value.Count))])
+    {
+        CompleteBeforeStartMs = DowntimeMs,
+    }.ToBytes();
 
     /// <summary>Decodes a request, or returns null if it is malformed.</summary>
     public static CatchUpRequest? Read(ReadOnlySpan<byte> bytes)
     {
         if (VersionVectorProgressRecord.Read(bytes) is not { } record) return null;
-        var request = new CatchUpRequest(record.Gone, []);
+        var request = new CatchUpRequest(record.Gone, []) { DowntimeMs = record.CompleteBeforeStartMs };
         foreach (var (origin, last, count) in record.Entries) request.Received[origin] = new NumberRun(last, count);
         return request;
     }

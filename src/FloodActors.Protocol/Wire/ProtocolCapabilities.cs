@@ -39,6 +39,9 @@ internal enum LinkFeatures : ulong
     /// <summary>The node sends a catch-up request, and understands gap warnings that are limited to history.</summary>
     CatchUpRequests = 256,
 
+    /// <summary>The node understands <see cref="ProgressRecordFlags.Preamble"/>.</summary>
+    Preambles = 65536,
+
     /// <summary>The node sends a restarted peer the messages that its previous run reported as unhandled.</summary>
     Unhandled = 1 << 20,
 

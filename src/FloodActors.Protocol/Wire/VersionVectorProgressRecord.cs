@@ -27,6 +27,13 @@ internal enum ProgressRecordFlags : byte
 
     /// <summary>The sender continues from where the receiver's previous run had stopped.</summary>
     Resumes = 8,
+
+    /// <summary>
+    /// The record describes the history that follows, and neither begins nor ends a gap warning. <c>Gone</c> estimates
+    /// how many messages that the receiver's previous run has missed are unavailable. Each entry gives the number
+    /// up to which the sender has an origin's history out of order.
+    /// </summary>
+    Preamble = 16,
 }
 
 /// <summary>The body of <see cref="RecordType.Progress"/>:

@@ -92,6 +92,7 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
             foreach (var node in component) known.UnionWith(node.Record.Delivered);
             foreach (var node in component) CheckNotified(node, known);
         }
+        foreach (var node in World.Alive) CheckRestartNotified(node);
     }
 
     /// <summary>Groups nodes into the components that their links with each other form.</summary>
@@ -127,6 +128,33 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
                 $"{node.Name} lacks message {index}, which was appended at {Ms(message.AppendedAt)} ms, after it had "
                     + "started, but it has raised no loss notice since");
             return;
+        }
+    }
+
+    /// <summary>
+    /// Checks that a restarted node has the messages from its downtime, or has reported a loss, if a neighbour that
+    /// knew its previous run has had them.
+    /// </summary>
+    private void CheckRestartNotified(SimNode node)
+    {
+        var previous = Model.Receivers.Values.OfType<ExpectedNodeState>()
+            .Where(run => run.Node.Index == node.Index && run != node.Record).MaxBy(run => run.StartedAt);
+        if (previous is null || _notifiedAt.ContainsKey(node) || World.Options.OldNodes.Count > 0) return;
+        foreach (var peer in World.Alive.Where(peer => peer.Node.State.Retention.Window.IsEnabled
+            && peer.Record.Obligations.GetValueOrDefault(previous.Node.Incarnation)?.Link is not null
+            && Oracle.Links.AreLinked(node.Index, peer.Index)))
+        {
+            foreach (var index in peer.Record.Delivered.NotIn(node.Record.Delivered, previous.Delivered))
+            {
+                var message = Model.Messages[index];
+                if (message.AppendedAt <= previous.EndedAt || message.AppendedAt > node.Record.StartedAt
+                    || WasRefused(message)) continue;
+                Break(
+                    Guarantee.NothingSilent,
+                    $"{node.Name} missed message {index} while it was down, and {peer.Name} has had it, but "
+                        + $"{node.Name} has raised no loss notice");
+                return;
+            }
         }
     }
 

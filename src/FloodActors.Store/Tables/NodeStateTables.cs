@@ -76,6 +76,7 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
         while (epoch.Step()) epochs.Add(new LogEpoch((ulong)epoch.Number(0), epoch.Number(1)));
         using var progress = connection.PrepareOnce("SELECT value FROM facts WHERE name = 'progress'");
         using var resume = connection.PrepareOnce("SELECT value FROM facts WHERE name = 'resume_points'");
+        using var peers = connection.PrepareOnce("SELECT value FROM facts WHERE name = 'peers'");
         return SubscriberTables.Load(connection, node with
         {
             LastTicks = keys.Aggregate(node.LastTicks, (last, key) => Math.Max(last, key.Message.ReceivedTicks)),
@@ -83,6 +84,7 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
             KeyWatermarks = ReadWatermarks(connection),
             Progress = progress.Step() ? progress.Bytes(0).ToArray() : null,
             ResumePoints = resume.Step() ? resume.Bytes(0).ToArray() : null,
+            PeerPositions = peers.Step() ? peers.Bytes(0).ToArray() : null,
             EvictedTombstones = EvictedTombstoneTable.Load(connection),
             Origins = origins,
             Epochs = epochs,
@@ -105,6 +107,7 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
         Write(writeBatch.KeyWatermarks);
         if (writeBatch.Progress is { } progress) connection.SetFact("progress").Set(2, progress).Run();
         if (writeBatch.ResumePoints is { } points) connection.SetFact("resume_points").Set(2, points).Run();
+        if (writeBatch.PeerPositions is { } peers) connection.SetFact("peers").Set(2, peers).Run();
         _evictedTombstones.Write(writeBatch.EvictedTombstones, setup.MaxEvictedTombstones);
         if (writeBatch.Origins.Count + writeBatch.Checkpoints.Count > 0) _changed++;
         foreach (var origin in writeBatch.Origins) Write(origin);
