@@ -182,6 +182,72 @@ public sealed class GapDetectorTests
         Assert.Equal(3, subscriber.MissedByNode);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void Equal_value_that_overtakes_its_origins_earlier_message_does_not_make_it_history(bool isDuplicate)
+    {
+        var (first, second) = Start(new FloodSettings());
+        foreach (var peer in new[] { first, second }) BeginPartialHistory(peer);
+        Process(first, Offer("earlier", "equal", "later"));
+        // The second peer knows the equal value from another origin.
+        Process(second, isDuplicate ? Numbered("equal", origin: 8, 1) : Offer("equal"));
+        Process(first, Numbered("equal", origin: 7, 2, RecordType.Answer));
+        Process(second, Offer("later"));
+        Process(first, Numbered("later", origin: 7, 3, RecordType.Answer));
+
+        Process(first, Numbered("earlier", origin: 7, 1, RecordType.Answer));
+
+        Assert.Contains(NodeStateHarness.IdOf("earlier"), _state.Log.Data.Select(message => message.Id));
+    }
+
+    [Fact]
+    public void Link_that_has_joined_a_run_does_not_wait_at_a_gap_that_validators_have_left()
+    {
+        var (first, second) = Start();
+        foreach (var peer in new[] { first, second }) BeginPartialHistory(peer);
+        Receive(first, origin: 7, 10);
+        Receive(second, origin: 7, 10, 11);
+
+        Receive(first, origin: 7, 13);
+
+        Assert.Equal([10, 11, 13], _state.Log.Data.Select(message => message.Number));
+    }
+
+    [Fact]
+    public void Run_does_not_begin_within_a_peers_backfill()
+    {
+        var (peer, _) = Start(new FloodSettings());
+        BeginPartialHistory(peer);
+        _state.Gaps.OnProgress(peer, new VersionVectorProgressRecord(ProgressRecordFlags.Preamble, 0, [new(7, 5, 0)]));
+        var old = Numbered("old", origin: 7, 5);
+        old.SetAge(int.MaxValue);
+
+        Process(peer, old);
+        Receive(peer, origin: 7, 20, 21);
+
+        Assert.Equal([20, 21], _state.Log.Data.Select(message => message.Number));
+    }
+
+    private static ReceivedRecord Offer(params string[] texts) =>
+        new(RecordType.Offer, default, default, 0, NodeStateHarness.Ids(RecordType.Offer, texts).Control);
+
+    private static ReceivedRecord Numbered(
+        string text, ulong origin, int number, RecordType type = RecordType.Message) =>
+        new(type, NodeStateHarness.IdOf(text), PayloadKind.Bytes, 1, default)
+        {
+            Author = new Origin(origin, "origin", ""), Number = number,
+        };
+
+    private void Process(Peer from, ReceivedRecord record) =>
+        _state.Receive(from, NodeStateHarness.Batch(record), new MonotonicAndWallTime(_now, 0));
+
+    /// <summary>Lets a peer in its initial sync warn of gaps that concern only history.</summary>
+    private void BeginPartialHistory(Peer peer)
+    {
+        peer.InitialSync.IsDone = false;
+        _state.Gaps.OnProgress(
+            peer, new VersionVectorProgressRecord(ProgressRecordFlags.GapsFollow, 0, []) { CompleteBeforeStartMs = 1 });
+    }
+
     /// <summary>Starts a node with two peers. The first peer has warned that it will skip messages.</summary>
     private (Peer Lossy, Peer Other) Start(FloodSettings? settings = null)
     {
