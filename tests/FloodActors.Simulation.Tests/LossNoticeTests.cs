@@ -106,7 +106,7 @@ public sealed class LossNoticeTests
     }
 
     [Theory, MemberData(nameof(Modes))]
-    public void Only_durable_subscriptions_are_notified_of_messages_missed_during_a_restart(MessageIdMode mode)
+    public void All_subscribers_are_notified_of_messages_missed_during_a_restart(MessageIdMode mode)
     {
         var options = LongCut(mode) with
         {
@@ -114,7 +114,7 @@ public sealed class LossNoticeTests
             Subscribers = [new DurableSubscriptionSpec(3, "audit", null)],
             Faults = [new CrashFault(S(5), S(20), 3, Restarts: true)],
         };
-        Assert.Equal("audit", Assert.Single(Run(options).Notified).Subscriber.Subscriber.Name);
+        Assert.Equal([null, "audit"], Run(options).Notified.Select(one => one.Subscriber.Subscriber.Name).Order());
         // If the messages are appended before the crash, the node has them all and no subscriber is notified.
         Assert.Empty(Run(options with { Appends = Burst(0, S(2), 105) }).Notified);
     }
