@@ -77,6 +77,22 @@ public sealed class FlowControllerTests
     }
 
     [Fact]
+    public void Publisher_at_twice_the_floor_is_never_paused_for_a_peer_that_freezes_for_three_seconds()
+    {
+        var peer = _node.Link("peer", 2);
+        for (var ms = 0; ms < 3200; ms++)
+        {
+            // After the freeze, the peer takes one window in every four milliseconds.
+            peer.IsStuck = ms < 3000 || ms % 4 != 0;
+            peer.AckAll();
+            peer.IsStuck = true;
+            for (var i = 0; i < 20; i++) _node.Append($"{_count++}".PadRight(186));
+            Assert.False(IsPaced);
+            Advance(1);
+        }
+    }
+
+    [Fact]
     public void Adapters_wait_for_a_trickling_link_only_until_the_timeout()
     {
         var peer = _node.Link("peer", 2);
