@@ -7,15 +7,25 @@ namespace FloodActors.Actors;
 internal sealed class PublisherGate
 {
     private TaskCompletionSource? _opened;
+    private long _durationMs;
 
     /// <summary>Completes when the current pause ends. The task never fails.</summary>
     public Task Opened => Volatile.Read(ref _opened)?.Task ?? Task.CompletedTask;
 
     private Timer Timer => field ??= new Timer(_ => Open());
 
+    /// <summary>
+    /// Waits until the gate opens, but no longer than the latest pause, which other publishers may keep extending. The
+    /// task fails at that limit, and on cancellation.
+    /// </summary>
+    public Task WaitOnePauseAsync(CancellationToken cancellation) => Volatile.Read(ref _opened) is { } opened
+        ? opened.Task.WaitAsync(TimeSpan.FromMilliseconds(Volatile.Read(ref _durationMs)), cancellation)
+        : Task.CompletedTask;
+
     /// <summary>Replaces the current pause; 0 opens the gate. Only the node's actor calls this method.</summary>
     public void CloseFor(long durationMs)
     {
+        Volatile.Write(ref _durationMs, durationMs);
         if (durationMs == 0) Open();
         else _opened ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Timer.Change(durationMs == 0 ? Timeout.Infinite : durationMs, Timeout.Infinite);

@@ -11,8 +11,8 @@ public sealed partial class Flood
 {
     private readonly DurableAppendBatcher _durableAppends;
 
-    /// <summary>Completes when <see cref="FlowController"/> lets a publish complete.</summary>
-    internal Task PublishPause => _shared.PacedGate.Opened;
+    /// <summary>The gate at which <see cref="FlowController"/> paces every publish.</summary>
+    internal PublisherGate PacedGate => _shared.PacedGate;
 
     /// <summary>
     /// Completes when no link is falling behind. An adapter awaits this after each publish, so that its bursts also

@@ -48,7 +48,9 @@ public sealed partial class FloodTopic<T>
                 id = appended.Id;
             }
             if (span is not null) result ??= new Appended(id, true);
-            await Flood.PublishPause.ConfigureAwait(false);
+            // The message is published, so the call succeeds however its pause ends.
+            await Flood.PacedGate.WaitOnePauseAsync(cancellation)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             return id;
         }
         catch (FloodRejectedException e)

@@ -1,5 +1,4 @@
 using System.Text;
-using FloodActors.Actors;
 using FloodActors.Nodes;
 using FloodActors.Subscriptions;
 using FloodActors.Wire;
@@ -178,16 +177,32 @@ public sealed class FlowControllerTests
     {
         await using var local = new LocalOnlyActorSystem();
         var flood = Flood.Start(local.System, configure: s => s with { MessageId = ids });
-        var shared = await Akka.Actor.Futures.Ask<FloodSharedState>(flood.Actor, new FloodCommand.GetSharedState());
-        shared.PacedGate.CloseFor(3_600_000);
+        flood.PacedGate.CloseFor(3_600_000);
 
         var publish = flood.Topic("t", isHyperion ? FloodCodec.Objects<string>() : FloodCodec.Text).PublishAsync("v");
         Assert.Equal(1, (await flood.StatsAsync()).Appended);
         await flood.Topic<int>("map").WriteAsync(1, new AppendOptions { Key = "k" }, default).Soon();
         Assert.False(publish.IsCompleted);
 
-        shared.PacedGate.CloseFor(1);
+        flood.PacedGate.CloseFor(1);
         await publish.Soon();
+    }
+
+    [Fact]
+    public async Task Publish_waits_neither_for_an_extension_of_its_pause_nor_beyond_its_cancellation()
+    {
+        await using var local = new LocalOnlyActorSystem();
+        var topic = Flood.Get(local.System).Topic<string>("t");
+        await topic.PublishAsync("starts the node");
+        topic.Flood.PacedGate.CloseFor(200);
+        var first = topic.PublishAsync("first");
+        topic.Flood.PacedGate.CloseFor(3_600_000);
+        await first.Soon();
+
+        using var cancellation = new CancellationTokenSource();
+        var second = topic.PublishAsync("second", cancellation.Token);
+        await cancellation.CancelAsync();
+        await second.Soon();
     }
 
     private static LinkRecord PauseRequest(byte hops) => new(RecordType.Pause, null, new[] { hops });
