@@ -1,3 +1,4 @@
+using Microsoft.Extensions.Caching.Memory;
 using Microsoft.Extensions.Logging;
 using ZiggyCreatures.Caching.Fusion.Backplane;
 using ZiggyCreatures.Caching.Fusion.Locking;
@@ -13,11 +14,20 @@ namespace FloodActors.FusionCache;
 /// timestamp from after the release.
 /// </remarks>
 /// <param name="inner">The application's locker, or null to use a semaphore for each key.</param>
-/// <param name="evict">Removes a key from the memory level.</param>
-internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Action<string> evict)
+/// <param name="memory">Returns the cache's memory level.</param>
+internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Func<MemoryCache> memory)
     : IFusionCacheMemoryLocker
 {
+    private const int TableSize = 1024;
+
     private readonly Dictionary<string, KeyLock> _locks = [];
+
+    // A ring of the latest fills, because FusionCache's synchronous methods publish a change in the background.
+    private readonly (string Key, long StartTicks, long EndTicks)[] _finished = new (string, long, long)[TableSize];
+    private long _finishedCount;
+
+    // The time of the last change, by key hash. A slot is 0 until a fill of one of its keys could not be tracked.
+    private readonly long[] _changedTicks = new long[TableSize];
     private readonly AsyncLocal<(string Key, long Ticks)> _lastRelease = new();
 
     /// <summary>True if the notification that the current flow is publishing comes from a fill.</summary>
@@ -29,13 +39,32 @@ internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Action
     /// Prevents a running fill from leaving its result in the cache, because its factory may have read the data before
     /// the change. A null key stands for all keys.
     /// </summary>
-    public void InvalidateRunningFills(string? key)
+    /// <param name="key">The key.</param>
+    /// <param name="changedTicks">The time of the change, if it has happened on this instance.</param>
+    public void InvalidateRunningFills(string? key, long changedTicks = long.MaxValue)
     {
         lock (_locks)
         {
-            if (key is null) foreach (var keyLock in _locks.Values) keyLock.IsInvalidated = true;
-            else _locks.GetValueOrDefault(key)?.IsInvalidated = true;
+            var fills = key is null
+                ? _locks.Values.SelectMany(keyLock => keyLock.Fills) : _locks.GetValueOrDefault(key)?.Fills;
+            foreach (var fill in fills ?? []) fill.IsInvalidated |= fill.StartTicks <= changedTicks;
+            foreach (ref var ticks in key is null ? _changedTicks : _changedTicks.AsSpan(SlotOf(key), 1))
+                if (ticks != 0) ticks = Math.Max(ticks, Math.Min(changedTicks, DateTime.UtcNow.Ticks));
         }
+    }
+
+    /// <summary>
+    /// Invalidates the fills that overlap a change on this instance. An untracked fill looks like a <c>Set</c> with the
+    /// timestamp of its factory's start, so its entry is evicted if the key has changed since then.
+    /// </summary>
+    public void OnLocalChange(string key, long changedTicks)
+    {
+        lock (_locks)
+        {
+            InvalidateRunningFills(key, changedTicks);
+            if (_changedTicks[SlotOf(key)] <= changedTicks && !MayHaveFilledDuring(key, changedTicks)) return;
+        }
+        memory().Remove(key);
     }
 
     public async ValueTask<object?> AcquireLockAsync(
@@ -43,17 +72,17 @@ internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Action
         CancellationToken token)
     {
         var keyLock = Join(key);
-        object? held = null;
+        Fill? fill = null;
         try
         {
-            return held = inner is null
+            return fill = Begin(key, keyLock, inner is null
                 ? await keyLock.WaitAsync(timeout, token).ConfigureAwait(false) ? keyLock : null
                 : await inner.AcquireLockAsync(cacheName, cacheInstanceId, operationId, key, timeout, logger, token)
-                    .ConfigureAwait(false);
+                    .ConfigureAwait(false));
         }
         finally
         {
-            if (held is null) Leave(key, wasHeld: false);
+            if (fill is null) Leave(key, fill: null);
         }
     }
 
@@ -62,36 +91,40 @@ internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Action
         CancellationToken token)
     {
         var keyLock = Join(key);
-        object? held = null;
+        Fill? fill = null;
         try
         {
-            return held = inner is null
+            return fill = Begin(key, keyLock, inner is null
                 ? keyLock.Wait(timeout, token) ? keyLock : null
-                : inner.AcquireLock(cacheName, cacheInstanceId, operationId, key, timeout, logger, token);
+                : inner.AcquireLock(cacheName, cacheInstanceId, operationId, key, timeout, logger, token));
         }
         finally
         {
-            if (held is null) Leave(key, wasHeld: false);
+            if (fill is null) Leave(key, fill: null);
         }
     }
 
     public void ReleaseLock(
         string cacheName, string cacheInstanceId, string operationId, string key, object? lockObj, ILogger? logger)
     {
-        if (lockObj is null) return;
+        if (lockObj is not Fill fill) return;
         _lastRelease.Value = (key, DateTime.UtcNow.Ticks);
         try
         {
-            if (Leave(key, wasHeld: true)) evict(key);
+            Leave(key, fill);
+            if (fill.IsInvalidated) memory().Remove(key);
         }
         finally
         {
-            if (inner is null) ((KeyLock)lockObj).Release();
-            else inner.ReleaseLock(cacheName, cacheInstanceId, operationId, key, lockObj, logger);
+            if (inner is null) ((KeyLock?)fill.Held)?.Release();
+            else if (fill.Held is { } held)
+                inner.ReleaseLock(cacheName, cacheInstanceId, operationId, key, held, logger);
         }
     }
 
     public void Dispose() => inner?.Dispose();
+
+    private static int SlotOf(string key) => key.GetHashCode(StringComparison.Ordinal) & (TableSize - 1);
 
     private KeyLock Join(string key)
     {
@@ -103,21 +136,56 @@ internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Action
         }
     }
 
-    /// <summary>Returns true if the caller held the lock while the key was invalidated.</summary>
-    private bool Leave(string key, bool wasHeld)
+    /// <summary>
+    /// Tracks a fill. After a lock timeout, FusionCache runs the factory anyway if it has no entry, so it is given a
+    /// lock object to release. With an entry, it must learn of the timeout, because it may return that entry instead.
+    /// </summary>
+    private Fill? Begin(string key, KeyLock keyLock, object? held)
+    {
+        var fill = held is null && memory().TryGetValue(key, out _) ? null : new Fill(held);
+        lock (_locks)
+        {
+            if (fill is not null) keyLock.Fills.Add(fill);
+            else if (_changedTicks[SlotOf(key)] == 0) _changedTicks[SlotOf(key)] = 1;
+        }
+        return fill;
+    }
+
+    private void Leave(string key, Fill? fill)
     {
         lock (_locks)
         {
-            if (!_locks.TryGetValue(key, out var keyLock)) return false;
+            if (!_locks.TryGetValue(key, out var keyLock)) return;
             if (--keyLock.Users == 0) _locks.Remove(key);
-            return wasHeld && Interlocked.Exchange(ref keyLock.IsInvalidated, false);
+            if (fill is not null && keyLock.Fills.Remove(fill))
+                _finished[_finishedCount++ % TableSize] = (key, fill.StartTicks, DateTime.UtcNow.Ticks);
         }
     }
 
-    /// <summary>The lock of one key. It exists only while callers hold it or wait for it.</summary>
+    /// <summary>True if a finished fill of the key was running at a time, or if the ring no longer tells.</summary>
+    private bool MayHaveFilledDuring(string key, long ticks)
+    {
+        for (var i = _finishedCount - 1; i >= Math.Max(0, _finishedCount - TableSize); i--)
+        {
+            var fill = _finished[i % TableSize];
+            if (fill.EndTicks <= ticks) return false;
+            if (fill.Key == key && fill.StartTicks <= ticks) return true;
+        }
+        return _finishedCount > TableSize;
+    }
+
+    /// <summary>The lock of one key. It exists only while callers fill the key or wait to do so.</summary>
     private sealed class KeyLock() : SemaphoreSlim(1)
     {
+        public readonly List<Fill> Fills = [];
         public int Users;
+    }
+
+    /// <param name="held">The real lock object, or null after a lock timeout.</param>
+    private sealed class Fill(object? held)
+    {
+        public readonly object? Held = held;
+        public readonly long StartTicks = DateTime.UtcNow.Ticks;
         public bool IsInvalidated;
     }
 }

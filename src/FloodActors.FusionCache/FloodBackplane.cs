@@ -30,6 +30,7 @@ public sealed class FloodBackplane : IFusionCacheBackplane
     private readonly FusionCacheOptions _options;
     private readonly MemoryCache _memory;
     private readonly ILogger _logger;
+    private readonly string _tagKeyPrefix;
     private volatile FloodTopic<BackplaneMessage>? _topic;
     private NotificationReceiver? _receiver;
 
@@ -49,6 +50,7 @@ public sealed class FloodBackplane : IFusionCacheBackplane
         ArgumentNullException.ThrowIfNull(memory);
         (_flood, _cache, _options, _memory) = (flood, cache, options.Duplicate(), memory);
         _logger = logger ?? NullLogger<FloodBackplane>.Instance;
+        _tagKeyPrefix = options.CacheKeyPrefix + options.InternalStrings.TagCacheKeyPrefix;
     }
 
     /// <summary>The locker that <c>WithFloodInvalidation</c> has installed, or null for a standard backplane.</summary>
@@ -84,8 +86,14 @@ public sealed class FloodBackplane : IFusionCacheBackplane
     /// <inheritdoc/>
     /// <exception cref="FloodRejectedException">The node rejected it. FusionCache's auto-recovery retries.</exception>
     public ValueTask PublishAsync(
-        BackplaneMessage message, FusionCacheEntryOptions options, CancellationToken token = default) =>
-        IsLocalFill(message, options) ? default : new(Topic.PublishAsync(message, token));
+        BackplaneMessage message, FusionCacheEntryOptions options, CancellationToken token = default)
+    {
+        if (IsLocalFill(message, options)) return default;
+        // The entry of a tag records a removal, so it must never be evicted.
+        if (!_cache.HasDistributedCache && Fills?.IsFill(message) == false && message.CacheKey is { } key
+            && !key.StartsWith(_tagKeyPrefix, StringComparison.Ordinal)) Fills.OnLocalChange(key, message.Timestamp);
+        return new(Topic.PublishAsync(message, token));
+    }
 
     /// <inheritdoc/>
     public void Subscribe(BackplaneSubscriptionOptions options) =>

@@ -48,7 +48,7 @@ public static class FloodBackplaneExtensions
             builder.UseRegisteredMemoryLocker, builder.MemoryLockerServiceKey, builder.ThrowIfMissingMemoryLocker,
             builder.MemoryLockerFactory, builder.MemoryLocker);
         if (tracksFills)
-            builder.WithMemoryLocker(services => fills = new(resolveLocker(services), key => memory?.Remove(key)));
+            builder.WithMemoryLocker(services => fills = new(resolveLocker(services), () => memory!));
         var ownsMemory = builder is { UseRegisteredMemoryCache: false, MemoryCache: null, MemoryCacheFactory: null };
         return builder
             .WithoutBackplane()

@@ -95,6 +95,78 @@ public sealed class MemoryOnlyCacheTests : IAsyncLifetime
         Assert.Equal("current", await b.GetOrDefaultAsync<string>("key"));
     }
 
+    [Theory, InlineData("remove"), InlineData("expire"), InlineData("set")]
+    public async Task Factory_that_overlaps_a_change_on_the_same_instance_leaves_no_stale_entry(string change)
+    {
+        var cache = Add(0);
+        var database = new TaskCompletionSource<string>();
+        var read = cache.GetOrSetAsync("key", _ => database.Task);
+
+        if (change == "remove") await cache.RemoveAsync("key");
+        else if (change == "expire") await cache.ExpireAsync("key");
+        else await cache.SetAsync("key", "current");
+        database.SetResult("stale");
+
+        Assert.Equal("stale", await read);
+        Assert.Equal("current", await cache.GetOrSetAsync("key", "current"));
+        Assert.Equal("current", await cache.GetOrDefaultAsync<string>("key"));
+    }
+
+    [Fact]
+    public async Task Synchronous_removal_just_before_a_factory_returns_leaves_no_stale_entry()
+    {
+        var cache = Add(0);
+        foreach (var key in Enumerable.Range(0, 20).Select(number => $"{number}"))
+        {
+            cache.GetOrSet(key, cancellation =>
+            {
+                cache.Remove(key, token: cancellation);
+                return "stale";
+            });
+
+            await WhenEvictedAsync(cache, key);
+        }
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Factory_that_runs_after_a_lock_timeout_leaves_no_stale_entry(bool hasExpiredEntry)
+    {
+        var (a, b) = (Add(0), Add(1));
+        if (hasExpiredEntry) AddExpiredEntry(b);
+        var (first, second) = (new TaskCompletionSource<string>(), new TaskCompletionSource<string>());
+        var locked = b.GetOrSetAsync("key", _ => first.Task);
+        var unlocked = b.GetOrSetAsync("key", _ => second.Task, entry => entry.LockTimeout = TimeSpan.Zero);
+        first.SetResult("stale");
+        await locked;
+
+        await a.RemoveAsync("key");
+        await SyncAsync(a, b);
+        second.SetResult("stale");
+
+        Assert.Equal("stale", await unlocked);
+        Assert.Equal("current", await b.GetOrSetAsync("key", "current"));
+    }
+
+    [Theory, InlineData(false, "unlocked"), InlineData(true, "expired")]
+    public async Task Lock_timeout_uses_a_fail_safe_value_or_the_factory_and_evicts_nothing(
+        bool hasExpiredEntry, string expected)
+    {
+        var (a, b) = (Add(0), Add(1));
+        if (hasExpiredEntry) AddExpiredEntry(b);
+        a.GetOrSet("key", "other copy");
+        var database = new TaskCompletionSource<string>();
+        var locked = b.GetOrSetAsync("key", _ => database.Task);
+
+        var value = b.GetOrSet("key", _ => "unlocked", entry => entry.SetFailSafe(true).LockTimeout = TimeSpan.Zero);
+        database.SetResult("locked");
+        await locked;
+        await SyncAsync(b, a);
+
+        Assert.Equal(expected, value);
+        Assert.Equal("locked", b.GetOrDefault<string>("key"));
+        Assert.Equal("other copy", a.GetOrDefault<string>("key"));
+    }
+
     [Fact]
     public async Task Concurrent_reads_share_one_factory_call_even_if_one_is_cancelled()
     {
@@ -156,6 +228,12 @@ public sealed class MemoryOnlyCacheTests : IAsyncLifetime
 
         await Eventually.Holds(() => log.Contains("N=shared") && log.Contains("CacheKeyPrefix"), "the advisor has run");
         Assert.False(log.Contains("N=private"));
+    }
+
+    private static void AddExpiredEntry(IFusionCache cache)
+    {
+        cache.Set("key", "expired", entry => entry.SetFailSafe(true).SkipBackplaneNotifications = true);
+        cache.Expire("key", entry => entry.SkipBackplaneNotifications = true);
     }
 
     private static Task WhenEvictedAsync(IFusionCache cache, string key) =>
