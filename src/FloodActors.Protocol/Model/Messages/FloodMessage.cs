@@ -87,7 +87,7 @@ public sealed class FloodMessage
 
     /// <summary>
     /// True if the message was published before this node started, however it arrived. The value is derived from
-    /// elapsed time on the nodes that relayed the message, so it does not depend on wall clocks.
+    /// elapsed time on the nodes that relayed the message. A wall clock dates only messages restored from a store.
     /// </summary>
     /// <remarks>
     /// The value is false if the age is uncertain: for a message published less than its network transit time before
