@@ -123,6 +123,36 @@ public sealed class CutAndRestartTests
         Assert.True(b.HasWarned("clients may have missed messages"));
     }
 
+    [Fact]
+    [Trait("Tier", "Integration")]
+    public async Task Server_that_returns_with_its_store_replays_no_old_broadcast_to_a_new_server()
+    {
+        var folder = Directory.CreateTempSubdirectory();
+        try
+        {
+            await using (var old = await ChatServer.StartAsync(WithStore("old")))
+            {
+                for (var i = 0; i < 300; i++) await old.Clients.All.SayAsync($"old {i}");
+            }
+            // A message's age omits its transit time, so the downtime must be longer than any transit.
+            await Task.Delay(TimeSpan.FromSeconds(3));
+            await using var started = await ChatServer.StartAsync(WithStore("new"));
+            var client = await started.ConnectAsync();
+
+            await using var returned = await ChatServer.StartAsync(WithStore("old"), started);
+            await returned.Clients.All.SayAsync("new");
+
+            await client.ExpectAsync("new");
+        }
+        finally
+        {
+            folder.Delete(recursive: true);
+        }
+
+        ChatServerOptions WithStore(string name) =>
+            new() { Settings = { ["Store:Path"] = Path.Combine(folder.FullName, $"{name}.db") } };
+    }
+
     /// <summary>
     /// Counts the broadcasts that the server dates after its own start, until one contains the text <c>until</c>.
     /// </summary>

@@ -29,6 +29,7 @@ public sealed class RandomScheduleTests(ITestOutputHelper output)
     [InlineData(91002897), InlineData(91010207), InlineData(91030831)] // surplus history crosses a link again
     [InlineData(92008164)] // one peer offers history that equals a new message from another peer
     [InlineData(9304786)] // a response that equals an earlier message overtakes the history of its link
+    [InlineData(4452), InlineData(4568)] // a node stores messages while its wall clock is set back, and restarts
     [InlineData(91000249)] // a link comes up while a leaving node has paused its intake
     [InlineData(91002109)] // a leaving node evicts a tombstone between two links to a peer
     [InlineData(91033257)] // a durable subscription stops within a batch that retention has deleted from the store

@@ -12,7 +12,7 @@ internal sealed partial class FloodState
     {
         Gaps.OnStarted(at);
         PeerPositions.OnStarted(at.WallTicks);
-        StoredLog.PublishTimes.StartTicks = at.WallTicks;
+        StoredLog.PublishTimes.StartTicks = at.WallTicks - (Gaps.ClockSetbackMs * TimeSpan.TicksPerMillisecond);
         StoredLog.PublishTimes.Apply(Log.Data, uptimeMs: 0);
     }
 

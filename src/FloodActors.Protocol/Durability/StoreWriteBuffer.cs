@@ -115,6 +115,7 @@ internal sealed class StoreWriteBuffer(
         LostBefore = from;
         Lost = from - storedLog.Stored - storedLog.UnstoredEvicted;
         var messages = MessagesFrom(from);
+        gaps.OnStoring(messages);
         keys.Unsaved.BeginBatch();
         _batchEnd = log.Next;
         _ = subscribers.HasUnsaved; // the getter updates the subscribers' offsets

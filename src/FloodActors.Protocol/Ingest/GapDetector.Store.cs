@@ -14,7 +14,8 @@ namespace FloodActors.Ingest;
 ///   length       4 bytes: the length of the vector
 ///   vector       a progress record; GapsFollow means that a link had announced gaps
 ///   received     a progress record with the end of the backfill and, in place of the age, how many consecutive
-///                messages the node has received up to the origin's highest; with the age 0, the number has no meaning
+///                messages the node has received up to the origin's highest; with the age 0, the number has no meaning;
+///                ClockSetbackMs takes the place of gone
 /// </code>
 /// A message with the next number of its origin needs no new snapshot, because a restarted node counts the messages
 /// after the snapshot.</content>
@@ -28,6 +29,9 @@ internal sealed partial class GapDetector
     /// </summary>
     internal const long MaxTrustedDowntimeMs = 10_000;
 
+    /// <summary>Added to a new <see cref="ClockSetbackMs"/>, so that clock drift rarely needs a snapshot.</summary>
+    private const long SetbackMarginMs = 100;
+
     private readonly RecoverableLogTail _sinceSnapshot = new(settings, log);
 
     // Counts the version vector changes that a restarted node could not rebuild from its stored messages. Starts at 1
@@ -40,11 +44,28 @@ internal sealed partial class GapDetector
     private bool _hasRunBefore;
     private long? _lastStoredTicks; // when the newest message of the previous runs arrived
     private long _downtimeMs;
+    private long _startTicks;
     private bool _wasInterrupted; // the last run was warned of gaps, but stopped before the version vector arrived
     private bool _hasHadVector;
 
     /// <summary>True if this node has detected missed messages and has not yet recorded that in its store.</summary>
     public bool HasUnsavedLoss => _isSaveUrgent;
+
+    /// <summary>The most by which a stored receive time is too early, because the wall clock was set back.</summary>
+    public long ClockSetbackMs { get; private set; }
+
+    /// <summary>Compares the receive times of the next write's messages with the monotonic clock.</summary>
+    public void OnStoring(ReadOnlySpan<FloodMessage> messages)
+    {
+        foreach (var message in messages)
+        {
+            var receivedAtMs = (message.ReceivedTicks - _startTicks) / TimeSpan.TicksPerMillisecond;
+            var setbackMs = message.PublishedAtMs - receivedAtMs - 1; // both times are rounded
+            if (setbackMs <= ClockSetbackMs) continue;
+            ClockSetbackMs = Math.Min(setbackMs + SetbackMarginMs, VersionVectorProgressRecord.MaxValue);
+            _irregularChanges++;
+        }
+    }
 
     /// <summary>
     /// Serializes the version vector (the highest sequence number seen from each publishing node) for the next store
@@ -59,7 +80,7 @@ internal sealed partial class GapDetector
             || peers.All.Exists(peer => peer.Gaps.InboundMayHaveGaps);
         var vector = new VersionVectorProgressRecord(
             isInterrupted ? ProgressRecordFlags.GapsFollow : ProgressRecordFlags.None, 0, VectorSince(0)).ToBytes();
-        var received = new VersionVectorProgressRecord(ProgressRecordFlags.None, 0,
+        var received = new VersionVectorProgressRecord(ProgressRecordFlags.None, ClockSetbackMs,
         [
             .. _origins.Values.Where(static progress => progress.Received.Last == progress.Highest)
                 .Select(static run => new VersionVectorEntry(run.Origin, run.BackfillEnd, run.Received.Count)),
@@ -133,6 +154,7 @@ internal sealed partial class GapDetector
         var position = BinaryPrimitives.ReadInt64BigEndian(bytes);
         _lastGapAt = BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(8));
         subscribers.LastMissedAt = Math.Min(stored.Next, BinaryPrimitives.ReadInt64BigEndian(bytes.AsSpan(16)));
+        ClockSetbackMs = received.Gone;
         (_hasRunBefore, _wasInterrupted) = (true, vector.Flags.HasFlag(ProgressRecordFlags.GapsFollow));
         // Restore each entry with the age that it had in the snapshot, because the length of the downtime is unknown.
         foreach (var (origin, number, ageMs) in vector.Entries) Advance(Add(origin), number, -1 - ageMs);
@@ -159,6 +181,7 @@ internal sealed partial class GapDetector
     /// <summary>Dates the messages of the previous runs, once the wall clock is known.</summary>
     public void OnStarted(MonotonicAndWallTime at)
     {
+        _startTicks = at.WallTicks;
         var downtimeMs = Math.Clamp(
             (at.WallTicks - (_lastStoredTicks ?? 0)) / TimeSpan.TicksPerMillisecond, 1, int.MaxValue);
         // With unstored topics, the node may have received messages for long after the last one that it stored.

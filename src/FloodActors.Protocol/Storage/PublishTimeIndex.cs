@@ -19,7 +19,7 @@ internal sealed class PublishTimeIndex(long restoredEnd)
     // Each entry states that no message between the previous entry and position End was published after AtMs.
     private readonly List<(long End, long AtMs)> _entries = [];
 
-    /// <summary>When the node started, in UTC ticks.</summary>
+    /// <summary>A lower bound for the node's start on the clock of the stored receive times, in UTC ticks.</summary>
     public long StartTicks { get; set; }
 
     /// <summary>Records the messages of one write to the store.</summary>
