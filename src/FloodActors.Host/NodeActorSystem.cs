@@ -16,9 +16,6 @@ namespace FloodActors.Host;
 /// <summary>Starts and stops the actor system that hosts a node's flood.</summary>
 internal sealed class NodeActorSystem
 {
-    /// <summary>The actor system name, which is the same on all nodes of a flood.</summary>
-    public const string SystemName = NodeAddressFormatter.SystemName;
-
     private readonly ActorSystem _system;
     private readonly StartupLogBuffer _logs;
 
@@ -103,7 +100,7 @@ internal sealed class NodeActorSystem
         {
             NodeAddressSettings.Check(config, VariableWith);
             TlsCertificateCheck.Check(config);
-            system = ActorSystem.Create(SystemName,
+            system = ActorSystem.Create(NodeOptions.SystemNameOf(config),
                 ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), logs));
             var address = ((ExtendedActorSystem)system).Provider.DefaultAddress;
             if (address.Host is null) throw HostException.Usage(
@@ -115,7 +112,7 @@ internal sealed class NodeActorSystem
                     : Flood.Start(system, callbacks, configure);
             logs.Release();
             return new NodeActorSystem(
-                system, logs, ProfileOf(flood, NodeAddressFormatter.Of(address), config, configFile));
+                system, logs, ProfileOf(flood, NodeAddressFormatter.Of($"{address}"), config, configFile));
         }
         // Treat every startup failure as a configuration error. The exception is more informative than Akka's log.
         catch (Exception e) when (e is not OutOfMemoryException)

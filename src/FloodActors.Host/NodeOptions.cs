@@ -166,7 +166,7 @@ internal sealed record NodeOptions
         var scheme = config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
         var seeds = Seeds?.Select(
             seed => seed.Contains("://", StringComparison.Ordinal)
-                ? seed : $"{scheme}://{NodeActorSystem.SystemName}@{seed}");
+                ? seed : $"{scheme}://{SystemNameOf(Seeds)}@{seed}");
         foreach (var seed in seeds ?? config.GetStringList(Key, []))
         {
             if (seed.StartsWith($"{scheme}://", StringComparison.Ordinal)) continue;
@@ -176,6 +176,15 @@ internal sealed record NodeOptions
         }
         return seeds is null ? config : Override(config, $"{Key} = {HoconList(seeds)}");
     }
+
+    /// <summary>Returns the name of the node's actor system. Akka joins only a cluster with the same name.</summary>
+    public static string SystemNameOf(Config config) =>
+        SystemNameOf(IsClustered(config) ? config.GetStringList("akka.cluster.seed-nodes", []) : []);
+
+    private static string SystemNameOf(IEnumerable<string> seeds) =>
+        seeds.Where(seed => seed.Contains("://", StringComparison.Ordinal))
+            .Select(seed => Address.TryParse(seed, out var address) ? address.System : null)
+            .FirstOrDefault() ?? NodeAddressFormatter.SystemName;
 
     private static string HoconList(IEnumerable<string> addresses) =>
         $"[{string.Join(", ", addresses.Select(address => $"\"{address}\""))}]";

@@ -114,11 +114,18 @@ internal sealed class StderrLogger : UntypedActor
         var start = OsServiceIntegration.HasJournal
             ? OsServiceIntegration.PriorityPrefix(entry.LogLevel())
             : $"{TimeOf(entry)} {entry.LogLevel().StringFor()} ";
-        _logs.Write($"{start}{entry.LogSource.Split('#')[0]} {entry.Message}{cause}");
+        _logs.Write($"{start}{entry.LogSource.Split('#')[0]} {entry.Message}{cause}{HintFor(entry)}");
         if (!_verbose) return;
         for (var inner = entry.Cause; inner is not null; inner = inner.InnerException)
             WriteTrace(inner, inner != entry.Cause);
     }
+
+    /// <summary>Extends Akka's warning about silent seeds. A cluster with another name ignores this node.</summary>
+    private static string HintFor(LogEvent entry) =>
+        $"{entry.Message}".Contains("Couldn't join seed nodes", StringComparison.Ordinal)
+            ? $". If the cluster's actor system is not named '{Context.System.Name}', write its name in the seed: "
+                + $"--seed {((ExtendedActorSystem)Context.System).Provider.DefaultAddress.Protocol}://NAME@HOST:PORT"
+            : "";
 
     /// <summary>
     /// Formats an entry's timestamp. A terminal gets local time, to match the message times. Redirected output gets UTC

@@ -1,10 +1,8 @@
 using Akka.Actor;
-using Akka.Event;
 using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Diagnostics;
 using FloodActors.Discovery;
-using FloodActors.Hosting.Admin;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -202,7 +200,7 @@ public static class FloodHostingExtensions
             var warnings = new ConfigurationWarnings(system, options);
             var flood = Start(system, options, warnings);
             warnings.CheckSection(flood.Settings);
-            if (options.AdminSocket) OpenAdminSocket(system, flood);
+            if (options.AdminSocket) FloodAdminSocket.Open(flood);
             return flood;
         });
         setup.Hardened |= options.Hardened;
@@ -213,17 +211,6 @@ public static class FloodHostingExtensions
         if (startsOnFirstUse) return builder;
         if (options.HealthChecks) FloodHealthChecks.AddTo(builder, options);
         return builder.WithActors((system, _) => HostedFloodRegistry.GetOrStart(system, options.Name));
-    }
-
-    /// <summary>Serves CLI queries on an admin socket until the flood stops.</summary>
-    private static void OpenAdminSocket(ActorSystem system, Flood flood)
-    {
-        var log = Logging.GetLogger(system, typeof(AdminSocketServer), SemanticLogMessageFormatter.Instance);
-        var server = AdminSocketServer.Open(new LocalNodeDescription(flood), note => log.Info(note));
-        if (server is null) return;
-        flood.Completion.ContinueWith(
-            _ => server.DisposeAsync().AsTask(), CancellationToken.None, TaskContinuationOptions.None,
-            TaskScheduler.Default);
     }
 
     private static Flood Start(ActorSystem system, FloodHostingOptions options, ConfigurationWarnings warnings)

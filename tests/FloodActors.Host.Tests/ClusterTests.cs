@@ -1,3 +1,6 @@
+using Akka.Actor;
+using FloodActors.Cluster;
+
 namespace FloodActors.Host.Tests;
 
 [Trait("Tier", "Integration")]
@@ -15,6 +18,29 @@ public sealed class ClusterTests
         await first.Until("the nodes are connected", () => first.Count("connected", "second") > 0);
         await second.Type("from the second");
         await first.Until("the message has arrived", () => first.Received.Contains("from the second"));
+    }
+
+    [Fact]
+    public async Task Node_takes_the_cluster_name_from_its_seed_and_suggests_that_form_for_a_bare_seed()
+    {
+        using var shop = ActorSystem.Create("shop", """
+            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = cluster }
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
+            akka.coordinated-shutdown.run-by-actor-system-terminate = off
+            """);
+        var seed = Akka.Cluster.Cluster.Get(shop).SelfAddress;
+        await Akka.Cluster.Cluster.Get(shop).JoinAsync(seed);
+        await ClusterFlood.Get(shop).Flood.AppendAsync("from the shop");
+        using var file = new TempConfigFile("akka.cluster.seed-node-timeout = 500ms");
+
+        await using var full = await NodeProcess.Start("full", "--cluster", "--seed", $"{seed}");
+        await using var bare = await NodeProcess.Start(
+            "bare", "--config", file.Path, "--cluster", "--seed", $"127.0.0.1:{seed.Port}");
+
+        await full.Until("the message has arrived", () => full.Received.Contains("from the shop"));
+        await bare.Until(
+            "the warning suggests the full form",
+            () => bare.Errors.Contains("--seed akka.tcp://NAME@HOST:PORT", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -43,6 +43,19 @@ public sealed class LocalNodeTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Node_without_a_host_is_found_after_the_call_that_the_error_names()
+    {
+        Assert.Contains("FloodAdminSocket.Open(flood)", await ErrorOf("peers"));
+        Assert.Contains("FloodAdminSocket.Open(flood)", await ErrorOf("stats", "--node", Endpoint));
+
+        Hosting.FloodAdminSocket.Open(_shop.Flood);
+
+        Assert.StartsWith("peers", await Run("stats"));
+        await _shop.Leave();
+        await Eventually.Holds(() => AdminSocketPaths.All.Count == 0, "the socket has closed with the node");
+    }
+
+    [Fact]
     public async Task Suspended_local_node_does_not_block_CLI_commands_and_its_socket_is_named_in_errors()
     {
         await using var server = OpenAdminSocket();

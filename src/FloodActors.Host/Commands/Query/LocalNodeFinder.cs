@@ -10,6 +10,10 @@ namespace FloodActors.Host.Commands;
 /// <param name="silent">The sockets of running nodes that did not answer, such as paused processes.</param>
 internal sealed class LocalNodeFinder(IReadOnlyList<LocalNodeInfo> nodes, IReadOnlyList<string> silent)
 {
+    /// <summary>A sentence for the errors about a node that was not found.</summary>
+    public const string HostlessNote = " An application without a host is found only if it calls "
+        + "FloodAdminSocket.Open(flood), from the package FloodActors.Hosting.";
+
     /// <summary>How long to wait for the local nodes to answer on their admin sockets.</summary>
     private static readonly TimeSpan SearchTimeout = TimeSpan.FromSeconds(5);
 
@@ -88,7 +92,7 @@ internal sealed class LocalNodeFinder(IReadOnlyList<LocalNodeInfo> nodes, IReadO
             (selector is null ? "several nodes are running on this machine; specify one of"
                 : matches.Count > 0 ? $"'{selector}' matches several nodes on this machine; specify one of"
                 : $"'{selector}' matches none of the nodes on this machine")
-            + $": {list}.{SilentNote}");
+            + $": {list}.{(matches.Count == 0 ? HostlessNote : "")}{SilentNote}");
     }
 
     private static async Task<(LocalNodeInfo? Node, bool IsSilent)> ProbeAsync(

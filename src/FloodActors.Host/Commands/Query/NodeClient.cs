@@ -31,8 +31,8 @@ internal sealed class NodeClient
         if (selector is not null && NodeOptions.ProblemWith(selector) is null && local.Matching(selector).Count == 0)
             return new NodeClient(selector, route => QueryByJoiningAsync(selector, route, local.SilentNote));
         var node = local.Select(selector) ?? throw HostException.Failed(
-            "no node of this user runs on this machine. Start one, or pass the dashboard URL of a node that was "
-                + "started with --http: --node http://HOST:PORT");
+            $"no node of this user runs on this machine.{LocalNodeFinder.HostlessNote} Start a node, or pass the "
+                + "dashboard URL of a node that was started with --http: --node http://HOST:PORT");
         return new NodeClient(node.Name, route => QueryLocalAsync(node, route));
     }
 
@@ -84,8 +84,9 @@ internal sealed class NodeClient
     {
         if (route != AdminQueryNames.Data)
             throw HostException.Usage(
-                $"{address} is not one of your local nodes. Other nodes answer this query only at their dashboard URL "
-                    + $"(see --http): --node http://HOST:PORT{(silentNote.Length > 0 ? "." : "")}{silentNote}");
+                $"{address} is not one of your local nodes.{LocalNodeFinder.HostlessNote} Other nodes answer this "
+                    + "query only at their dashboard URL (see --http): --node http://HOST:PORT"
+                    + $"{(silentNote.Length > 0 ? "." : "")}{silentNote}");
         var data = await TransientNode.RunAsync(address, flood => flood.DataAsync(), JsonResponseReader.Timeout);
         return JsonDocument.Parse(NodeStateJsonWriter.ObjectOf(json => NodeStateJsonWriter.Data(json, data)));
     }
