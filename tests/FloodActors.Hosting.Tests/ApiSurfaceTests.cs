@@ -17,7 +17,7 @@ public sealed class ApiSurfaceTests
     ];
 
     [Theory]
-    [InlineData(typeof(Flood), 27, "NodesAsync"), InlineData(typeof(FloodTopic<>), 12, "SetEphemeralAsync")]
+    [InlineData(typeof(Flood), 29, "NodesAsync"), InlineData(typeof(FloodTopic<>), 13, "SetEphemeralAsync")]
     public void Entry_point_types_stay_within_their_limit_of_members_visible_in_IntelliSense(
         Type type, int limit, string anExtensionMethod)
     {
@@ -41,6 +41,20 @@ public sealed class ApiSurfaceTests
 
         static bool TakesToken(MethodInfo method) =>
             method.GetParameters().Any(parameter => parameter.ParameterType == typeof(CancellationToken));
+    }
+
+    [Fact]
+    public void Members_that_Akka_users_need_are_visible_in_IntelliSense()
+    {
+        MemberInfo?[] members =
+        [
+            typeof(Flood).GetProperty(nameof(Flood.Actor)), typeof(Flood).GetMethod(nameof(Flood.DataAsync)),
+            typeof(Flood).GetMethod(nameof(Flood.OfAsync)),
+            typeof(Flood).GetMethod("SubscribeAsync", [typeof(Akka.Actor.IActorRef), typeof(bool), typeof(bool)]),
+            typeof(FloodTopic<>).GetMethod(
+                "MessagesAsync", [typeof(bool), typeof(Action<FloodEvent>), typeof(CancellationToken)]),
+        ];
+        Assert.All(members, member => Assert.Null(member!.GetCustomAttribute<EditorBrowsableAttribute>()));
     }
 
     /// <summary>

@@ -58,7 +58,6 @@ public sealed partial class Flood
     /// <exception cref="ArgumentException">
     /// The actor is in another system. Subscribe a local actor that forwards.
     /// </exception>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> SubscribeAsync(IActorRef subscriber, bool replay = false, bool drops = true) =>
         AddListenerAndAwaitReplayAsync(new ActorSink(subscriber) { WantsDrops = drops }, replay);
 

@@ -75,7 +75,6 @@ public sealed partial class Flood : EarlierFlood, IExtension
     internal Payloads.PayloadCodec PayloadCodec => _shared.Codec;
 
     /// <summary>The flood's actor. Other nodes dial its path.</summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public IActorRef Actor { get; }
 
     /// <summary>
@@ -113,7 +112,6 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// <see cref="FloodActor.Props(FloodSettings, FloodCallbacks)"/>.
     /// </summary>
     /// <param name="floodActor">An actor of this process.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public static async Task<Flood> OfAsync(IActorRef floodActor)
     {
         if (floodActor is not IInternalActorRef { IsLocal: true })
@@ -185,7 +183,6 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// Returns a snapshot of the recent messages in memory, at most <c>flood.capacity</c>. Each is keyed by the local
     /// time at which it was received.
     /// </summary>
-    [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<FloodData> DataAsync() => Read(node => node.Data());
 
     /// <summary>Returns a snapshot of this node's statistics.</summary>

@@ -10,6 +10,10 @@ public static class FloodCancellationExtensions
     public static Task<FloodStats> StatsAsync(this Flood flood, CancellationToken cancellation) =>
         CancellableWait.Run(flood.StatsAsync, cancellation);
 
+    /// <inheritdoc cref="Flood.DataAsync"/>
+    public static Task<FloodData> DataAsync(this Flood flood, CancellationToken cancellation) =>
+        CancellableWait.Run(flood.DataAsync, cancellation);
+
     /// <inheritdoc cref="Flood.PeersAsync"/>
     public static Task<IReadOnlyList<PeerInfo>> PeersAsync(this Flood flood, CancellationToken cancellation) =>
         CancellableWait.Run(flood.PeersAsync, cancellation);

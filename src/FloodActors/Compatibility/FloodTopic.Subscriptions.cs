@@ -40,23 +40,6 @@ public sealed partial class FloodTopic<T>
         Flood.AddListenerAndAwaitReplayAsync(SinkOf(onMessage, onEvent, _strictReader), replay, Name);
 
     /// <summary>
-    /// Enumerates the topic's messages that arrive after this call. A reader that falls too far behind misses messages.
-    /// </summary>
-    /// <param name="replay">
-    /// Whether to first deliver the topic's recent messages in memory and the latest value of each key.
-    /// </param>
-    /// <param name="onEvent">
-    /// Called with <see cref="SubscriberLagged"/>, <see cref="MessagesMissed"/>, <see cref="ValuesSpared"/> and
-    /// <see cref="MessageUndecodable"/>; it must not block.
-    /// </param>
-    /// <param name="cancellation">Ends the enumeration.</param>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public IAsyncEnumerable<TopicMessage<T>> MessagesAsync(
-        bool replay = false, Action<FloodEvent>? onEvent = null,
-        CancellationToken cancellation = default) =>
-        Flood.ReadChannel(Name, _reader.Read, onEvent, replay, drops: false, cancellation);
-
-    /// <summary>
     /// An older form of <see cref="ListenAsync(Action{TopicMessage{T}}, Action{FloodEvent}?, bool)"/>, kept for
     /// compatibility. It does not wait for earlier messages to be replayed, and it delivers the removal of a key with
     /// the type's default value.

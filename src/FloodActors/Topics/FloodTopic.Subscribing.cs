@@ -94,6 +94,22 @@ public sealed partial class FloodTopic<T>
     }
 
     /// <summary>
+    /// Enumerates the topic's messages that arrive after this call. A reader that falls too far behind misses messages.
+    /// </summary>
+    /// <param name="replay">
+    /// Whether to first deliver the topic's recent messages in memory and the latest value of each key.
+    /// </param>
+    /// <param name="onEvent">
+    /// Called with <see cref="SubscriberLagged"/>, <see cref="MessagesMissed"/>, <see cref="ValuesSpared"/> and
+    /// <see cref="MessageUndecodable"/>; it must not block.
+    /// </param>
+    /// <param name="cancellation">Ends the enumeration.</param>
+    public IAsyncEnumerable<TopicMessage<T>> MessagesAsync(
+        bool replay = false, Action<FloodEvent>? onEvent = null,
+        CancellationToken cancellation = default) =>
+        Flood.ReadChannel(Name, _reader.Read, onEvent, replay, drops: false, cancellation);
+
+    /// <summary>
     /// Opens the topic's keyed values as a replicated map. The call waits for the initial sync
     /// (<see cref="Flood.WhenCaughtUpAsync"/>), so the map is complete when it is returned.
     /// </summary>

@@ -22,7 +22,8 @@ internal static class ReadmeSamples
                 OnConnect = id => log($"connected: {id}"),
                 OnDisconnect = (id, reason) => log($"disconnected: {id}, {reason}"),
             },
-            settings => settings with { Capacity = 100 }); // only keep 100 messages in memory
+            // only keep 100 messages in memory
+            settings => settings with { Capacity = 100, CatchUpWindow = TimeSpan.Zero });
         // end
         return flood;
     }
