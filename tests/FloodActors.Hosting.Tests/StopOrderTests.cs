@@ -112,6 +112,18 @@ public sealed class StopOrderTests : IDisposable
     }
 
     [Fact]
+    public async Task Error_about_messages_that_no_peer_took_is_logged_before_the_stop_returns()
+    {
+        using var host = await StartAsync(_ => { }, services => services.AddFloodNode(TestHostHelpers.Configuration(
+            ("Peers", $"127.0.0.1:{FreePort.Next()}"), ("LeaveTimeout", "200ms"))));
+        await host.Services.GetRequiredService<Flood>().Topic<int>("numbers").PublishAsync(1);
+
+        await host.StopAsync();
+
+        Assert.Contains(_log.Warnings, line => line.Contains("no peer has acknowledged 1 ", StringComparison.Ordinal));
+    }
+
+    [Fact]
     public async Task Node_warns_if_it_cannot_order_the_stop_of_the_actor_system()
     {
         using var host = await StartAsync(_ => { }, services => AddAkka(services.AddFlood()));
