@@ -147,11 +147,10 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
         await WaitAsync(() => run.IsReady, $"{run.Name} is ready");
     }
 
-    /// <summary>Lets the event's time pass, and then lets another node publish the event's burst.</summary>
+    /// <summary>Lets the event's time pass, and then lets another node publish orders and the event's burst.</summary>
     private async Task PassOutageAsync(DeploymentEvent one)
     {
         await Task.Delay(TimeSpan.FromSeconds(one.Seconds));
-        if (one.BurstMegabytes == 0) return;
         var publisher = Current((one.Node + 1) % Deployment.InitialNodes);
         var earlierBursts = publisher.Run.CompletedBursts;
         publisher.RequestBurst(one.BurstMegabytes);

@@ -53,7 +53,7 @@ internal static class ClusterWorkload
 
         public ITimerScheduler Timers { get; set; } = null!;
 
-        protected override void PreStart() => Timers.StartPeriodicTimer("tick", "tick", TimeSpan.FromSeconds(0.3));
+        protected override void PreStart() => Timers.StartPeriodicTimer("tick", "tick", TimeSpan.FromSeconds(0.5));
 
         protected override void PostStop() => _ = PublishAsync();
 

@@ -12,11 +12,15 @@ namespace FloodActors.Deployments;
 
 /// <summary>
 /// The application under test. It uses only the documented API, and default settings except for those that the
-/// deployment draws. Each input line requests a burst of that many megabytes, and the end of the input stops the host.
+/// deployment draws. Each input line requests a batch of orders, followed by a burst of that many megabytes on another
+/// topic. The end of the input stops the host.
 /// </summary>
 internal static class OrderApplication
 {
     private const string Loopback = "127.0.0.1", BurstTopic = "images";
+
+    /// <summary>More orders than <c>capacity</c>, so that a node which misses them depends on catch-up.</summary>
+    private const int BatchSize = 150;
 
     public static async Task Main(string[] args)
     {
@@ -40,7 +44,8 @@ internal static class OrderApplication
         if (handlers is not null) await handlers.SubscribeAsync(host.Services);
         await host.StartAsync();
         var flood = host.Services.GetRequiredService<Flood>();
-        await (handlers is null ? RunJobAsync(flood, identity) : ServeAsync(flood));
+        var publisher = new OrderPublisher(identity, "batch");
+        await (handlers is null ? publisher.PublishAsync(flood, BatchSize) : ServeAsync(flood, publisher));
         await host.StopAsync();
     }
 
@@ -76,19 +81,14 @@ internal static class OrderApplication
         services.AddFlood();
     }
 
-    private static async Task RunJobAsync(Flood flood, NodeIdentity identity)
-    {
-        var publisher = new OrderPublisher(identity, "job");
-        for (var count = 0; count < 300; count++) await publisher.PublishAsync(flood);
-    }
-
-    private static async Task ServeAsync(Flood flood)
+    private static async Task ServeAsync(Flood flood, OrderPublisher publisher)
     {
         await flood.WhenCaughtUpAsync();
         Report.Ready();
         var (images, image) = (flood.Topic<string>(BurstTopic), new string('x', 100_000));
         while (await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } megabytes)
         {
+            await publisher.PublishAsync(flood, BatchSize);
             var count = int.Parse(megabytes, CultureInfo.InvariantCulture) * 1_000_000 / image.Length;
             for (var index = 0; index < count; index++) await images.PublishAsync(image);
             Report.BurstCompleted();

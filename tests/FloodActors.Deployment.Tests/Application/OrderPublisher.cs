@@ -10,6 +10,11 @@ internal sealed class OrderPublisher(NodeIdentity identity, string role)
     private readonly string _name = $"{identity.RunName}-{role}{Interlocked.Increment(ref s_instances)}";
     private int _number;
 
+    public async Task PublishAsync(Flood flood, int count)
+    {
+        for (var index = 0; index < count; index++) await PublishAsync(flood);
+    }
+
     public async Task PublishAsync(Flood flood)
     {
         var (order, beganAt) = (new Order(_name, ++_number), Stopwatch.GetTimestamp());
