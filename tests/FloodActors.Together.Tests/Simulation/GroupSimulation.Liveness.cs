@@ -100,10 +100,14 @@ internal sealed partial class GroupSimulation
     /// </summary>
     private IEnumerable<SimWorkMessage> ReadyJobsOf(SimProcess process, View view) => process.Node.Store.Retained
         .Select(stored => stored.Message.Body).OfType<SimWorkMessage>()
-        .Where(job => job is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false })
+        .Where(job => job is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false }
+            || (job is { MayBeForgotten: true, Calls: [.., { HasSucceeded: false }] } && MayBeInBackoff(job)))
         .DistinctBy(job => job.Key)
         .Where(job => process.KeyHashOf(job) is { } hash
             && view.OwnerOf(PartitionSet.PartitionOf(hash)) == process.Self
             && !_running.Exists(call => call.Job!.Key == job.Key || call.Process.KeyVersion != process.KeyVersion)
-            && !(job.Calls is [.., var last] && Now - last.EndedAt < _policy.Backoff.Max.TotalMilliseconds));
+            && !MayBeInBackoff(job));
+
+    private bool MayBeInBackoff(SimWorkMessage job) =>
+        job.Calls is [.., var last] && Now - last.EndedAt < _policy.Backoff.Max.TotalMilliseconds;
 }

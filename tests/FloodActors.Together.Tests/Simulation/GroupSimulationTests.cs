@@ -104,6 +104,11 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         new GroupSimulation(seed: 7_200_679, Failures | Operations | Handlers).Run();
 
     [Fact]
+    public void Member_asks_about_a_failed_message_whose_completion_record_retention_has_deleted() =>
+        new GroupSimulation(
+            seed: 8_200_725, Faults.ContentIds | Faults.Quorum | Operations | Failures | Faults.Outages).Run();
+
+    [Fact]
     public void Suspected_poison_message_runs_after_the_long_call_that_it_waits_for() =>
         new GroupSimulation(
             seed: 20_546, Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation).Run();

@@ -218,7 +218,7 @@ internal sealed partial class GroupMemberStateMachine
         if (now < _nextOverdueCheckAt || _context.Definition.IsSingleton) return;
         _nextOverdueCheckAt = now + age;
         var overdue = _context.Queues.Items
-            .Where(item => now - item.AdmittedAt >= age && !item.IsDeadLetterRetry && _attempts.Find(item.Id) is null)
+            .Where(item => now - item.AdmittedAt >= age && !item.IsDeadLetterRetry && IsUnexplained(item))
             .GroupBy(item => view.OwnerOf(item.Partition).Id)
             .Where(owner => owner.Key != _context.Self.Id && _directory.Reachable.ContainsKey(owner.Key));
         foreach (var owner in overdue)
@@ -226,6 +226,11 @@ internal sealed partial class GroupMemberStateMachine
             var ids = owner.OrderBy(item => item.Position).Take(GroupRecordBatcher.MaxBatch).Select(item => item.Id);
             _context.Outbox.Send(new OverdueMessagesQuery(owner.Key, [.. ids]));
         }
+
+        // An attempt shows that the owner has the message. With content ids, however, the owner may since have finished
+        // it under another number, and retention may have deleted the record.
+        bool IsUnexplained(WorkItem item) => _attempts.Find(item.Id) is not { } history
+            || (item.SequenceId != item.Id && !(history.InheritedRetryAt > now));
     }
 
     private void AnswerOverdue(OverdueMessagesQuery query)
