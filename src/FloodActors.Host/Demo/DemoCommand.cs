@@ -78,7 +78,7 @@ internal static class DemoCommand
             : $"[red]{result.Lost:n0} {Plural.Form(result.Lost, "message", "messages")} lost, "
                 + $"{result.Repeated:n0} repeated.[/]");
         console.MarkupLine(
-            $"{result.Delivered:n0} deliveries in {result.Seconds:n2} s, {rate:n0} a second. "
+            $"{result.Delivered:n0} deliveries in {result.Seconds:n2} s, {rate:n0} a second in cold processes. "
             + $"{result.Transmissions:n0} transmissions; at most {result.MaxTransmissions:n0} are allowed.");
         if (result.Passed)
             console.MarkupLine(
