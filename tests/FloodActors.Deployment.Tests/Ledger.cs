@@ -1,3 +1,5 @@
+using System.Diagnostics;
+
 namespace FloodActors.Deployments;
 
 /// <summary>
@@ -6,6 +8,9 @@ namespace FloodActors.Deployments;
 /// </summary>
 internal sealed class Ledger(Deployment deployment)
 {
+    /// <summary>A notice can follow its loss by about ten seconds, and by more on a busy machine.</summary>
+    private static readonly long s_noticeDelay = 15 * Stopwatch.Frequency;
+
     public List<NodeRun> Runs { get; } = [];
 
     /// <summary>
@@ -57,9 +62,36 @@ internal sealed class Ledger(Deployment deployment)
             .Where(pair => pair.Second.Number < pair.First.Number).Select(pair => pair.Second).ToList();
         if (reordered.Count > 0) yield return $"The handler received {Describe(reordered)} out of order.";
 
+        if (!IsGroup && FindOvertakenCauses(run).ToList() is [_, ..] causes)
+            yield return $"The handler received {Describe(causes)} after a message that depends on it.";
+
         foreach (var (at, notice) in run.Notices)
         {
-            if (!Overloads.Any(overload => overload.From < at)) yield return $"{notice} has no cause.";
+            if (!Overloads.Any(overload => overload.From < at && at - s_noticeDelay < overload.To))
+                yield return $"{notice} has no cause.";
+        }
+    }
+
+    /// <summary>
+    /// Finds messages that a run received after a message whose publisher had already handled them. Causal order does
+    /// not cover messages that predate the run or may have been lost.
+    /// </summary>
+    private IEnumerable<Order> FindOvertakenCauses(NodeRun run)
+    {
+        var covered = Runs.SelectMany(publisher => publisher.Published)
+            .Where(publish => publish.At > run.SubscribedAt && !Overloads.Any(period => period.Contains(publish.At)))
+            .Select(publish => publish.Order).ToHashSet();
+        foreach (var publisher in Runs)
+        {
+            var publishedAt = publisher.Published.ToDictionary();
+            var handledAt = publisher.Calls.ToLookup(call => call.Order, call => call.At);
+            var latestPublish = 0L;
+            foreach (var (order, _, isLate) in run.Calls)
+            {
+                if (!isLate && covered.Contains(order) && handledAt[order].Any(at => at < latestPublish))
+                    yield return order;
+                latestPublish = Math.Max(latestPublish, publishedAt.GetValueOrDefault(order));
+            }
         }
     }
 

@@ -32,6 +32,22 @@ public sealed class LedgerTests
     public void Group_repeats_a_message_only_during_a_failure(string history, string? problem) =>
         AssertVerdict(Consumption.Group, history, problem);
 
+    [Fact]
+    public void Reply_must_not_precede_its_request()
+    {
+        var ledger = new Ledger(Scenario.Draw(1).Deployment with { Consumption = Consumption.Plain });
+        var (server, observer) = (new NodeRun(0, "server"), new NodeRun(1, "observer"));
+        ledger.Runs.AddRange(server, observer);
+        observer.Record("@ 1 subscribed");
+        observer.Record("@ 2 published request 1");
+        server.Record("@ 3 handled request 1 False");
+        server.Record("@ 4 published reply 1");
+        observer.Record("@ 5 handled reply 1 False");
+        observer.Record("@ 6 handled request 1 False");
+
+        Assert.Contains("1 of request (1 to 1) after", Assert.Single(ledger.FindViolations()));
+    }
+
     /// <summary>Publishes three orders, and replays one node's history, in which a number is a handler call.</summary>
     private static void AssertVerdict(Consumption consumption, string history, string? problem)
     {
