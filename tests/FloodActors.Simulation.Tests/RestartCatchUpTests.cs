@@ -80,6 +80,16 @@ public sealed class RestartCatchUpTests
             }),
         Outcome.Complete);
 
+    [Fact]
+    public void Relay_that_restarts_within_the_window_loses_nothing() =>
+        AssertEach(Deployments().Select(AsRelay), Outcome.Complete);
+
+    [Fact]
+    public void Loss_of_a_relay_is_reported_although_its_downstream_neighbour_has_nothing_to_supply() => AssertEach(
+        Deployments(new FloodSettings { MaxMessageSize = 1024, MaxLag = 8 << 10 })
+            .Where(options => !CanResumeBetweenStores(options)).Select(AsRelay),
+        Outcome.Reported);
+
     private enum Outcome { Complete, Reported, SilentLoss, FalseNotice }
 
     /// <summary>Every combination of topology, stores, topic rule and kind of stop, with either id mode.</summary>
@@ -109,6 +119,11 @@ public sealed class RestartCatchUpTests
                 MessageId = i % 3 == 1 ? MessageIdMode.Sequence : MessageIdMode.Content,
             },
         });
+
+    /// <summary>Puts the returning node between the others. In half of the deployments, node 1 links later.</summary>
+    private static SimulationOptions AsRelay(SimulationOptions options) => With(
+        options with { Topology = Topology.Custom(3, (0, Returning), (1, Returning)) },
+        IsChain(options) ? [new CutFault(34 * Second, 1.1 * Second, 1, Returning, true)] : []);
 
     private static bool IsChain(SimulationOptions options) => options.Topology.Links.Count == 2;
 

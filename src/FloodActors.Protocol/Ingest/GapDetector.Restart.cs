@@ -9,8 +9,10 @@ namespace FloodActors.Ingest;
 /// </content>
 internal sealed partial class GapDetector
 {
-    // The lowest count that any peer has given, because the previous run may have used another link for longer.
-    private long _missedByPreviousRun = long.MaxValue;
+    // The lowest count applies, because the previous run may have used another link for longer. It must come from a
+    // peer that knows every skipped number: a peer behind this node lacks the same messages, and counts none of them.
+    private long? _lowestInformedCount;
+    private long _highestCount;
     private long? _resumedAt;
 
     /// <summary>True once a peer has said that it continues from where this node's previous run had stopped.</summary>
@@ -21,7 +23,7 @@ internal sealed partial class GapDetector
     /// </summary>
     private bool KnowsPreviousRun => _hasRunBefore || _resumedAt is not null;
 
-    private bool HasUnreportedRestartLoss => _resumedAt is not null && _missedByPreviousRun > 0;
+    private long UnreportedRestartLoss => _lowestInformedCount ?? _highestCount;
 
     /// <summary>Records that a peer has sent all that it has of what the previous run has missed.</summary>
     private void OnResumed(Peer from, VersionVectorProgressRecord initial)
@@ -30,7 +32,10 @@ internal sealed partial class GapDetector
             if (Find(entry.Origin) is { } progress) OnResumedAt(progress, entry.Number + 1, from);
         // A node's own stored vector is more exact, and a peer with a store sends another store its whole log.
         if (_hasRunBefore || from.LogId != 0 || !from.Capabilities.Has(LinkFeatures.Preambles)) return;
-        _missedByPreviousRun = Math.Min(_missedByPreviousRun, from.Gaps.InboundMissed);
+        var known = initial.Entries.ToLookup(entry => entry.Origin, entry => entry.Number);
+        if (_origins.Values.All(progress => progress.SkippedBeforeResume <= known[progress.Origin].FirstOrDefault()))
+            _lowestInformedCount = Math.Min(_lowestInformedCount ?? long.MaxValue, from.Gaps.InboundMissed);
+        _highestCount = Math.Max(_highestCount, from.Gaps.InboundMissed);
         _resumedAt ??= call.Now;
     }
 
@@ -42,8 +47,8 @@ internal sealed partial class GapDetector
     /// <summary>Counts the previous run's loss, once other peers have had time to supply the messages.</summary>
     private void ExpireRestartLoss(bool isSyncing)
     {
-        if (!HasUnreportedRestartLoss || call.Now - _resumedAt < (isSyncing ? MaxSettleMs : SettleMs)) return;
-        _missed += new MissedMessageCounts(SinceStart: 0, _missedByPreviousRun);
-        _missedByPreviousRun = 0;
+        if (UnreportedRestartLoss == 0 || call.Now - _resumedAt < (isSyncing ? MaxSettleMs : SettleMs)) return;
+        _missed += new MissedMessageCounts(SinceStart: 0, UnreportedRestartLoss);
+        _lowestInformedCount = 0;
     }
 }

@@ -69,7 +69,7 @@ internal sealed partial class GapDetector(
     public long MissingUpToMs { get; private set; } = long.MinValue;
 
     /// <summary>True if some messages are missing and have neither arrived nor been reported as lost yet.</summary>
-    public bool IsPending => _withHoles.Count > 0 || _missed != default || HasUnreportedRestartLoss;
+    public bool IsPending => _withHoles.Count > 0 || _missed != default || UnreportedRestartLoss > 0;
 
     /// <summary>Called to log a warning about missed messages, at most once a minute.</summary>
     public Action<FloodEvent>? Warn { get; set; }
@@ -166,7 +166,7 @@ internal sealed partial class GapDetector(
         {
             var completeMs = orderedBy.Gaps.InboundCompleteMs;
             if (mayBeOtherAppend && completeMs > 0) (progress.UnconfirmedHistoryEnd, completeMs) = (number - 1, 0);
-            SkipTo(progress, number - 1, mayBeLoss, completeMs, publishedAtMs);
+            SkipTo(progress, number - 1, orderedBy, mayBeLoss, completeMs, publishedAtMs);
             if (isMissed) AddHole(progress, number, number);
             Advance(progress, number, publishedAtMs);
         }
@@ -197,7 +197,7 @@ internal sealed partial class GapDetector(
             var progress = known ?? Add(origin);
             if (number > progress.Highest)
             {
-                SkipTo(progress, number, gaps.InboundMayHaveGaps, gaps.InboundCompleteMs, publishedAtMs);
+                SkipTo(progress, number, from, gaps.InboundMayHaveGaps, gaps.InboundCompleteMs, publishedAtMs);
                 Advance(progress, number, publishedAtMs);
             }
             // The peer has now sent every message up to this number that is not history.
@@ -268,12 +268,18 @@ internal sealed partial class GapDetector(
     /// Accounts for the unseen numbers above an origin's highest, up to <c>last</c>, whose messages were published by
     /// <c>publishedAtMs</c>. If <c>completeMs</c> is positive, they predate this node by at least that long.
     /// </summary>
-    private void SkipTo(OriginSequenceTracker progress, long last, bool mayBeLoss, long completeMs, long publishedAtMs)
+    private void SkipTo(
+        OriginSequenceTracker progress, long last, Peer from, bool mayBeLoss, long completeMs, long publishedAtMs)
     {
         if (last <= progress.Highest) return;
         if (completeMs > 0) (progress.HistoryEnd, publishedAtMs) = (last, Math.Min(publishedAtMs, -completeMs));
         OnPassedOver(publishedAtMs);
-        if (mayBeLoss) AddHole(progress, progress.Highest + 1, last);
+        if (!mayBeLoss) return;
+        if (!KnowsPreviousRun) progress.SkippedBeforeResume = last;
+        // A restarted peer must not conclude from the initial vector that this node has had the skipped messages.
+        if (from.Gaps is { IsResumed: true, NeedsInitialVector: true })
+            from.SkipCounts.AddLost(last - progress.Highest, log.Next);
+        AddHole(progress, progress.Highest + 1, last);
     }
 
     private void OnPassedOver(long publishedAtMs) => MissingUpToMs = Math.Max(MissingUpToMs, publishedAtMs);

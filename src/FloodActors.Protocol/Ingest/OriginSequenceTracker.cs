@@ -55,6 +55,9 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// <summary>This node's previous run had the lower numbers, according to a peer that continues that run.</summary>
     public long? ResumedFrom { get; set; }
 
+    /// <summary>The highest number that a link skipped before this node knew what its previous run had.</summary>
+    public long SkippedBeforeResume { get; set; }
+
     /// <summary>History up to this number may be in the log after later messages.</summary>
     public long BackfillEnd { get; set; }
 
