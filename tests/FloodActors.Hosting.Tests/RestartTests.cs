@@ -118,6 +118,26 @@ public sealed class RestartTests : IDisposable
         Assert.Equal(await PublishLastAsync(second), _recorder.Handled);
     }
 
+    [Fact]
+    public async Task Next_run_gets_a_notice_if_the_abandoned_backlog_has_left_the_window_of_its_peer()
+    {
+        await AddPeerAsync(hasStore: false, ("MaxLag", "64KiB"), ("MaxMessageSize", "16KiB"));
+        _recorder.Gate = new TaskCompletionSource();
+        using (var first = Build("app", hasStore: false, services => Add(services, Kind.Class)))
+        {
+            await first.StartAsync();
+            for (var i = 0; i < 10; i++) await ReceiveAsync(FloodOf(first));
+            await first.StopAsync(new CancellationToken(canceled: true));
+        }
+        _recorder.Gate = null;
+
+        using var second = Build("app", hasStore: false, services => Add(services, Kind.Class));
+        await second.StartAsync();
+
+        await Eventually.Holds(() => _recorder.Notices.OfType<MessagesMissed>().Any(), "the loss is reported");
+        Assert.DoesNotContain(1, _recorder.Handled);
+    }
+
     [Theory]
     [InlineData(true), InlineData(false)]
     public async Task Next_run_gets_what_a_run_received_whose_start_failed(bool hasStore)
@@ -268,9 +288,9 @@ public sealed class RestartTests : IDisposable
         return Enumerable.Range(1, _published);
     }
 
-    private async Task AddPeerAsync(bool hasStore)
+    private async Task AddPeerAsync(bool hasStore, params (string, string)[] settings)
     {
-        _peers.Add(Build($"peer-{_peers.Count}", hasStore, _ => { }));
+        _peers.Add(Build($"peer-{_peers.Count}", hasStore, _ => { }, settings));
         await _peers[^1].StartAsync();
     }
 

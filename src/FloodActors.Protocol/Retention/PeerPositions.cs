@@ -37,9 +37,12 @@ internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerLi
     public bool HasUnsaved => Fingerprint() != _savedFingerprint;
 
     /// <summary>Returns where the next run of a peer would resume if the current run ended now.</summary>
-    public PeerPosition PositionOf(Peer peer) => new(
-        peer.Incarnation, UnhandledMessages.ResumePositionOf(peer, log),
-        peer.SkipCounts.UnreportedAt(peer.Cursor.Acked), peer.LogId != 0);
+    public PeerPosition PositionOf(Peer peer)
+    {
+        var (position, notFound) = UnhandledMessages.Locate(peer, log, window.Oldest);
+        return new PeerPosition(
+            peer.Incarnation, position, notFound + peer.SkipCounts.UnreportedAt(peer.Cursor.Acked), peer.LogId != 0);
+    }
 
     public void OnRemoved(Peer peer)
     {

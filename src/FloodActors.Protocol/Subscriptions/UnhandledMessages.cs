@@ -32,14 +32,14 @@ internal sealed class UnhandledMessages
     }
 
     /// <summary>
-    /// Returns the position from which a peer's next run is owed this node's log. If one of the peer's unhandled
-    /// messages is not found, that is the oldest known position.
+    /// Returns the position from which a peer's next run is owed this node's log, and how many of the peer's unhandled
+    /// messages are not found. If there are any, the position is <c>oldest</c> or earlier.
     /// </summary>
-    public static long ResumePositionOf(Peer peer, FloodLog log)
+    public static (long Position, int NotFound) Locate(Peer peer, FloodLog log, long oldest)
     {
         var ids = peer.UnhandledIds.Chunk(MessageId.Size).Select(id => MessageId.Read(id)).ToHashSet();
         var position = log.Next;
         while (ids.Count > 0 && position > log.MetadataFirst) ids.Remove(log.MetadataOf(--position).Id);
-        return Math.Min(position, peer.Cursor.Acked);
+        return (Math.Min(ids.Count > 0 ? oldest : position, peer.Cursor.Acked), ids.Count);
     }
 }
