@@ -93,6 +93,27 @@ public sealed class StopOrderTests : IDisposable
         Assert.Empty(_log.Warnings);
     }
 
+    [Fact, Trait("Tier", "Integration")]
+    public async Task Disposal_ends_the_calls_of_an_undisposed_consumer_before_the_container()
+    {
+        var (called, scopeError) = (new TaskCompletionSource(), new TaskCompletionSource<Exception?>());
+        var host = await StartAsync(_ => { });
+        var jobs = host.Services.GetRequiredService<Flood>().Topic<int>("jobs");
+        await jobs.ConsumeAsync("workers", async context =>
+        {
+            using var onCancel = context.Cancellation.Register(
+                () => scopeError.SetResult(Record.Exception(() => host.Services.CreateScope().Dispose())));
+            called.SetResult();
+            await scopeError.Task;
+        });
+        await jobs.PublishAsync(1);
+        await called.Task.WaitAsync(Eventually.DefaultTimeout);
+
+        await Task.Run(host.Dispose);
+
+        Assert.Null(await scopeError.Task.WaitAsync(Eventually.DefaultTimeout));
+    }
+
     [Theory]
     [InlineData(true), InlineData(false)]
     public async Task Last_log_entries_reach_the_logger_before_the_stop_returns(bool hasOwnSystem)

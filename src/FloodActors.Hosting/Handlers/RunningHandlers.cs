@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka;
 using Akka.Actor;
+using FloodActors.Together.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -98,13 +99,15 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         await drain(deadline.Token).ConfigureAwait(false);
     }
 
-    /// <summary>Stops all handlers of a host that is disposed without having been stopped.</summary>
+    /// <summary>Stops the handlers and group members of a host that is disposed without having been stopped.</summary>
     public async Task StopBeforeDisposalAsync()
     {
         if (_sinceStop.IsRunning || Floods.IsEmpty) return;
         _lifetime?.StopApplication();
         using var timeout = new CancellationTokenSource(DisposalTimeout);
-        await StopAllAsync(timeout.Token).ConfigureAwait(false);
+        var members = GroupRunner.All.Where(member => Floods.Any(flood => flood.Actor.Equals(member.Flood.Actor)))
+            .Select(member => member.StopAsync(abandons: true, timeout.Token));
+        await Task.WhenAll(members.Prepend(StopAllAsync(timeout.Token))).ConfigureAwait(false);
         await Task.WhenAll(Floods.Select(flood => flood.DrainSubscriptionsAsync(timeout.Token))).ConfigureAwait(false);
     }
 
