@@ -54,15 +54,17 @@ internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Func<M
     }
 
     /// <summary>
-    /// Invalidates the fills that overlap a change on this instance. An untracked fill looks like a <c>Set</c> with the
+    /// Invalidates the fills that overlap a removal or expiry on this instance. A <c>Set</c> invalidates none, because
+    /// a factory that sets its own key would never be cached. An untracked fill looks like a <c>Set</c> with the
     /// timestamp of its factory's start, so its entry is evicted if the key has changed since then.
     /// </summary>
-    public void OnLocalChange(string key, long changedTicks)
+    public void OnLocalChange(string key, long changedTicks, bool isSet)
     {
         lock (_locks)
         {
-            InvalidateRunningFills(key, changedTicks);
-            if (_changedTicks[SlotOf(key)] <= changedTicks && !MayHaveFilledDuring(key, changedTicks)) return;
+            if (!isSet) InvalidateRunningFills(key, changedTicks);
+            if (_changedTicks[SlotOf(key)] <= changedTicks && (isSet || !MayHaveFilledDuring(key, changedTicks)))
+                return;
         }
         memory().Remove(key);
     }

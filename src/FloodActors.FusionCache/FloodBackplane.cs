@@ -91,7 +91,8 @@ public sealed class FloodBackplane : IFusionCacheBackplane
         if (IsLocalFill(message, options)) return default;
         // The entry of a tag records a removal, so it must never be evicted.
         if (!_cache.HasDistributedCache && Fills?.IsFill(message) == false && message.CacheKey is { } key
-            && !key.StartsWith(_tagKeyPrefix, StringComparison.Ordinal)) Fills.OnLocalChange(key, message.Timestamp);
+            && !key.StartsWith(_tagKeyPrefix, StringComparison.Ordinal))
+            Fills.OnLocalChange(key, message.Timestamp, isSet: message.Action == BackplaneMessageAction.EntrySet);
         return new(Topic.PublishAsync(message, token));
     }
 

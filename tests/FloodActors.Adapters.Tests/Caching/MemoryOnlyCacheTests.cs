@@ -95,7 +95,7 @@ public sealed class MemoryOnlyCacheTests : IAsyncLifetime
         Assert.Equal("current", await b.GetOrDefaultAsync<string>("key"));
     }
 
-    [Theory, InlineData("remove"), InlineData("expire"), InlineData("set")]
+    [Theory, InlineData("remove"), InlineData("expire")]
     public async Task Factory_that_overlaps_a_change_on_the_same_instance_leaves_no_stale_entry(string change)
     {
         var cache = Add(0);
@@ -103,13 +103,26 @@ public sealed class MemoryOnlyCacheTests : IAsyncLifetime
         var read = cache.GetOrSetAsync("key", _ => database.Task);
 
         if (change == "remove") await cache.RemoveAsync("key");
-        else if (change == "expire") await cache.ExpireAsync("key");
-        else await cache.SetAsync("key", "current");
+        else await cache.ExpireAsync("key");
         database.SetResult("stale");
 
         Assert.Equal("stale", await read);
         Assert.Equal("current", await cache.GetOrSetAsync("key", "current"));
         Assert.Equal("current", await cache.GetOrDefaultAsync<string>("key"));
+    }
+
+    [Fact]
+    public async Task Factory_that_sets_its_own_key_is_cached()
+    {
+        var cache = Add(0);
+
+        await cache.GetOrSetAsync("key", async cancellation =>
+        {
+            await cache.SetAsync("key", "value", token: cancellation);
+            return "value";
+        });
+
+        Assert.Equal("value", await cache.GetOrDefaultAsync<string>("key"));
     }
 
     [Fact]
