@@ -134,15 +134,16 @@ public sealed class CutAndRestartTests
             {
                 for (var i = 0; i < 300; i++) await old.Clients.All.SayAsync($"old {i}");
             }
-            // A message's age omits its transit time, so the downtime must be longer than any transit.
-            await Task.Delay(TimeSpan.FromSeconds(3));
-            await using var started = await ChatServer.StartAsync(WithStore("new"));
-            var client = await started.ConnectAsync();
 
-            await using var returned = await ChatServer.StartAsync(WithStore("old"), started);
-            await returned.Clients.All.SayAsync("new");
-
-            await client.ExpectAsync("new");
+            // A message's age omits its transit time, so repeat until the broadcasts are older than any transit.
+            await Eventually.HoldsAsync(async () =>
+            {
+                await using var started = await ChatServer.StartAsync(WithStore($"{Guid.NewGuid()}"));
+                var client = await started.ConnectAsync();
+                await using var returned = await ChatServer.StartAsync(WithStore("old"), started);
+                await returned.Clients.All.SayAsync("new");
+                return await client.NextAsync() == "new";
+            }, "a new server's client receives no old broadcast");
         }
         finally
         {
