@@ -24,6 +24,8 @@ public sealed partial class LicenceTests
         ["CommandLineParser"] = "MIT",
         // LICENSE in github.com/akkadotnet/Hyperion is the Apache 2.0 text, unchanged since its first commit.
         ["Hyperion"] = "Apache-2.0",
+        // LICENSE in the package.
+        ["LightningDB"] = "OLDAP-2.8",
         // LICENSE.TXT in the package.
         ["Microsoft.DotNet.PlatformAbstractions"] = "MIT",
         // COPYING.LESSER in github.com/zeromq/netmq, which adds an exception for linking.
