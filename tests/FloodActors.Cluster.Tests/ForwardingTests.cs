@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Reflection;
 using System.Runtime.Serialization;
 using System.Text.Json;
 using Akka.Actor;
@@ -68,7 +69,7 @@ public sealed class ForwardingTests
 
     [Theory]
     [InlineData("json"), InlineData("hyperion")]
-    public async Task Context_and_tombstone_can_be_sent_inside_an_envelope(string serializer)
+    public async Task Context_and_tombstone_keep_their_state(string serializer)
     {
         await using var node = ClusterNode.Start("node", Using(serializer));
         using var inbox = Inbox.Create(node.System);
@@ -81,11 +82,88 @@ public sealed class ForwardingTests
             Attempt = 3, FencingToken = 9, Cancellation = cancellation.Token,
         };
 
-        var received = Transfer(new Envelope(removal, context), node.System, node.System);
+        var tombstone = Transfer(removal, node.System, node.System);
+        var copy = Transfer(context, node.System, node.System);
 
-        Assert.Equal("key", received.Removal.Key);
-        Assert.Throws<InvalidOperationException>(() => received.Removal.Value);
-        Assert.Equal(context with { Message = received.Context.Message, Cancellation = default }, received.Context);
+        Assert.Equal("key", tombstone.Key);
+        Assert.Throws<InvalidOperationException>(() => tombstone.Value);
+        Assert.Equal(context with { Message = copy.Message, Cancellation = copy.Cancellation }, copy);
+    }
+
+    [Theory]
+    [InlineData("json"), InlineData("hyperion")]
+    public async Task Object_payload_can_be_forwarded(string serializer)
+    {
+        await using var node =
+            ClusterNode.Start("node", Using(serializer), s => s.AllowObjects(types => types.Add<Order>()));
+        await node.Flood.Topic("orders", FloodCodec.Objects<Order>()).PublishAsync(new Order(7));
+        var sent = Assert.Single((await node.Flood.DataAsync()).Messages);
+
+        Assert.Equal(new Order(7), Transfer(sent, node.System, node.System).AsObject());
+    }
+
+    [Theory]
+    [InlineData("json"), InlineData("hyperion")]
+    public async Task Durable_actor_can_forward_the_context_that_awaits_its_reply(string serializer)
+    {
+        var folder = Directory.CreateTempSubdirectory();
+        await using (var node = ClusterNode.Start(
+            "node", Using(serializer), s => s with { StorePath = Path.Combine(folder.FullName, "node.db") }))
+        {
+            var (orders, copy) = (node.Flood.Topic<Order>("orders"), new TaskCompletionSource<object>());
+            await orders.SubscribeAsync(
+                node.System.ActorOf(Props.Create(() => new Copier(copy))),
+                new SubscriptionOptions { DurableName = "audit" });
+            await orders.PublishAsync(new Order(7));
+
+            var received = await copy.Task.WaitAsync(Eventually.Limit);
+            Assert.Equal(new Order(7), Assert.IsType<MessageContext<Order>>(received).Value);
+        }
+        folder.Delete(recursive: true);
+    }
+
+    /// <summary>Hyperion reads fields by position, so any change here breaks forwarding in a rolling upgrade.</summary>
+    [Theory]
+    [InlineData("TopicMessage`1, FloodActors", "HasNoValue Message _value")]
+    [InlineData("MessageContext`1, FloodActors", "Attempt Cancellation FencingToken Message Value")]
+    [InlineData("Payloads.PayloadCodec, FloodActors", "_hash _objects _options")]
+    [InlineData("Payloads.PayloadOptions, FloodActors",
+        "Hash HyperionTypes MaxJsonDepth MaxMessageSize MaxObjectDepth UsesSlabs")]
+    [InlineData("FloodMessage, FloodActors.Protocol",
+        "Encoded Header Id Number Position PublishedAtMs ReceivedTicks _source")]
+    [InlineData("SharedMessageMetadata, FloodActors.Protocol",
+        "Author BringsOrigin Decoder From Hops IsLate KeyChange Kind")]
+    [InlineData("Origin, FloodActors.Protocol", "AccountedSize Incarnation Name Stream WireSize")]
+    [InlineData("MessagesMissed, FloodActors.Protocol", "Count")]
+    public void Hyperion_writes_the_fields_that_the_previous_release_reads(string name, string fields)
+    {
+        var type = Type.GetType($"FloodActors.{name}", throwOnError: true)!;
+
+        Assert.False(type.IsAssignableTo(typeof(Akka.Util.ISurrogated)));
+        Assert.Equal(fields.Split(' '), type.GetTypeInfo().DeclaredFields.Where(field => !field.IsStatic)
+            .Select(field => field.Name.TrimStart('<').Split('>')[0]).Order(StringComparer.Ordinal));
+    }
+
+    [Theory]
+    [InlineData("System.Object"), InlineData("FloodActors.FloodEvent, FloodActors.Protocol")]
+    public async Task Serializer_that_the_application_has_bound_is_kept(string type)
+    {
+        await using var node = ClusterNode.Start("node", Using("hyperion", type), hasFloodPhases: true);
+
+        Assert.IsType<HyperionSerializer>(node.System.Serialization.FindSerializerForType(typeof(MessageReceived)));
+    }
+
+    [Fact]
+    public async Task Cluster_flood_links_and_reports_its_view_with_serialize_messages()
+    {
+        var nodes = await ClusterNode.StartCluster(2, "akka.actor.serialize-messages = on");
+        await using var one = nodes[0];
+        await using var other = nodes[1];
+
+        await one.Flood.AppendAsync("hello");
+
+        await Eventually.Holds(() => other.Texts.Contains("hello"), "the message has arrived");
+        Assert.Equal(2, (await one.Clustered.ViewAsync().WaitAsync(Eventually.Limit)).Members.Count);
     }
 
     [Fact]
@@ -103,8 +181,8 @@ public sealed class ForwardingTests
         Assert.Throws<SerializationException>(() => Transfer(sent, node.System, hardened));
     }
 
-    private static string Using(string serializer) =>
-        $"{Serializers}\nakka.actor.serialization-bindings {{ \"System.Object\" = {serializer} }}";
+    private static string Using(string serializer, string type = "System.Object") =>
+        $"{Serializers}\nakka.actor.serialization-bindings {{ \"{type}\" = {serializer} }}";
 
     private static T Transfer<T>(T message, ActorSystem from, ActorSystem to)
     {
@@ -115,7 +193,16 @@ public sealed class ForwardingTests
 
     public sealed record Order(int Id);
 
-    private sealed record Envelope(TopicMessage<Order> Removal, MessageContext<Order> Context);
+    private sealed class Copier(TaskCompletionSource<object> copy) : UntypedActor
+    {
+        protected override void OnReceive(object message)
+        {
+            copy.TrySetResult(Transfer(message, Context.System, Context.System));
+            Sender.Tell(Status.Success.Instance);
+        }
+
+        protected override void PreRestart(Exception reason, object message) => copy.TrySetException(reason);
+    }
 
     private sealed class OrderEntity(ConcurrentQueue<int> handled) : UntypedActor
     {

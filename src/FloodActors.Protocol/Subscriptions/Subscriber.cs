@@ -339,6 +339,9 @@ internal readonly record struct SubscriberDeliveryItem(FloodMessage? Message, Fl
     /// be recorded in <see cref="SubscriberBatchDemand.DeadLetterUpdates"/>.
     /// </summary>
     public bool WasDeadLettered { get; init; }
+
+    /// <summary>True for a loss notice about the node's previous run only, which live subscriptions omit.</summary>
+    public bool PredatesStart { get; init; }
 }
 
 /// <summary>An internal event that marks the end of a subscriber's replay. Users never see it.</summary>

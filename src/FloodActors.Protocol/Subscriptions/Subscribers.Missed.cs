@@ -41,11 +41,10 @@ internal sealed partial class Subscribers
     private void AddMissedNotice(Subscriber subscriber, List<SubscriberDeliveryItem> into)
     {
         if (subscriber.MissedByNode == 0) return;
-        var notice = new MessagesMissed(subscriber.MissedByNode)
+        into.Add(new SubscriberDeliveryItem(null, new MessagesMissed(subscriber.MissedByNode), false)
         {
             PredatesStart = subscriber.Name is null && !_hasMissedLiveMessages,
-        };
-        into.Add(new SubscriberDeliveryItem(null, notice, false));
+        });
         subscriber.MissedByNode = 0;
     }
 }

@@ -1,6 +1,5 @@
 using System.ComponentModel;
 using Akka.Actor;
-using Akka.Util;
 using FloodActors.Forwarding;
 
 namespace FloodActors;
@@ -11,7 +10,7 @@ namespace FloodActors;
 /// <param name="Message">The message that carries the value.</param>
 /// <typeparam name="T">The type of the value.</typeparam>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SharedMessage<T>(T Value, FloodMessage Message) : ISurrogated, INoSerializationVerificationNeeded
+public sealed record SharedMessage<T>(T Value, FloodMessage Message) : IDelivery, INoSerializationVerificationNeeded
 {
     /// <summary>The fencing token: see <see cref="MessageContext{T}.FencingToken"/>.</summary>
     public long Number { get; init; }
@@ -29,13 +28,13 @@ public sealed record SharedMessage<T>(T Value, FloodMessage Message) : ISurrogat
         Number = context.FencingToken, Attempt = context.Attempt, Cancellation = context.Cancellation,
     };
 
-    ISurrogate ISurrogated.ToSurrogate(ActorSystem system) =>
+    IDeliverySurrogate IDelivery.ToSurrogate() =>
         new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, Number);
 
     /// <summary>The form in which Akka sends this record to a remote actor. It has no cancellation token.</summary>
-    private sealed record Surrogate(T Value, ForwardedMessage Message, int Attempt, long Number) : ISurrogate
+    private sealed record Surrogate(T Value, ForwardedMessage Message, int Attempt, long Number) : IDeliverySurrogate
     {
-        public ISurrogated FromSurrogate(ActorSystem system) =>
+        public IDelivery FromSurrogate(ActorSystem system) =>
             new SharedMessage<T>(Value, Message.Restore(system)) { Attempt = Attempt, Number = Number };
     }
 }

@@ -20,6 +20,13 @@ internal sealed record FloodSharedState(
 {
     private readonly TaskCompletionSource<FloodEnd> _end = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private RecoveredState? _recoveredState;
+    private long _lastNonce = Random.Shared.NextInt64(long.MinValue, long.MaxValue);
+
+    /// <summary>
+    /// Returns a nonce, which keeps an intentionally repeated payload from being deduplicated. Each node counts from
+    /// its own random value, because receivers remember consecutive nonces as one interval.
+    /// </summary>
+    public long NextNonce() => Interlocked.Increment(ref _lastNonce);
 
     /// <summary>Completes when the node has ended.</summary>
     public Task<FloodEnd> Completion => _end.Task;

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using Akka.Event;
 using FloodActors.Actors;
 using FloodActors.Diagnostics;
+using FloodActors.Forwarding;
 using FloodActors.Nodes;
 using FloodActors.Sections;
 
@@ -30,7 +31,7 @@ public sealed class FloodExtension : IExtension
     internal FloodExtension(ExtendedActorSystem system)
     {
         _system = system;
-        system.Settings.InjectTopLevelFallback(DefaultConfig());
+        system.Settings.InjectTopLevelFallback(MessageEventSerializer.BindingsFor(system).WithFallback(DefaultConfig()));
         _leaveTask = new ShutdownLeaveTask(system, Floods);
         var config = system.Settings.Config;
         if (config.HasPath("akka.extensions")

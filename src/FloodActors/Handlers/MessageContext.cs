@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Util;
 using FloodActors.Forwarding;
 
 namespace FloodActors;
@@ -8,7 +7,7 @@ namespace FloodActors;
 /// <param name="Value">The decoded value.</param>
 /// <param name="Message">The message that carried the value, with its id, topic and origin.</param>
 /// <typeparam name="T">The type of the topic's values.</typeparam>
-public sealed record MessageContext<T>(T Value, FloodMessage Message) : ISurrogated, INoSerializationVerificationNeeded
+public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDelivery, INoSerializationVerificationNeeded
 {
     /// <inheritdoc cref="FloodMessage.Headers"/>
     public IReadOnlyDictionary<string, string> Headers => Message.Headers;
@@ -27,13 +26,14 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : ISurroga
     /// </summary>
     public CancellationToken Cancellation { get; init; }
 
-    ISurrogate ISurrogated.ToSurrogate(ActorSystem system) =>
+    IDeliverySurrogate IDelivery.ToSurrogate() =>
         new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, FencingToken);
 
     /// <summary>The form in which Akka sends this record to a remote actor. It has no cancellation token.</summary>
-    private sealed record Surrogate(T Value, ForwardedMessage Message, int Attempt, long FencingToken) : ISurrogate
+    private sealed record Surrogate(T Value, ForwardedMessage Message, int Attempt, long FencingToken)
+        : IDeliverySurrogate
     {
-        public ISurrogated FromSurrogate(ActorSystem system) =>
+        public IDelivery FromSurrogate(ActorSystem system) =>
             new MessageContext<T>(Value, Message.Restore(system)) { Attempt = Attempt, FencingToken = FencingToken };
     }
 }

@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using FloodActors.Wire;
@@ -22,16 +23,17 @@ internal sealed class PayloadCodec : IPayloadDecoder
     private static readonly UTF8Encoding Strict = new(
         encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
-    // This counter supplies the nonces that keep an intentionally repeated payload from being deduplicated. It starts
-    // at a random value, so that two nodes are very unlikely to use the same nonce. Each node has its own counter,
-    // because receivers remember consecutive nonces as one interval.
-    private long _lastNonce = Random.Shared.NextInt64(long.MinValue, long.MaxValue);
+    private static readonly ConditionalWeakTable<PayloadCodec, HyperionPayloadSerializer> ObjectSerializers = [];
 
     [ThreadStatic] private static Memory<byte> s_slab; // the unused rest of the thread's slab
 
+    // Hyperion copies these fields with each message that an actor forwards, and earlier releases expect exactly these
+    // three. It cannot copy a serializer, so the third is always null.
     private readonly PayloadOptions _options;
     private readonly ContentIdHash _hash;
-    private HyperionPayloadSerializer? _objects;
+#pragma warning disable CS0169, CA1823, IDE0051
+    private readonly HyperionPayloadSerializer? _objects;
+#pragma warning restore CS0169, CA1823, IDE0051
 
     /// <exception cref="ArgumentException">A type of <see cref="PayloadOptions.HyperionTypes"/> cannot be a
     /// payload.</exception>
@@ -46,7 +48,8 @@ internal sealed class PayloadCodec : IPayloadDecoder
         if (options.HyperionTypes.Count > 0) _ = Objects;
     }
 
-    private HyperionPayloadSerializer Objects => Volatile.Read(ref _objects) ?? CreateObjectSerializer();
+    private HyperionPayloadSerializer Objects => ObjectSerializers.GetValue(
+        this, static codec => new(codec._options.HyperionTypes, codec._options.MaxObjectDepth));
 
     /// <summary>Encodes a payload, or returns the reason for rejecting it.</summary>
     public bool TryEncode(
@@ -73,10 +76,9 @@ internal sealed class PayloadCodec : IPayloadDecoder
     /// rejection if neither applies or the result is too large.
     /// </summary>
     public bool TryMakeUnique(
-        ref EncodedPayload encoded, ref TopicCodecAndKey? subject, out byte padding,
+        long nonce, ref EncodedPayload encoded, ref TopicCodecAndKey? subject, out byte padding,
         [NotNullWhen(false)] out FloodRejection? why)
     {
-        var nonce = Interlocked.Increment(ref _lastNonce);
         (padding, why) = (0, CheckSize(encoded.Body.Length));
         if (why is not null) return false;
         if (PayloadPadding.CanPad(encoded.Kind, subject is not null))
@@ -190,9 +192,6 @@ internal sealed class PayloadCodec : IPayloadDecoder
 
     private FloodRejection? CheckSize(int size) =>
         size > _options.MaxMessageSize ? TooLarge(size, _options.MaxMessageSize) : null;
-
-    private HyperionPayloadSerializer CreateObjectSerializer() => LazyInitializer.EnsureInitialized(
-        ref _objects, () => new HyperionPayloadSerializer(_options.HyperionTypes, _options.MaxObjectDepth));
 
     private byte[] EncodeText(string text, out FloodRejection? why)
     {

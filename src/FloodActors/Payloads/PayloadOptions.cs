@@ -24,8 +24,9 @@ internal sealed record PayloadOptions(
     /// </summary>
     public bool UsesSlabs { get; init; }
 
+    // Hyperion copies the options with a forwarded message, and cannot fill a read-only list.
     public static PayloadOptions Of(FloodSettings settings) =>
         new(
-            settings.ContentHash, settings.MaxMessageSize, settings.JsonMaxDepth, settings.HyperionTypes,
+            settings.ContentHash, settings.MaxMessageSize, settings.JsonMaxDepth, settings.HyperionTypes.ToArray(),
             settings.HyperionMaxDepth) { UsesSlabs = TopicRules.Of(settings).BufferRules.Count == 0 };
 }

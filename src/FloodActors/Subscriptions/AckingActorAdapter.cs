@@ -30,7 +30,9 @@ internal static class AckingActorAdapter
     {
         var stopping = SubscriberDeliverySink.CallerStopping; // null in a consumer group
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
-        using var probe = new ActorMessageProcessingObserver(actor, message(wait.Token), onSuspectedError);
+        // Hyperion copies the token of a forwarded message, so that token must not refer to this call's callbacks.
+        using var detached = new CancellationTokenSource();
+        using var probe = new ActorMessageProcessingObserver(actor, message(detached.Token), onSuspectedError);
         if (stopping is not null) AppendCallerClassifier.Begin(actor);
         var reply = probe.AskAsync(wait.Token);
         try
@@ -57,6 +59,7 @@ internal static class AckingActorAdapter
         {
             if (stopping is not null) AppendCallerClassifier.End(actor);
             if (!reply.IsCompleted) await wait.CancelAsync().ConfigureAwait(false);
+            if (wait.IsCancellationRequested) await detached.CancelAsync().ConfigureAwait(false);
         }
     }
 }

@@ -285,7 +285,7 @@ internal abstract class SubscriberDeliverySink
                 else Deliver(notice, message);
             }
             else if (notice.Event is ReplayCompleted) _replayed.TrySetResult(true);
-            else OnEvent(notice.Event!);
+            else if (!notice.PredatesStart || Filter?.Options.Start != StartPosition.Live) OnEvent(notice.Event!);
         }
         catch (Exception e)
         {

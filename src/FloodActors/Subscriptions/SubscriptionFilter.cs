@@ -30,7 +30,6 @@ internal sealed class SubscriptionFilter(Flood flood, string topic, Subscription
 
     public void OnEvent(FloodEvent @event, Action<FloodEvent> tell)
     {
-        if (@event is MessagesMissed { PredatesStart: true } && options.Start == StartPosition.Live) return;
         if (@event is MessageUndecodable undecodable) TryNotify(options.OnUndecodable, undecodable, tell);
         if (@event is not (SubscriberLagged or MessagesMissed) || TryNotify(options.OnMessagesLost, @event, tell))
             return;

@@ -1,6 +1,5 @@
 using System.Text;
 using Akka.Actor;
-using Akka.Util;
 using FloodActors.Forwarding;
 
 namespace FloodActors;
@@ -9,7 +8,7 @@ namespace FloodActors;
 /// <param name="Value">The value, decoded for this subscriber.</param>
 /// <param name="Message">The message that carried it.</param>
 /// <typeparam name="T">The type of the topic's values.</typeparam>
-public sealed record TopicMessage<T>(T Value, FloodMessage Message) : ISurrogated, INoSerializationVerificationNeeded
+public sealed record TopicMessage<T>(T Value, FloodMessage Message) : IDelivery, INoSerializationVerificationNeeded
 {
     private readonly T _value = Value;
 
@@ -64,13 +63,13 @@ public sealed record TopicMessage<T>(T Value, FloodMessage Message) : ISurrogate
         return true;
     }
 
-    ISurrogate ISurrogated.ToSurrogate(ActorSystem system) =>
+    IDeliverySurrogate IDelivery.ToSurrogate() =>
         new Surrogate(_value, ForwardedMessage.Of(Message), HasNoValue);
 
     /// <summary>The form in which Akka sends this record to a remote actor.</summary>
-    private sealed record Surrogate(T Value, ForwardedMessage Message, bool HasNoValue) : ISurrogate
+    private sealed record Surrogate(T Value, ForwardedMessage Message, bool HasNoValue) : IDeliverySurrogate
     {
-        public ISurrogated FromSurrogate(ActorSystem system) =>
+        public IDelivery FromSurrogate(ActorSystem system) =>
             new TopicMessage<T>(Value, Message.Restore(system)) { HasNoValue = HasNoValue };
     }
 }

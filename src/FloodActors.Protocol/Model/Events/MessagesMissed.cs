@@ -10,8 +10,4 @@ namespace FloodActors;
 /// <see cref="SubscriberLagged"/> instead.
 /// </remarks>
 /// <param name="Count">The estimated number of messages in all topics since the previous event; at least 1.</param>
-public sealed record MessagesMissed(long Count) : FloodEvent
-{
-    /// <summary>True if only the node's previous run has missed messages, which live subscriptions omit.</summary>
-    internal bool PredatesStart { get; init; }
-}
+public sealed record MessagesMissed(long Count) : FloodEvent;
