@@ -13,7 +13,7 @@ internal sealed class ClusterNode : IAsyncDisposable
     /// <summary>HOCON that enables the throttle adapter, which <see cref="Blackhole"/> requires.</summary>
     public const string Throttled = """akka.remote.dot-netty.tcp.applied-adapters = ["trttl"]""";
 
-    private const string Base =
+    public const string Base =
         """
         akka {
           loglevel = OFF

@@ -2,6 +2,10 @@ using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Cluster.Sharding;
 using Akka.Cluster.Tools.Singleton;
+using Akka.Hosting;
+using FloodActors.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.Cluster.Tests;
 
@@ -35,6 +39,28 @@ public sealed class ShutdownTests
         Assert.All(await Task.WhenAll(results), result => Assert.IsType<Appended>(result));
         await Eventually.Holds(() => staying.Links == 0, "the link has closed");
         Assert.Equal(["entity stopped", "singleton stopped"], staying.Texts);
+    }
+
+    [Fact]
+    public async Task Entities_and_singletons_receive_until_they_have_stopped()
+    {
+        await using var leaving = ClusterNode.Start("leaving", LongPhases);
+
+        await AssertReceivesWhileStoppingAsync(leaving.System, () => ShutDownAsync(leaving));
+    }
+
+    [Fact]
+    public async Task Entities_and_singletons_of_a_stopping_host_publish_and_receive()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddAkka("clustered", akka => akka
+            .AddHocon(ClusterNode.Base, HoconAddMode.Prepend).AddHocon(LongPhases, HoconAddMode.Prepend)
+            .WithClusteredFlood());
+        builder.Services.AddFlood();
+        using var host = builder.Build();
+        await host.StartAsync();
+
+        await AssertReceivesWhileStoppingAsync(host.Services.GetRequiredService<ActorSystem>(), () => host.StopAsync());
     }
 
     [Fact]
@@ -83,6 +109,25 @@ public sealed class ShutdownTests
         await shutdown;
     }
 
+    /// <summary>Runs an entity and a singleton that need an answer from another member before they stop.</summary>
+    private static async Task AssertReceivesWhileStoppingAsync(ActorSystem system, Func<Task> stop)
+    {
+        await using var staying = ClusterNode.Start("staying");
+        var (cluster, answers) = (Akka.Cluster.Cluster.Get(system), new ConcurrentQueue<string>());
+        var props = Props.Create(() => new AsksBeforeStop(answers));
+        await cluster.JoinAsync(cluster.SelfAddress);
+        await (await StartActorsAsync(system, props, "stop")).Ask<string>("entity", Eventually.Limit);
+        await staying.Cluster.JoinAsync(cluster.SelfAddress);
+        await Eventually.Holds(() => staying.Links == 1 && staying.CountUp == 2, "the nodes are linked");
+        await StartActorsAsync(staying.System, Props.Empty, PoisonPill.Instance);
+        await using var echo = await staying.Flood.Topic<string>("questions").SubscribeAsync(
+            question => staying.Flood.Topic<string>(question.Value).PublishAsync(question.Value));
+
+        await stop();
+
+        Assert.Equal(["entity", "singleton"], answers);
+    }
+
     private static Task<Akka.Done> ShutDownAsync(ClusterNode node) =>
         CoordinatedShutdown.Get(node.System).Run(CoordinatedShutdown.ClrExitReason.Instance);
 
@@ -92,15 +137,34 @@ public sealed class ShutdownTests
         return Eventually.Holds(() => seed.Links + joining.Links == 2 && joining.CountUp == 2, "the nodes are linked");
     }
 
-    private static Task<IActorRef> StartActorsAsync(ActorSystem system, ConcurrentQueue<Task<AppendResult>> results)
+    private static Task<IActorRef> StartActorsAsync(ActorSystem system, ConcurrentQueue<Task<AppendResult>> results) =>
+        StartActorsAsync(system, Props.Create(() => new PublishesOnStop(results)), PoisonPill.Instance);
+
+    private static Task<IActorRef> StartActorsAsync(ActorSystem system, Props props, object stop)
     {
-        var props = Props.Create(() => new PublishesOnStop(results));
         var sharding = ClusterSharding.Get(system);
         system.ActorOf(
-            ClusterSingletonManager.Props(props, PoisonPill.Instance, ClusterSingletonManagerSettings.Create(system)),
+            ClusterSingletonManager.Props(props, stop, ClusterSingletonManagerSettings.Create(system)),
             "manager");
         return sharding.StartAsync(
-            "entities", props, sharding.Settings, HashCodeMessageExtractor.Create(1, message => message as string));
+            "entities", props, sharding.Settings, HashCodeMessageExtractor.Create(1, message => message as string),
+            sharding.DefaultShardAllocationStrategy(sharding.Settings), stop);
+    }
+
+    private sealed class AsksBeforeStop(ConcurrentQueue<string> answers) : UntypedActor
+    {
+        private readonly Flood _flood = Flood.Get(Context.System);
+
+        protected override void PreStart() => _ = _flood.Topic<string>(Self.Path.Name).SubscribeAsync(Self);
+
+        protected override void OnReceive(object message)
+        {
+            if (message is "entity") Sender.Tell(message);
+            if (message is "stop") _ = _flood.Topic<string>("questions").PublishAsync(Self.Path.Name);
+            if (message is not TopicMessage<string> answer) return;
+            answers.Enqueue(answer.Value);
+            Context.Stop(Self);
+        }
     }
 
     private sealed class PublishesOnStop(ConcurrentQueue<Task<AppendResult>> results) : UntypedActor

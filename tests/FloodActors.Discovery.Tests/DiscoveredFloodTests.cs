@@ -21,10 +21,11 @@ public sealed class DiscoveredFloodTests
         akka.discovery.scripted.class = "FloodActors.Discovery.Tests.ScriptedDiscovery, FloodActors.Discovery.Tests"
         """;
 
-    [Fact]
-    public async Task Nodes_listed_in_the_configuration_link_automatically()
+    [Theory]
+    [InlineData(""), InlineData("akka.actor.serialize-messages = on")]
+    public async Task Nodes_listed_in_the_configuration_link_automatically(string hocon)
     {
-        var systems = Enumerable.Range(0, 3).Select(_ => ActorSystem.Create("found", Quick)).ToList();
+        var systems = Enumerable.Range(0, 3).Select(_ => ActorSystem.Create("found", $"{Quick}\n{hocon}")).ToList();
         var endpoints = string.Join(", ", systems.Select(system => $"\"{AddressOf(system)}\""));
         var services = ConfigurationFactory.ParseString(
             $"akka.discovery {{ method = config, config.services.nodes.endpoints = [{endpoints}] }}");
