@@ -154,6 +154,7 @@ public sealed class ForwardingTests
     }
 
     [Fact]
+    [Trait("Tier", "Integration")]
     public async Task Cluster_flood_links_and_reports_its_view_with_serialize_messages()
     {
         var nodes = await ClusterNode.StartCluster(2, "akka.actor.serialize-messages = on");

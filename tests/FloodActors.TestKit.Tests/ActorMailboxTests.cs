@@ -77,6 +77,20 @@ public sealed class ActorMailboxTests() : LongTimeoutTestKit(Mailboxes)
     }
 
     [Fact]
+    public async Task Token_of_a_durable_actor_fires_if_the_actor_does_not_reply_in_time()
+    {
+        await using var network =
+            await FloodNetwork.InOneSystemAsync(Sys, Topology.Line(2), new FloodNetworkOptions { Stores = true });
+        var (topic, probe) = (network[0].Flood.Topic<string>("news"), CreateTestProbe());
+        await topic.SubscribeAsync(
+            probe, new SubscriptionOptions { DurableName = "audit", HandlerTimeout = TimeSpan.FromMilliseconds(50) });
+        await topic.PublishAsync("work");
+
+        var context = await probe.ExpectMsgAsync<MessageContext<string>>();
+        await AwaitConditionAsync(() => Task.FromResult(context.Cancellation.IsCancellationRequested));
+    }
+
+    [Fact]
     public async Task Busy_routee_does_not_delay_the_other_routees()
     {
         var topic = Flood.Get(Sys).Topic<string>("news");

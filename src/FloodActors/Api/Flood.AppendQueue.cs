@@ -110,8 +110,8 @@ public sealed partial class Flood
         (request, var padding) = (default, (byte)0);
         if (encoded.Body.Length > Settings.MaxMessageSize)
             return Reject(PayloadCodec.TooLarge(encoded.Body.Length, Settings.MaxMessageSize));
-        if (addsNonce
-            && !_shared.Codec.TryMakeUnique(_shared.NextNonce(), ref encoded, ref subject, out padding, out var rejection))
+        if (addsNonce && !_shared.Codec.TryMakeUnique(
+                _shared.NextNonce(), ref encoded, ref subject, out padding, out var rejection))
             return Reject(rejection);
         var header = subject?.Header(padding > 0)
             ?? (padding > 0 || Settings.Trace ? MessageHeader.Create(default, null, padding) : null);

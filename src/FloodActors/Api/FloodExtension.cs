@@ -31,7 +31,8 @@ public sealed class FloodExtension : IExtension
     internal FloodExtension(ExtendedActorSystem system)
     {
         _system = system;
-        system.Settings.InjectTopLevelFallback(MessageEventSerializer.BindingsFor(system).WithFallback(DefaultConfig()));
+        system.Settings.InjectTopLevelFallback(DefaultConfig());
+        system.Settings.InjectTopLevelFallback(MessageEventSerializer.BindingsFor(system));
         _leaveTask = new ShutdownLeaveTask(system, Floods);
         var config = system.Settings.Config;
         if (config.HasPath("akka.extensions")
