@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using Akka.Configuration.Hocon;
 using FloodActors.Host.Configuration;
 using FloodActors.Host.Output;
 using FloodActors.Hosting;
@@ -125,26 +124,10 @@ internal sealed record NodeOptions
         var variables = new ConfigurationBuilder().AddEnvironmentVariables().Build().GetSection("flood");
         if (!variables.GetChildren().Any()) return config;
         var overrides = ConfigurationToHoconConverter.Under("flood", variables);
-        WarnAboutErasedValues("flood", overrides.GetValue("flood"), config.GetValue("flood"));
-        return overrides.WithFallback(config);
-    }
-
-    private static void WarnAboutErasedValues(string path, HoconValue variable, HoconValue? file)
-    {
-        if (file is null || IsEmpty(file)) return;
-        if (variable.IsObject())
-        {
-            foreach (var (key, child) in variable.GetObject().Items)
-                WarnAboutErasedValues($"{path}.{key}", child, file.IsObject() ? file.GetChildObject(key) : null);
-        }
-        else if (IsEmpty(variable))
-        {
+        foreach (var path in ConfigurationToHoconConverter.ErasedPaths(overrides, config))
             StandardError.WriteLine(
                 $"flood: an empty environment variable erases {path} of the configuration file. Remove one of them.");
-        }
-
-        static bool IsEmpty(HoconValue value) => !value.IsObject()
-            && (value.IsString() ? string.IsNullOrEmpty(value.GetString()) : value.GetArray().Count == 0);
+        return overrides.WithFallback(config);
     }
 
     private static Config Override(Config config, string hocon) =>

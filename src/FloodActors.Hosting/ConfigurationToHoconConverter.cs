@@ -41,6 +41,45 @@ internal static partial class ConfigurationToHoconConverter
     public static bool IsRetention(IConfigurationSection entry) =>
         IsKey(entry, "keep-for") || IsKey(entry, "keep-unhandled") || IsKey(entry, "keep-bytes");
 
+    /// <summary>Returns the paths of the HOCON values that a converted section replaces with empty ones.</summary>
+    public static IEnumerable<string> ErasedPaths(Config section, Config hocon)
+    {
+        return hocon.IsEmpty ? [] : Find("flood", section.GetValue("flood"), hocon.GetValue("flood"));
+
+        static IEnumerable<string> Find(string path, HoconValue value, HoconValue? earlier)
+        {
+            if (earlier is null || IsEmpty(earlier)) return [];
+            if (!value.IsObject() || !earlier.IsObject()) return IsEmpty(value) ? [path] : [];
+            return value.GetObject().Items.SelectMany(
+                child => Find($"{path}.{child.Key}", child.Value, earlier.GetChildObject(child.Key)));
+        }
+
+        static bool IsEmpty(HoconValue value) => !value.IsObject()
+            && (value.IsString() ? string.IsNullOrEmpty(value.GetString()) : value.GetArray().Count == 0);
+    }
+
+    /// <summary>
+    /// Returns the topic rule that an empty list element overrides, if a later rule would otherwise shorten the
+    /// retention of its topics. Returns null for every other entry.
+    /// </summary>
+    public static string? RetainedRuleOf(IConfigurationSection entry, IEnumerable<IConfigurationSection> siblings)
+    {
+        if (!$":{entry.Path}".EndsWith($":topics:{entry.Key}", StringComparison.OrdinalIgnoreCase)
+            || ConfigurationPrecedence.ErasedValueOf([entry]) is not { } erased) return null;
+        try
+        {
+            var rule = TopicRule.Read(erased);
+            return siblings.SkipWhile(sibling => sibling.Key != entry.Key)
+                .Any(later => later.Value is { Length: > 0 } line && TopicRule.Read(line).KeepsLessThan(rule))
+                ? erased : null;
+        }
+        catch (FloodConfigurationException)
+        {
+            // An invalid erased rule has never applied, and the settings reader reports the other rules.
+            return null;
+        }
+    }
+
     /// <summary>Converts a name in .NET style to HOCON style: <c>MarketData</c> becomes <c>market-data</c>.</summary>
     public static string KeyOf(string key) => WordStart().Replace(key, "-").ToLowerInvariant();
 
@@ -129,7 +168,8 @@ internal static partial class ConfigurationToHoconConverter
             return Quoted(ValueOf(setting.Value));
         // An empty value usually keeps the default, because containers often pass unset variables as empty strings.
         if (elements.Count == 0) return Empty(defaultValue);
-        var values = elements.Select(item => item.Value).Where(value => !string.IsNullOrEmpty(value));
+        var values = elements.Select(item => RetainedRuleOf(item, elements) ?? item.Value)
+            .Where(value => !string.IsNullOrEmpty(value));
         return $"[{string.Join(", ", values.Select(value => Quoted(value!)))}]";
     }
 

@@ -61,6 +61,9 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
             CheckPublicHostname();
     }
 
+    public void ReportErasedHocon(string path) => _log.Warning(
+        "An empty value in the configuration section erases the HOCON setting {Key}. Remove one of them", path);
+
     /// <summary>Compose and Helm files often pass an unset variable as an empty string.</summary>
     private void CheckEmptyValues(IEnumerable<IConfigurationSection> entries)
     {
@@ -74,8 +77,10 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
                 "An empty {Key} overrides the value '{Value}', so {Effect}. Remove the empty environment variable or "
                     + "argument, or the value that it overrides",
                 empty.Path, erased,
-                ConfigurationToHoconConverter.IsRetention(empty)
-                    ? "the larger of that value and the default applies" : "the node runs without that value");
+                ConfigurationToHoconConverter.IsRetention(empty) ? "the larger of that value and the default applies"
+                : ConfigurationToHoconConverter.RetainedRuleOf(empty, entries) is not null
+                    ? "a later rule would shorten retention, and the node keeps that value"
+                    : "the node runs without that value");
         }
     }
 

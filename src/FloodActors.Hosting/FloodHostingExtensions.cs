@@ -173,6 +173,8 @@ public static class FloodHostingExtensions
         this AkkaConfigurationBuilder builder, FloodHostingOptions options, bool startsOnFirstUse = false,
         Action? validate = null)
     {
+        var hocon = builder.Configuration.GetOrElse(Akka.Configuration.Config.Empty);
+        List<string> erased = [];
         builder.AddHocon(
             options switch
             {
@@ -185,8 +187,9 @@ public static class FloodHostingExtensions
         {
             if (options.NodeKeys.Count == 0) new NodeConfigurationReader(section).ThrowIfIsolationIsSet();
             var path = options.Name == Flood.DefaultName ? "flood" : $"flood.instances.{options.Name}";
-            builder.AddHocon(
-                ConfigurationToHoconConverter.Under(path, section, options.NodeKeys), HoconAddMode.Prepend);
+            var overrides = ConfigurationToHoconConverter.Under(path, section, options.NodeKeys);
+            erased.AddRange(ConfigurationToHoconConverter.ErasedPaths(overrides, hocon));
+            builder.AddHocon(overrides, HoconAddMode.Prepend);
         }
         if (builder.Setups.OfType<HostedFloodRegistry>().FirstOrDefault() is not { } setup)
             builder.AddSetup(setup = new HostedFloodRegistry()).AddSetup(RegisteredCodecs.Setup);
@@ -198,6 +201,7 @@ public static class FloodHostingExtensions
                 return options is { Callbacks: null, Configure: null } ? Flood.Get(system, options.Name)
                     : Flood.Start(system, options.Callbacks, options.Configure, options.Name);
             var warnings = new ConfigurationWarnings(system, options);
+            erased.ForEach(warnings.ReportErasedHocon);
             var flood = Start(system, options, warnings);
             warnings.CheckSection(flood.Settings);
             if (options.AdminSocket) FloodAdminSocket.Open(flood);

@@ -154,6 +154,34 @@ public sealed class NodeConfigurationTests : IDisposable
             expected,
             Hocon(($"Flood:Store:{key}", value), ($"FLOOD:STORE:{variable}", "")).GetString($"flood.store.{key}")));
 
+    [Theory]
+    [InlineData("orders: keep-for = 5d", "*: keep-for = 1h", true)]
+    [InlineData("a, orders.eu.>: keep-count = 50", "orders.>: keep-count = 5", true)]
+    [InlineData("orders: store = on", "*: store = off", true)]
+    [InlineData("orders: keep-for = 1h", "*: keep-for = 5d", false)]
+    [InlineData("orders: keep-for = 5d", "prices: keep-for = 1h", false), InlineData("TODO", "*: keys = 1", false)]
+    public void Empty_variable_erases_a_topic_rule_unless_that_shortens_retention(
+        string rule, string later, bool isKept)
+    {
+        string[] expected = isKept ? [rule, later] : [later];
+        var hocon = Hocon(("Flood:Topics:0", rule), ("Flood:Topics:1", later), ("FLOOD:TOPICS:0", ""));
+        Assert.Equal(expected, hocon.GetStringList("flood.topics"));
+    }
+
+    [Fact]
+    public async Task Empty_variable_that_erases_a_HOCON_value_logs_one_warning()
+    {
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Logging.AddProvider(_log);
+        builder.Services.AddAkka("hosted", akka => akka
+            .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
+            .AddHocon("flood { label = blue, capacity = 7 }", HoconAddMode.Prepend)
+            .WithFlood(Layers(("LABEL", ""), ("CAPACITY", ""), ("PEERS", ""))));
+        using var host = builder.Build();
+        await host.StartAsync();
+        Assert.Contains("flood.label", Assert.Single(await WarningsAsync(host)), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Section_with_unknown_providers_logs_a_warning()
     {

@@ -38,6 +38,11 @@ internal sealed record TopicRule(string Line, string Pattern)
         !topic.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal)
             && Array.Exists(_names, name => name.Matches(topic));
 
+    /// <summary>True if this rule covers a pattern of the other rule, and has a lower retention limit.</summary>
+    public bool KeepsLessThan(TopicRule other) => NamesIn(other.Pattern).Any(Matches)
+        && (KeepFor < other.KeepFor || KeepBytes < other.KeepBytes || KeepCount < other.KeepCount
+            || (IsStored == false && other.IsStored == true));
+
     /// <exception cref="FloodConfigurationException">The rule is invalid.</exception>
     public static TopicRule Read(string line)
     {
