@@ -24,6 +24,7 @@ public sealed class ResubscriptionTests : LongTimeoutTestKit
         await topic.RemoveAsync("key");
         await probe.ExpectMsgAsync<object>(
             message => message is TopicMessage<int> { IsRemoval: true } or MessageContext<int> { Message.Key: "key" });
+        if (name is not null) probe.Reply(Status.Success.Instance);
     }
 
     [Fact]
