@@ -37,7 +37,10 @@ public sealed class ResubscriptionTests : LongTimeoutTestKit
         await topic.PublishAsync(2);
         await probe.ExpectMsgAsync<MessageContext<int>>();
 
-        await topic.SubscribeAsync(probe, new SubscriptionOptions { DurableName = "durable", MaxAttempts = 1 });
+        await topic.SubscribeAsync(probe, new SubscriptionOptions
+        {
+            DurableName = "durable", MaxAttempts = 1, RetryDeadLettersAfterSuccess = false,
+        });
         probe.Reply(new Status.Failure(new InvalidOperationException("failed")));
 
         await probe.ExpectMsgAsync<MessageContext<int>>(context => context.Value == 2);
