@@ -147,7 +147,12 @@ public sealed class PerTopicStorageTests : StoreTestBase
         for (var i = 0; i < 2000; i++) await Topic(node, "prices").AppendAsync($"p{i}");
         await node.Leave();
         node.Start();
+        // A slow reader makes more than seen.max-count messages leave the log at once.
+        var reader = await Topic(node, "prices")
+            .SubscribeAsync(context => Task.Delay(Timeout.Infinite, context.Cancellation));
         for (var i = 2000; i < 4000; i++) await Topic(node, "prices").AppendAsync($"p{i}");
+        await reader.StopAsync(new CancellationToken(canceled: true));
+        await Topic(node, "prices").AppendAsync("last", Saved.OnDisk);
         for (var i = 0; i < 8; i++)
             Assert.False(Assert.IsType<Appended>(await Topic(node, "orders").AppendAsync($"o{i}")).IsNew);
     }

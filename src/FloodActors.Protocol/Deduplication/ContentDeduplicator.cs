@@ -115,6 +115,14 @@ internal class ContentDeduplicator : SeenSet
     }
 
     /// <inheritdoc/>
+    public override bool KeepAlive(in MessageId id, long now)
+    {
+        if (!Contains(id, now, out _)) return false;
+        _ids.Refresh(_ids.Find(id), evenInSameTick: true);
+        return true;
+    }
+
+    /// <inheritdoc/>
     public override void OnRemovedFromLog(in MessageId id)
     {
         if (_inLog.TryPeek(out var first) && _ids.KeyOf(first) == id)

@@ -183,10 +183,10 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
     }
 
     /// <summary>Resets the age of an entry. Has no effect on a pinned entry.</summary>
-    public void Refresh(int slot)
+    public void Refresh(int slot, bool evenInSameTick = false)
     {
         ref var entry = ref At(slot);
-        if (entry.Next == Pinned || entry.Tick == (uint)_tick) return;
+        if (entry.Next == Pinned || (entry.Tick == (uint)_tick && !evenInSameTick)) return;
         Unlink(ref entry);
         LinkLast(slot);
     }

@@ -138,6 +138,9 @@ internal abstract class SeenSet
     /// <summary>Returns true and refreshes the id if it is known. Never adds the id.</summary>
     public abstract bool Contains(in MessageId id, long now, out long known);
 
+    /// <summary>Like <see cref="Contains"/>, but also refreshes an id that was seen in the same clock tick.</summary>
+    public virtual bool KeepAlive(in MessageId id, long now) => Contains(id, now, out _);
+
     /// <summary>
     /// The number of ids that count as seen although they never arrived. This happens when an origin has too many gaps
     /// in its sequence numbers and one is closed. Never decreases.

@@ -1,3 +1,5 @@
+using FloodActors.Deduplication;
+
 namespace FloodActors.Log;
 
 /// <summary>
@@ -57,6 +59,12 @@ internal sealed class TopicBuffers
     /// <summary>Retains the ids of messages from before a restart, oldest first, in the deduplication window.</summary>
     public void RetainIds(IEnumerable<MessageId> ids) => _buffers[^1].RetainIds(ids);
 
+    /// <summary>Calls <see cref="TopicBuffer.RefreshNext"/> on each buffer.</summary>
+    public void RefreshIds(SeenSet seen, long now)
+    {
+        foreach (var buffer in _buffers) buffer.RefreshNext(seen, now);
+    }
+
     /// <summary>True if the message is still retained in its topic's buffer.</summary>
     public bool Has(FloodMessage message) => message.Position >= BufferOf(message).First;
 
@@ -68,10 +76,7 @@ internal sealed class TopicBuffers
     /// <summary>
     /// Evicts and returns the oldest message of a buffer that is over its limit, or returns null if none is.
     /// </summary>
-    /// <param name="refresh">
-    /// Refreshes an id in the deduplication set, and returns whether the id is still known.
-    /// </param>
-    public FloodMessage? EvictExcess(Func<MessageId, bool> refresh)
+    public FloodMessage? EvictExcess()
     {
         foreach (var buffer in _buffers)
         {
@@ -79,7 +84,6 @@ internal sealed class TopicBuffers
             var left = buffer.RemoveFirst();
             Start = Math.Max(Start, left.Position + 1);
             if (buffer == _buffers[^1]) Dropped++;
-            foreach (var other in _buffers) other.RefreshNext(refresh);
             return left;
         }
         return null;
@@ -184,11 +188,11 @@ internal sealed class TopicBuffer(long maxCount, long maxBytes)
 
     /// <summary>
     /// Keeps the id of one evicted message alive in the deduplication window, taking the ids in turn.
-    /// <para>Called on every eviction from any buffer, so that each id is refreshed before the window drops it.</para>
+    /// <para>Called whenever an id enters the window, so that each id is refreshed before the window drops it.</para>
     /// </summary>
-    public void RefreshNext(Func<MessageId, bool> refresh)
+    public void RefreshNext(SeenSet seen, long now)
     {
-        if (_retainedIds.TryDequeue(out var id) && refresh(id)) _retainedIds.Enqueue(id);
+        if (_retainedIds.TryDequeue(out var id) && seen.KeepAlive(id, now)) _retainedIds.Enqueue(id);
     }
 
     /// <summary>Returns the position after the messages that an append of this accounted size would evict.</summary>

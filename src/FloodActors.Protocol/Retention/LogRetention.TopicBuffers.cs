@@ -7,14 +7,12 @@ namespace FloodActors.Retention;
 internal sealed partial class LogRetention
 {
     private readonly List<FloodMessage> _evicted = [];
-    private Func<MessageId, bool>? _refresh;
 
     /// <summary>Evicts the oldest messages from each topic buffer that is over its limit.</summary>
     private void TrimTopicBuffers(TopicBuffers buffers)
     {
-        _refresh ??= id => seen.Contains(id, call.Now, out _);
         buffers.LimitSharedBuffer(_capacityBytes);
-        while (buffers.EvictExcess(_refresh) is { } left)
+        while (buffers.EvictExcess() is { } left)
         {
             call.Counters.Dropped++;
             subscribers.OnDropped(left, buffers.HasOwnBuffer(left), call.MaxLag);
@@ -28,6 +26,7 @@ internal sealed partial class LogRetention
         {
             unreplicated.OnEvicted(message.Position);
             seen.OnRemovedFromLog(message.Id);
+            buffers.RefreshIds(seen, call.Now);
         }
         RecordEvictions(buffers);
     }

@@ -74,6 +74,7 @@ internal sealed partial class LogRetention(
             var position = log.First;
             log.RemoveFirst();
             if (log.Find(position) is null) seen.OnRemovedFromLog(log.MetadataOf(position).Id);
+            log.TopicBuffers?.RefreshIds(seen, call.Now);
         }
     }
 
