@@ -141,7 +141,8 @@ public static class FloodHostingExtensions
         builder.AddMeter(FloodDiagnostics.MeterName);
 
     /// <summary>
-    /// Exports the library's traces. Messages then carry the publisher's trace context and baggage to their handlers.
+    /// Exports the library's traces. Messages then carry the publisher's trace context and <c>Activity.Baggage</c> to
+    /// their handlers. OpenTelemetry's <c>Baggage.Current</c> is separate, and is not carried.
     /// </summary>
     public static TracerProviderBuilder AddFloodInstrumentation(this TracerProviderBuilder builder) =>
         builder.AddSource(FloodDiagnostics.ActivitySourceName);

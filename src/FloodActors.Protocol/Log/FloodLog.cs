@@ -90,6 +90,10 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
 
     public FloodMessage this[long position] => _messages[(int)position & _mask] ?? Unpack(position);
 
+    /// <summary>Returns the header of a message that the log holds, without unpacking the message.</summary>
+    public ReadOnlySpan<byte> HeaderOf(long position) => _messages[(int)position & _mask] is { } message
+        ? message.Header : _packed.HeaderAt(_locations[(int)position & _mask]);
+
     public bool Holds(long position) => position >= First && position < Next;
 
     /// <summary>The messages retained within <c>capacity</c>, oldest first.</summary>

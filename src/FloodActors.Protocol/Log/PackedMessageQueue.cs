@@ -65,6 +65,13 @@ internal sealed class PackedMessageQueue
         };
     }
 
+    /// <summary>Returns a message's header. The span is valid until the message is dequeued.</summary>
+    public ReadOnlySpan<byte> HeaderAt(Location location)
+    {
+        var bytes = _chunks[(int)(location.Chunk - _firstChunk)].Bytes.AsSpan(location.Offset);
+        return bytes.Slice(Unsafe.SizeOf<Fields>(), MemoryMarshal.Read<Fields>(bytes).HeaderLength);
+    }
+
     /// <summary>Removes the oldest message.</summary>
     public void Dequeue()
     {

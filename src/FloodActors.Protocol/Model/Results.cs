@@ -134,7 +134,7 @@ public sealed record FlushResult(IReadOnlyList<PeerFlush> Peers)
     /// <summary>
     /// The number of local messages and keyed values that were lost when this node left: no peer acknowledged them, and
     /// they are not in the store.
-    /// <para>Always 0 for a flush, and for a node that neither had peers nor was looking for any.</para>
+    /// <para>Always 0 for a flush, and for a node that neither had peers nor knew of any.</para>
     /// </summary>
     public long Unshared { get; init; }
 }

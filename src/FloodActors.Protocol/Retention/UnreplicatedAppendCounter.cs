@@ -9,7 +9,8 @@ namespace FloodActors.Retention;
 /// Counts local appends that no peer has acknowledged and that are not in the local store. A peer's cursor can pass a
 /// message that the peer never received, because it skipped or does not accept that kind or size.
 /// </summary>
-internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLog, KeyMap keys, SharedNodeContext call)
+/// <remarks>The library's own records are left out, because they are of no use without a peer.</remarks>
+internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLog, KeyMap keys)
 {
     // The log positions of locally published messages that a peer's cursor has moved past although the peer never
     // received them.
@@ -17,6 +18,7 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
     private readonly SortedSet<long> _buffered = []; // unreplicated messages that remain only in a topic buffer
     private long _end; // some cursor has passed every position before this one
     private long _evicted; // unreplicated messages that have left memory
+    private long _keysSet;
     private long _keysReplicated;
     private long _keyChangeAcked;
     // Once a peer acknowledges key change number Change, the first Set values written by this node count as replicated.
@@ -28,9 +30,9 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
         get
         {
             var count = _evicted + _passed.Concat(_buffered).Count(position => position >= storedLog.Stored);
-            if (!storedLog.HasStore || keys.Unsaved.Any) count += call.Counters.KeysSet - _keysReplicated;
+            if (!storedLog.HasStore || keys.Unsaved.Any) count += _keysSet - _keysReplicated;
             for (var position = Math.Max(_end, FirstUnstored); position < log.Next; position++)
-                if (IsOwn(position)) count++;
+                if (IsCounted(position)) count++;
             return count;
         }
     }
@@ -48,12 +50,11 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
 
     /// <summary>
     /// Returns the application's messages and keyed values from this node that no peer has acknowledged, stored or not.
-    /// The library's own records are left out, because they are of no use without a peer.
     /// </summary>
     public IEnumerable<FloodMessage> Unacknowledged(Origin self)
     {
         for (var position = FirstUnacknowledged; position < log.Next; position++)
-            if (IsOwn(position) && !ReservedTopics.Has(log[position].Header)) yield return log[position];
+            if (IsCounted(position)) yield return log[position];
         if (!HasKeys) yield break;
         foreach (var entry in keys)
         {
@@ -73,12 +74,18 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
         if (_passed.Count > 0 && from < to) RemoveReceived(peer, from, to);
         if (_buffered.Count > 0) _buffered.RemoveWhere(position => position >= from && position < to);
         for (var position = Math.Max(_end, log.First); position < to; position++)
-            if (IsOwn(position) && !Has(peer, position, from)) _passed.Add(position);
+            if (IsOwn(position) && !Has(peer, position, from) && IsCounted(position)) _passed.Add(position);
         _end = Math.Max(_end, to);
     }
 
+    /// <summary>Records that this node has set or removed a key.</summary>
+    public void OnKeySet(ReadOnlySpan<byte> header)
+    {
+        if (!ReservedTopics.Has(header)) _keysSet++;
+    }
+
     /// <summary>True if some local keyed values are not known to be on any peer.</summary>
-    public bool HasKeys => _keysReplicated < call.Counters.KeysSet;
+    public bool HasKeys => _keysReplicated < _keysSet;
 
     /// <summary>
     /// The key change number that a peer must acknowledge before more local values count as replicated. The target
@@ -90,7 +97,7 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
     /// Records that a peer has all keyed values up to <see cref="KeysUpTo"/>, and sets the next target.
     /// </summary>
     public void OnKeysAcked() =>
-        (_keyChangeAcked, _keysReplicated, _next) = (_next.Change, _next.Set, (keys.Changes, call.Counters.KeysSet));
+        (_keyChangeAcked, _keysReplicated, _next) = (_next.Change, _next.Set, (keys.Changes, _keysSet));
 
     /// <summary>Records that all messages before a position leave memory.</summary>
     /// <param name="end">The position.</param>
@@ -99,7 +106,7 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
     {
         if (end <= _end && _passed.Count == 0) return;
         for (var position = Math.Max(Math.Max(_end, sentUpTo), FirstUnstored); position < end; position++)
-            if (IsOwn(position)) RecordEvicted(position);
+            if (IsCounted(position)) RecordEvicted(position);
         _end = Math.Max(_end, end);
         while (_passed.Count > 0 && _passed.Min is var oldest && oldest < end)
         {
@@ -137,6 +144,8 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
 
     /// <summary>The first in-memory position that is not in the store.</summary>
     private long FirstUnstored => Math.Max(log.First, storedLog.Stored);
+
+    private bool IsCounted(long position) => IsOwn(position) && !ReservedTopics.Has(log.HeaderOf(position));
 
     private bool IsOwn(long position) => log.MetadataOf(position).FirstSender == LogEntryMetadata.NoPeer;
 }

@@ -141,6 +141,9 @@ public sealed partial class Flood
         var rejection = _shared.Queue.TryAdd(request, out var mustWake);
         if (mustWake && request.Until is not null) _durableAppends.RequestWake();
         else if (mustWake) WakeNode();
+        // The library still writes records while its node leaves, for example because the links close. Those
+        // rejections are not failures of the application, so they are neither counted nor logged.
+        if (rejection?.Reason == RejectReason.Leaving && ReservedTopics.Has(request.Header)) return rejection;
         return rejection is null ? null : Reject(rejection);
     }
 

@@ -272,6 +272,25 @@ public sealed class CallbackTests
         Assert.Equal((2, 1, 1), (Count("An append was rejected"), Count("is too slow"), Count("cannot decode")));
     }
 
+    [Theory, InlineData(null), InlineData("key")]
+    public async Task Record_of_the_library_that_is_rejected_after_a_leave_is_not_logged(string? key)
+    {
+        await using var node = TestNode.Start("node", "akka.loglevel = INFO");
+        var notes = new ConcurrentQueue<string>();
+        node.System.EventStream.Subscribe(
+            node.System.ActorOf(Props.Create(() => new LogCollector(notes))), typeof(Info));
+        await node.Flood.LeaveAsync().Soon();
+        await node.Flood.Completion.Soon();
+
+        var result = await node.Flood.Topic<string>("$flood.shared").AppendAsync("a", new AppendOptions { Key = key });
+        node.System.Log.Info("last entry");
+        await Eventually.Holds(
+            () => notes.Any(line => line.Contains("last entry", StringComparison.Ordinal)), "the log is complete");
+
+        Assert.Equal(RejectReason.Leaving, Assert.IsType<Rejected>(result).Rejection.Reason);
+        Assert.DoesNotContain(notes, line => line.Contains("An append was rejected", StringComparison.Ordinal));
+    }
+
     private sealed class LogCollector(ConcurrentQueue<string> lines) : UntypedActor
     {
         protected override void OnReceive(object message) => lines.Enqueue(message.ToString()!);

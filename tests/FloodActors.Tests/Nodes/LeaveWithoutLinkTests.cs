@@ -47,6 +47,18 @@ public sealed class LeaveWithoutLinkTests
         Assert.True(_result.Outcome!.IsComplete);
     }
 
+    [Theory, InlineData(null), InlineData("key")]
+    public void Records_of_the_library_do_not_count_as_lost(string? key)
+    {
+        Append("$flood.shared", key, "before");
+        Append("orders", key);
+        Append("$flood.shared", key, "after");
+        _node.Node.Leave(_result, _node.At);
+        _node.Advance(_node.Settings.LeaveTimeout);
+
+        Assert.Equal(1, _result.Outcome!.Unshared);
+    }
+
     [Theory, InlineData(0), InlineData(150)]
     public void Flush_is_complete_only_if_nothing_waits_for_the_peer(int messages)
     {

@@ -92,6 +92,40 @@ public sealed class SeedOverlayTests
     }
 
     [Fact]
+    public void Last_member_to_leave_reports_no_loss_if_its_messages_were_acknowledged()
+    {
+        Start(2);
+        Publish(2);
+        _network.Advance(1);
+        _network.Leave(1);
+        var left = Leave(2, seconds: 1);
+        Assert.Equal((0, 0), (left.Unacknowledged, left.Unshared));
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(10)]
+    public void Only_seed_that_knows_no_member_leaves_at_once_and_reports_no_loss(int uptimeSeconds)
+    {
+        _network.Start(1, Seeded);
+        _network.Advance(uptimeSeconds);
+        Publish(1);
+        var left = Leave(1, seconds: 0);
+        Assert.Equal((0, 0), (left.Unacknowledged, left.Unshared));
+    }
+
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public void Node_that_is_cut_off_from_a_known_member_reports_its_message_when_it_leaves(int port)
+    {
+        Start(2);
+        _network.CutOff.Add(port);
+        _network.Advance(1);
+        Publish(port);
+        var left = Leave(port, Seeded.LeaveTimeout.TotalSeconds);
+        Assert.Equal((1, 1), (left.Unacknowledged, left.Unshared));
+    }
+
+    [Fact]
     public void Hundred_nodes_have_bounded_links_and_traffic_and_survive_the_loss_of_half()
     {
         Start(100);
@@ -281,6 +315,22 @@ public sealed class SeedOverlayTests
         for (var port = count; port >= 1; port--)
             if (!_network.Running.ContainsKey(port)) _network.Start(port, Seeded);
         _network.Advance(10, tickMs: 500);
+    }
+
+    private void Publish(int port)
+    {
+        var node = _network.Running[port].Node;
+        node.State.Append(PayloadKind.Text, "a"u8.ToArray(), NodeStateHarness.IdOf("a"), _network.At, out _, null);
+        node.ProcessAppends(_network.At);
+    }
+
+    /// <summary>Returns the result of a leave, which must complete within the given time.</summary>
+    private FlushResult Leave(int port, double seconds)
+    {
+        var result = new CallResultRecorder<FlushResult>();
+        _network.Running[port].Node.Leave(result, _network.At);
+        _network.Advance(seconds);
+        return Assert.IsType<FlushResult>(result.Outcome);
     }
 
     private void OutlastTtl() => _network.Advance(MemberDirectory.Ttl.TotalSeconds + 10, tickMs: 2000);

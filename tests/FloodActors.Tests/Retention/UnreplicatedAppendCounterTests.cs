@@ -34,6 +34,21 @@ public sealed class UnreplicatedAppendCounterTests
         Assert.Equal(0, node.State.CountUnreplicated());
     }
 
+    [Theory, InlineData(1), InlineData(300)]
+    public void Records_of_the_library_are_not_counted_after_eviction_or_packing(int capacity)
+    {
+        var state = new NodeStateHarness(s => s with { Capacity = capacity }).State;
+        for (var i = 0; i < 300; i++)
+        {
+            var header = MessageHeader.Create(default, TopicCodecAndKey.Of(i % 3 == 0 ? "a" : "$flood.shared", "text"));
+            state.Append(PayloadKind.Text, new byte[200], NodeStateHarness.IdOf($"{i}"), default, out _, header);
+            state.Trim();
+        }
+        state.Log.PackBefore(state.Log.Next);
+        Assert.Equal(capacity, state.Log.Next - state.Log.First);
+        Assert.Equal(100, state.CountUnreplicated());
+    }
+
     private static void SendAll(NodeStateHarness node, Peer peer)
     {
         node.Pull(peer);
