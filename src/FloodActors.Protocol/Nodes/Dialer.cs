@@ -46,9 +46,6 @@ internal sealed class Dialer(NodeContext node)
         }
     }
 
-    /// <summary>True if the <see cref="SeedOverlay"/> has the address of another seed or member.</summary>
-    public bool KnowsMembers { get; set; }
-
     /// <summary>The value of <c>alone-after</c>, for which the first seed has its own default.</summary>
     public TimeSpan AloneAfter { get; set; } = node.Settings.AloneAfter;
 
@@ -56,10 +53,7 @@ internal sealed class Dialer(NodeContext node)
     public bool HasPeerSource => _targets.Count > 0 || _hasDiscovery;
 
     /// <summary>True if other nodes are configured or expected.</summary>
-    public bool HasOtherNodes => KnowsOtherNodes || ExpectsMembers;
-
-    /// <summary>Like <see cref="HasOtherNodes"/>, but false for a first seed that only waits to be dialled.</summary>
-    public bool KnowsOtherNodes => _targets.Count > 0 || ExpectsPeers || KnowsMembers;
+    public bool HasOtherNodes => _targets.Count > 0 || ExpectsPeers || ExpectsMembers;
 
     /// <summary>
     /// True if this node cannot report itself ready until it has a link to another node. If the <c>alone-after</c>

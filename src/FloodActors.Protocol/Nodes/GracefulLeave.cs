@@ -11,8 +11,7 @@ namespace FloodActors.Nodes;
 /// </summary>
 /// <remarks>
 /// While no peer has acknowledged the node's own messages, the node keeps dialling. It accepts no new links, because
-/// two leaving nodes could otherwise hand their messages to each other. A node that knows no other node therefore has
-/// nothing to wait for.
+/// two leaving nodes could otherwise hand their messages to each other.
 /// </remarks>
 internal sealed class GracefulLeave(
     NodeContext node, AppendProcessor appendProcessor, StoreWriteScheduler writeScheduler, Dialer dialer,
@@ -50,7 +49,7 @@ internal sealed class GracefulLeave(
         appendProcessor.Close();
         _flush = pendingCalls.CreateFlush(answer, PendingFlush.UntilBye, PendingFlush.UntilBye);
         node.Leave();
-        _hasOtherNodes = node.State.HasHadPeers || dialer.KnowsOtherNodes;
+        _hasOtherNodes = node.State.HasHadPeers || dialer.HasOtherNodes;
         _isDialling = true;
         _evictedBeforeLeave = node.State.Counters.RemovalsForgotten;
         node.State.Subscribers.End();
@@ -74,9 +73,9 @@ internal sealed class GracefulLeave(
         // Reject the appends that backpressure still blocks. The links are about to close, so no peer would receive
         // those messages.
         if (isLate && appendProcessor.AreHeld) appendProcessor.Refuse(AppendQueue.Left);
-        if (_isDialling && (isLate || !dialer.KnowsOtherNodes || !state.Unacknowledged.Any()))
+        if (_isDialling && (isLate || !dialer.HasOtherNodes || !state.Unacknowledged.Any()))
         {
-            if (dialer.KnowsOtherNodes) _flush.Unacknowledged = state.Unacknowledged.Count();
+            if (dialer.HasOtherNodes) _flush.Unacknowledged = state.Unacknowledged.Count();
             _isDialling = false;
             dialer.Stop();
         }

@@ -83,8 +83,7 @@ internal sealed class SeedOverlay
         HashSet<string> known = [.. _seeds, .. Members.Addresses];
         var isLinked = linked.Overlaps(known);
         if (isLinked) _awaitsMembersUntil = 0;
-        _dialer.KnowsMembers = known.Count > 0;
-        _dialer.ExpectsMembers = _dialer.KnowsMembers || now < _awaitsMembersUntil;
+        _dialer.ExpectsMembers = known.Count > 0 || now < _awaitsMembersUntil;
         var missing = _neighbours.Evaluate(known, linked, now, isLinked ? null : _seeds).Dial;
         // An old link stays until its replacements are up or bypassed, so that dead members cannot split the flood.
         var areReplaced = _node.State.CatchUp.HasCaughtUp && !missing.Except(_neighbours.Suspects(now)).Any();

@@ -102,12 +102,20 @@ public sealed class SeedOverlayTests
         Assert.Equal((0, 0), (left.Unacknowledged, left.Unshared));
     }
 
-    [Theory]
-    [InlineData(1), InlineData(10)]
-    public void Only_seed_that_knows_no_member_leaves_at_once_and_reports_no_loss(int uptimeSeconds)
+    [Fact]
+    public void Seed_that_leaves_while_members_may_still_dial_it_reports_its_message()
     {
         _network.Start(1, Seeded);
-        _network.Advance(uptimeSeconds);
+        _network.Advance(1);
+        Publish(1);
+        Assert.Equal(1, Leave(1, Seeded.LeaveTimeout.TotalSeconds).Unshared);
+    }
+
+    [Fact]
+    public void Seed_that_has_continued_alone_leaves_at_once_and_reports_no_loss()
+    {
+        _network.Start(1, Seeded);
+        _network.Advance(10);
         Publish(1);
         var left = Leave(1, seconds: 0);
         Assert.Equal((0, 0), (left.Unacknowledged, left.Unshared));
