@@ -30,6 +30,9 @@ public sealed class RandomScheduleTests(ITestOutputHelper output)
     [InlineData(92008164)] // one peer offers history that equals a new message from another peer
     [InlineData(9304786)] // a response that equals an earlier message overtakes the history of its link
     [InlineData(4452), InlineData(4568)] // a node stores messages while its wall clock is set back, and restarts
+    [InlineData(5274), InlineData(6052), InlineData(8086)] // a message from a node's downtime is too large for it
+    [InlineData(3730)] // a message from a node's downtime is deleted between its offer and the request
+    [InlineData(7518)] // only peers that did not know a node's previous run can supply what it has missed
     [InlineData(91000249)] // a link comes up while a leaving node has paused its intake
     [InlineData(91002109)] // a leaving node evicts a tombstone between two links to a peer
     [InlineData(91033257)] // a durable subscription stops within a batch that retention has deleted from the store

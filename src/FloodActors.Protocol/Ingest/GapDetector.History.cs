@@ -72,6 +72,7 @@ internal sealed partial class GapDetector
     /// <summary>Adds an accepted message to its origin's run.</summary>
     private void OnContinued(OriginSequenceTracker progress, in ReceivedRecord entry, Peer orderedBy)
     {
+        progress.AcceptedCount++;
         if (entry.IsLate)
         {
             if (entry.PublishedAtMs(call.UptimeMs) < 0)

@@ -48,7 +48,9 @@ internal sealed partial class GapDetector
     private void ExpireRestartLoss(bool isSyncing)
     {
         if (UnreportedRestartLoss == 0 || call.Now - _resumedAt < (isSyncing ? MaxSettleMs : SettleMs)) return;
-        _missed += new MissedMessageCounts(SinceStart: 0, UnreportedRestartLoss);
+        // Other peers may have supplied every message, whatever one of them could not.
+        if (_origins.Values.Any(other => other.Origin != self.Incarnation && other.AcceptedCount != other.Highest))
+            _missed += new MissedMessageCounts(SinceStart: 0, UnreportedRestartLoss);
         _lowestInformedCount = 0;
     }
 }

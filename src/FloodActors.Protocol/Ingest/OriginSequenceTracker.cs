@@ -39,6 +39,9 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// </summary>
     public long UnconfirmedHistoryEnd { get; set; }
 
+    /// <summary>How many of the origin's messages this run of the node has accepted from peers.</summary>
+    public long AcceptedCount { get; set; }
+
     /// <summary>The consecutive messages that end with the newest one to have entered the log.</summary>
     public NumberRun Received { get; set; }
 

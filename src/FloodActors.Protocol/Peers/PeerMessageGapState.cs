@@ -90,8 +90,15 @@ internal sealed class PeerMessageGapState
     /// <summary>True if the peer has said that it continues from where this node's previous run had stopped.</summary>
     public bool InboundIsResumed { get; set; }
 
-    /// <summary>How many messages the peer cannot supply, of those that this node's previous run has missed.</summary>
-    public long InboundMissed { get; set; }
+    /// <summary>
+    /// How many messages the peer cannot supply, of those that this node's previous run has missed: the count in its
+    /// preamble, and the messages that it offered but no longer had when they were requested.
+    /// </summary>
+    public long InboundMissed
+    {
+        get => field + GoneReceived;
+        set;
+    }
 
     /// <summary>The state that the last <see cref="ProgressRecordFlags.Preamble"/> on this link described.</summary>
     public (bool IsResumed, long Missed, long BackfillChanges) SentPreamble { get; set; }

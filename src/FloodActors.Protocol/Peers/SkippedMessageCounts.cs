@@ -92,7 +92,11 @@ internal sealed class SkippedMessageCounts
     public long UnreportedAt(long position) => position < _lostReportedBy ? Lost : 0;
 
     /// <summary>Counts a message that cannot be sent to the peer and is reported separately.</summary>
-    public void CountUnsendable() => Count++;
+    public void CountUnsendable()
+    {
+        Count++;
+        AddLost(1, _lostReportedBy);
+    }
 
     /// <summary>Records that an event has reported all messages that the peer has missed so far.</summary>
     public void MarkReported() => ToReport = HistoryToReport = 0;
