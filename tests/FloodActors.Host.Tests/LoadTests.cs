@@ -35,7 +35,9 @@ public sealed class LoadTests
         await line.First.Type(new string('x', Largest + 1));
         await line.First.Type(new string('y', 3 * Largest));
         await line.First.Type(new string('x', Largest));
-        await line.Last.Until("the message has arrived", () => line.Last.Count("message") > 0);
+        // A relay that is killed while it still prints the message would leave half a line of JSON.
+        foreach (var node in line.Downstream)
+            await node.Until("the message has arrived", () => node.Count("message") > 0);
         var message = Assert.Single(line.Last.Of("message"));
         Assert.Equal((Largest, 'x'), (message.Length, message.Text![^1]));
         var rejected = line.First.Of("rejected").ToList();

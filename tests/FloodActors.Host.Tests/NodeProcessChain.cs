@@ -9,6 +9,9 @@ internal sealed class NodeProcessChain : IAsyncDisposable
 
     public NodeProcess Last => _nodes[^1];
 
+    /// <summary>All nodes except the first.</summary>
+    public IEnumerable<NodeProcess> Downstream => _nodes.Skip(1);
+
     public static async Task<NodeProcessChain> Start(int count, params string[] arguments)
     {
         var line = new NodeProcessChain();
