@@ -11,6 +11,10 @@ namespace FloodActors.Actors;
 /// An actor can block, for example in an application's validator, and links must still send their pings. So two threads
 /// take the ticks in turn. While one of them is inside an actor, the other passes all actors to the pool.
 /// </para>
+/// <para>
+/// The actors also go to the pool while it has queued work. A process with a starved pool cannot run its handlers, so
+/// its links must fall silent, and other members then take over its jobs.
+/// </para>
 /// </summary>
 internal sealed class HousekeepingThreads(TimerHeap timers)
 {
@@ -30,7 +34,7 @@ internal sealed class HousekeepingThreads(TimerHeap timers)
         {
             StarvationMonitor.Poll();
             foreach (var actor in CollectWoken(timers.RunDue)) _woken.Enqueue(actor);
-            RunWoken(here: Interlocked.Increment(ref _busyThreads) == 1);
+            RunWoken(here: Interlocked.Increment(ref _busyThreads) == 1 && ThreadPool.PendingWorkItemCount == 0);
             Interlocked.Decrement(ref _busyThreads);
         }
         // The other thread may be blocked, so the first one to stop hands everything back.
