@@ -60,6 +60,8 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
         if (one.BurstMegabytes > DeploymentEvent.BurstWithinWindow) _ledger.Overloads.Add(period);
         if (one.Kind is EventKind.Kill or EventKind.Freeze or EventKind.CutOff || !_deployment.HasRedundantLinks())
             _ledger.Failures.Add(period);
+        // A group may repeat what it finished just before a failure, so those messages must lie within the period.
+        await Task.Delay(TimeSpan.FromMilliseconds(500));
         Note($"{one}");
         await ApplyAsync(one);
         await SettleAsync();
