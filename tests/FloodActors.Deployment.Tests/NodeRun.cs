@@ -11,7 +11,8 @@ internal sealed record HandlerCall(Order Order, long At, bool IsLate);
 internal sealed class NodeRun(int node, string name)
 {
     /// <summary>Marks the warnings that Akka repeats while a node is down, which would swamp a report.</summary>
-    private static readonly string[] s_expectedWarnings = ["Association", "associate", "heartbeat", "/system/sharding/"];
+    private static readonly string[] s_expectedWarnings =
+        ["Association", "associate", "heartbeat", "/system/sharding/"];
 
     public int Node => node;
 
