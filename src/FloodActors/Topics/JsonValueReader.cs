@@ -15,10 +15,10 @@ internal sealed class JsonValueReader<T>
     private readonly JsonMemberScanner _scanner;
 
     /// <summary>
-    /// The fast paths, cheapest first: contracts that throw for unknown or competing names, so a message that they
-    /// accept needs no scan. A contract is dropped at its first exception, because exceptions cost more than scans.
+    /// The fast paths, cheapest first: readers that throw for unknown or competing names, so a message that they
+    /// accept needs no scan. A reader is dropped at its first exception, because exceptions cost more than scans.
     /// </summary>
-    private JsonTypeInfo<T>[] _fastPaths = [];
+    private JsonBodyReader<T>[] _fastPaths = [];
 
     public JsonValueReader(JsonTypeInfo<T> type, bool isCaseSensitive, bool isHandBuilt)
     {
@@ -26,8 +26,12 @@ internal sealed class JsonValueReader<T>
         _scanner = new JsonMemberScanner(
             keepsCaseRule ? type : Derive(type, ignoreCase: true, isStrict: false) ?? type);
         if (isHandBuilt || Derive(type, ignoreCase: false, isStrict: true) is not { } exact) return;
-        _fastPaths = _scanner.Contract.Options.PropertyNameCaseInsensitive
-            && Derive(type, ignoreCase: true, isStrict: true) is { } anyCase ? [exact, anyCase] : [exact];
+        List<JsonBodyReader<T>> readers = FlatRecordReader.TryCreate(exact) is { } flat ? [flat] : [];
+        readers.Add(json => JsonSerializer.Deserialize(json, exact)!);
+        if (_scanner.Contract.Options.PropertyNameCaseInsensitive
+            && Derive(type, ignoreCase: true, isStrict: true) is { } anyCase)
+            readers.Add(json => JsonSerializer.Deserialize(json, anyCase)!);
+        _fastPaths = [.. readers];
     }
 
     /// <inheritdoc cref="JsonMemberScanner.Scan"/>
@@ -42,7 +46,7 @@ internal sealed class JsonValueReader<T>
         var fastPaths = _fastPaths;
         try
         {
-            if (fastPaths.Length > 0) return JsonSerializer.Deserialize(json, fastPaths[0])!;
+            if (fastPaths.Length > 0) return fastPaths[0](json);
         }
         catch (JsonException)
         {

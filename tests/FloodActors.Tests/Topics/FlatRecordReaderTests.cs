@@ -1,0 +1,95 @@
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using FloodActors.Topics;
+
+namespace FloodActors.Tests.Topics;
+
+/// <summary>Compares <see cref="FlatRecordReader"/> with <see cref="JsonSerializer"/>.</summary>
+public sealed class FlatRecordReaderTests
+{
+    private static readonly string[] s_fragments =
+        ["", " ", "null", "true", "-1", "1e99", "0.5", "\"7\"", "\"\\ud800\"", "[]", "{}", "\"Id\"", ",", "}", "/**/"];
+
+    private static readonly JsonSerializerOptions s_nonNullable =
+        new(JsonSerializerOptions.Default) { RespectNullableAnnotations = true };
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Every_accepted_body_has_the_value_that_the_serializer_reads(bool isWeb)
+    {
+        var options = isWeb ? JsonSerializerOptions.Web : JsonSerializerOptions.Default;
+        Compare(new Order(7, "Zoë", 9.5m, 3, DayOfWeek.Friday, Guid.Empty, DateTimeOffset.UnixEpoch, true), options);
+        Compare(new Sample(0.25, 'c', TimeSpan.FromHours(1)), options);
+    }
+
+    [Fact]
+    public void Contract_that_does_more_than_pass_scalars_is_left_to_the_serializer()
+    {
+        Assert.Null(ReaderOf<int>());
+        Assert.Null(ReaderOf<WithNestedObject>());
+        Assert.Null(ReaderOf<WithSetter>());
+        Assert.Null(ReaderOf<WithCallback>());
+        Assert.Null(ReaderOf<WithIgnoredMember>());
+        Assert.Null(ReaderOf<WithConverter>());
+        Assert.Null(ReaderOf<Reordered>());
+        Assert.Null(ReaderOf<Order>(s_nonNullable));
+    }
+
+    [Fact]
+    public void Codec_reads_members_in_any_order()
+    {
+        var codec = FloodCodec.Json<Point>();
+        Assert.All(
+            ["""{"X":1,"Y":2}""", """{"Y":2,"X":1}""", """{"x":1,"y":2}""", """{"X":1,"Y":2}"""],
+            json => Assert.Equal(new Point(1, 2), codec.Decode(Encoding.UTF8.GetBytes(json))));
+    }
+
+    private static JsonBodyReader<T>? ReaderOf<T>(JsonSerializerOptions? options = null) =>
+        FlatRecordReader.TryCreate((JsonTypeInfo<T>)(options ?? JsonSerializerOptions.Default).GetTypeInfo(typeof(T)));
+
+    /// <summary>Reads the value's JSON, and copies in which a random range is replaced.</summary>
+    private static void Compare<T>(T value, JsonSerializerOptions options)
+    {
+        var (read, json, random) = (ReaderOf<T>(options)!, JsonSerializer.Serialize(value, options), new Random(1));
+        Assert.Equal(value, read(Encoding.UTF8.GetBytes(json)));
+        var accepted = 0;
+        for (var i = 0; i < 3000; i++)
+        {
+            var from = random.Next(json.Length + 1);
+            var body = Encoding.UTF8.GetBytes(json[..from] + s_fragments[random.Next(s_fragments.Length)]
+                + json[Math.Min(json.Length, from + random.Next(5))..]);
+            if (Record.Exception(() => read(body)) is JsonException) continue;
+            Assert.Equal(JsonSerializer.Deserialize<T>(body, options), read(body));
+            accepted++;
+        }
+        Assert.InRange(accepted, 50, 1500);
+    }
+
+    private sealed record Order(
+        long Id, [property: JsonPropertyName("név")] string Name, decimal Total, int? Count, DayOfWeek Day, Guid Key,
+        DateTimeOffset At, bool IsPaid);
+
+    [method: JsonConstructor]
+    private readonly record struct Sample(double Value, char Unit, TimeSpan Period);
+
+    private sealed record Point(int X, int Y);
+
+    private sealed record WithNestedObject(Point Point);
+
+    private sealed record WithIgnoredMember([property: JsonIgnore] int Id);
+
+    private sealed record WithConverter([property: JsonConverter(typeof(JsonStringEnumConverter))] DayOfWeek Day);
+
+    private sealed record Reordered([property: JsonPropertyOrder(1)] int X, int Y);
+
+    private sealed record WithSetter(int Id)
+    {
+        public int Count { get; init; }
+    }
+
+    private sealed record WithCallback(int Id) : IJsonOnDeserialized
+    {
+        public void OnDeserialized() => ArgumentOutOfRangeException.ThrowIfNegative(Id);
+    }
+}
