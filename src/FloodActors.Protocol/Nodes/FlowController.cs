@@ -63,7 +63,7 @@ internal sealed class FlowController
     private bool _isPacingForReader;
     private bool _mayAnyBlock;
     private long _tokens; // in bytes; negative during a pause
-    private long _refilledAt;
+    private long _refilledAt = int.MinValue; // the bucket starts full
     private long _pacedUntil;
     private long _linkBoundUntil;
 
@@ -71,7 +71,6 @@ internal sealed class FlowController
     {
         (_node, _state) = (node, node.State);
         Requests = new PauseRequests(_state);
-        _tokens = BucketBytes;
         _state.Deadlines.TickWhile(() => _isAnyBehind || !Requests.IsIdle);
     }
 
@@ -84,18 +83,19 @@ internal sealed class FlowController
 
     private long Now => _node.At.Now;
 
-    /// <summary>The size of the token bucket. It lets a steady publisher ride out a brief backlog.</summary>
-    private long BucketBytes => Math.Max(MaxLag / 16, 20 * BytesPerMs);
-
     /// <summary>Counts local appends, and pauses their callers if they exceed the floor while a reader lags.</summary>
     public void OnAppended(int count, long bytes)
     {
         if (count == 0 || !Requests.MustPace) return;
-        _tokens = Math.Min(BucketBytes, _tokens + ((Now - _refilledAt) * BytesPerMs));
+        var cost = Math.Max(bytes, count * MinMessageBytes);
+        // A full bucket pays for a sixteenth of max-lag in messages of this size. A steady publisher thus rides out a
+        // brief backlog, such as that of a subscriber whose node has just caught up.
+        var bucket = Math.Max(MaxLag / 16 * (cost / bytes), 20 * BytesPerMs);
+        _tokens = Math.Min(bucket, _tokens + ((Now - _refilledAt) * BytesPerMs));
         _refilledAt = Now;
         // A caller can miss the start of a pause, and then pays for two large messages at once.
         var maxDebt = (MaxPauseMs * BytesPerMs) + (2 * bytes / count);
-        _tokens = Math.Max(-maxDebt, _tokens - Math.Max(bytes, count * MinMessageBytes));
+        _tokens = Math.Max(-maxDebt, _tokens - cost);
         Pause(PublisherKind.Paced, ref _pacedUntil, Now - (_tokens / BytesPerMs));
     }
 

@@ -92,6 +92,18 @@ public sealed class FlowControllerTests
     }
 
     [Fact]
+    public void Publisher_at_twice_the_floor_is_not_paused_by_a_request_that_lasts_a_third_of_a_second()
+    {
+        _node.Link("peer", 2).Receive(PauseRequest(1));
+        for (var ms = 0; ms < 333; ms++)
+        {
+            for (var i = 0; i < 20; i++) _node.Append($"{_count++}".PadRight(186));
+            Assert.False(IsPaced);
+            Advance(1);
+        }
+    }
+
+    [Fact]
     public void Adapters_wait_for_a_trickling_link_only_until_the_timeout()
     {
         var peer = _node.Link("peer", 2);
