@@ -36,6 +36,17 @@ public sealed class ActorMailboxTests() : LongTimeoutTestKit(Mailboxes)
         Assert.Equal(51, Handled + Skipped);
     }
 
+    [Theory]
+    [InlineData("pool"), InlineData("backoff"), InlineData("pool of backoffs")]
+    public async Task Overflow_behind_a_forwarding_parent_is_reported(string parent)
+    {
+        var topic = Flood.Get(Sys).Topic<string>("news");
+
+        await OverflowAsync(topic, actor => topic.SubscribeAsync(actor, replay: true), parent);
+
+        Assert.InRange(Skipped, 1, 45);
+    }
+
     [Fact]
     public async Task Durable_subscription_dead_letters_the_messages_that_overflow_the_mailbox()
     {
@@ -59,10 +70,7 @@ public sealed class ActorMailboxTests() : LongTimeoutTestKit(Mailboxes)
     public async Task Max_lag_bounds_the_backlog_behind_a_forwarding_parent(string kind)
     {
         var topic = StartSmall(LagPolicy.Skip).Topic<string>("news");
-        var backoff = BackoffSupervisor.Props(
-            Backoff.OnFailure(Gated(), "child", TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), 0, -1));
-        var props = kind == "pool" ? Gated() : backoff;
-        var actor = Sys.ActorOf(kind == "backoff" ? props : props.WithRouter(new RoundRobinPool(2)));
+        var actor = Sys.ActorOf(Behind(kind, Gated()));
         await topic.SubscribeAsync(actor);
 
         for (var i = 0; i < 500; i++)
@@ -131,6 +139,15 @@ public sealed class ActorMailboxTests() : LongTimeoutTestKit(Mailboxes)
             }
         });
 
+    private static Props Behind(string? parent, Props child) => parent switch
+    {
+        null => child,
+        "pool" => child.WithRouter(new RoundRobinPool(2)),
+        "backoff" => BackoffSupervisor.Props(
+            Backoff.OnFailure(child, "child", TimeSpan.FromSeconds(1), TimeSpan.FromSeconds(1), 0, -1)),
+        _ => Behind("pool", Behind("backoff", child)),
+    };
+
     private Flood StartSmall(LagPolicy onLag) => Flood.Start(Sys, configure: settings => settings with
     {
         Capacity = 10, MaxMessageSize = 8192, MaxLag = 65_536, ListenerBatch = 8, OnLag = onLag,
@@ -143,13 +160,13 @@ public sealed class ActorMailboxTests() : LongTimeoutTestKit(Mailboxes)
     }
 
     /// <summary>Replays 50 messages into a blocked actor, and waits until each is handled or reported.</summary>
-    private async Task OverflowAsync(FloodTopic<string> topic, Func<IActorRef, Task> subscribe)
+    private async Task OverflowAsync(FloodTopic<string> topic, Func<IActorRef, Task> subscribe, string? parent = null)
     {
-        var (actor, deadLetters) = (Sys.ActorOf(Gated().WithMailbox("bounded")), CreateTestProbe());
+        var (actor, deadLetters) = (Sys.ActorOf(Behind(parent, Gated().WithMailbox("bounded"))), CreateTestProbe());
         Sys.EventStream.Subscribe(deadLetters, typeof(Akka.Event.DeadLetter));
         for (var i = 0; i < 50; i++) await topic.PublishAsync($"{i}");
         await subscribe(actor);
-        await deadLetters.FishForMessageAsync<Akka.Event.DeadLetter>(letter => letter.Recipient.Equals(actor));
+        await deadLetters.FishForMessageAsync<Akka.Event.DeadLetter>(letter => letter.Message is TopicMessage<string>);
         _gate.SetResult();
         await AwaitConditionAsync(() => Task.FromResult(Handled + Skipped == 50));
     }

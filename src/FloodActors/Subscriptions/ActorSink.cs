@@ -21,6 +21,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     private readonly IActorRef _actor = Flood.RequireLocal(subscriber);
     private Func<FloodMessage, object>? _decode = decode;
     private SubscriberMailbox _mailbox = null!;
+    private ChildOverflowDetector? _childOverflows;
     private int _refused; // the messages and events of this batch that did not fit in the mailbox
     private long _unreported; // the sum of this batch's loss notices that did not fit in the mailbox
 
@@ -41,6 +42,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         AppendCallerClassifier.Begin(_actor);
         SubscriberMailbox.ListenForOverflows(((ActorRefWithCell)node).Underlying.System);
         _mailbox = new SubscriberMailbox(_actor, node);
+        if (SubscriberMailbox.ForwardsToChildren(_actor)) _childOverflows = new((ActorRefWithCell)_actor);
         if (_mailbox.HidesBacklog)
             log.Warning(
                 "The subscriber {Actor} forwards messages to mailboxes that flood.max-lag cannot bound. If their "
@@ -56,19 +58,20 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         _decode = ((ActorSink)owner)._decode;
     }
 
-    public override void OnEnded() => AppendCallerClassifier.End(_actor);
-
-    public override void OnMessage(FloodMessage message, bool isDrop)
+    public override void OnEnded()
     {
-        if (!TrySend(_decode?.Invoke(message) ?? EventOf(message, isDrop), NodeActor))
-            DeadLetterIfDurable(message, "The actor's mailbox was full.");
+        AppendCallerClassifier.End(_actor);
+        _childOverflows?.Dispose();
     }
+
+    public override void OnMessage(FloodMessage message, bool isDrop) =>
+        Send(_decode?.Invoke(message) ?? EventOf(message, isDrop), NodeActor, message);
 
     public override void OnEvent(FloodEvent @event)
     {
         if (@event is MessageUndecodable(var message, var reason)) DeadLetterIfDurable(message, reason);
-        if (Filter is null) TrySend(@event, NodeActor);
-        else Filter.OnEvent(@event, notice => TrySend(notice, ActorRefs.NoSender));
+        if (Filter is null) Send(@event, NodeActor);
+        else Filter.OnEvent(@event, notice => Send(notice, ActorRefs.NoSender));
     }
 
     public override bool EndBatch()
@@ -77,13 +80,18 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         return false;
     }
 
-    private bool TrySend(object message, IActorRef? sender)
+    private void Send(object item, IActorRef? sender, FloodMessage? source = null)
     {
-        if (_mailbox.TryTell(message, sender)) return true;
-        if (message is SubscriberLagged lagged) _unreported += lagged.Skipped;
-        else if (message is MessagesMissed missed) _unreported += missed.Count;
+        _childOverflows?.Track(item, source);
+        if (!_mailbox.TryTell(item, sender) && _childOverflows is null) OnRefused(item, source);
+    }
+
+    private void OnRefused(object item, FloodMessage? source)
+    {
+        if (item is SubscriberLagged lagged) _unreported += lagged.Skipped;
+        else if (item is MessagesMissed missed) _unreported += missed.Count;
         else _refused++;
-        return false;
+        if (source is not null) DeadLetterIfDurable(source, "The actor's mailbox was full.");
     }
 
     /// <summary>Makes a durable subscription deliver the message again when it next starts.</summary>
@@ -97,6 +105,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     private async Task AckWhenProcessedAsync()
     {
         if (!await _mailbox.WhenProcessedAsync(MaxBatchSize).ConfigureAwait(false)) return;
+        foreach (var (item, source) in _childOverflows?.EndBatch() ?? []) OnRefused(item, source);
         foreach (var notice in Batch.Notices.Take(DeliveredCount))
         {
             if (notice.Message is not { } handled) continue;
