@@ -30,6 +30,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
     private const int PageBits = 12;
     private const int PageSize = 1 << PageBits;
     private const int Pinned = -1;
+    private const int Free = -1;
     private const int FirstCapacity = 4;
     private const int SmallCapacity = 64;
     private const int PrefetchBatch = 12;
@@ -76,6 +77,9 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
     public void Advance(long now) => _tick = Math.Max(_tick, now >> TickBits);
 
     public bool IsPinned(int slot) => At(slot).Next == Pinned;
+
+    /// <summary>True if the slot holds an entry that is not pinned.</summary>
+    public bool IsAgeing(int slot) => At(slot) is { Next: not Pinned, Previous: not Free };
 
     /// <summary>True if the entry is unpinned and older than the maximum age. Ticks wrap after 139 years.</summary>
     public bool IsExpired(int slot)
@@ -158,7 +162,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         _index.Remove(entry.Hash, slot);
         // Append the slot to the end of the free list. Reusing slots in FIFO order keeps entries of similar age
         // adjacent in the array, which PrefetchAfter relies on.
-        entry.Next = None;
+        (entry.Next, entry.Previous) = (None, Free);
         if (_firstFree == None) _firstFree = slot;
         else At(_lastFree).Next = slot;
         _lastFree = slot;
@@ -246,7 +250,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         [FieldOffset(0)] public MessageId Key;
         [FieldOffset(16)] public long Position; // only while pinned
         [FieldOffset(16)] public uint Tick; // only while ageing
-        [FieldOffset(20)] public int Previous; // only while ageing
+        [FieldOffset(20)] public int Previous; // only while ageing; Free in a free slot
         [FieldOffset(24)] public int Next; // in a free slot: the next free slot
         [FieldOffset(28)] public uint Hash;
     }

@@ -49,9 +49,7 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
     {
         Ids.PrefetchAfter(id.Slot);
         // If the id has already been evicted, its slot is free or holds another id.
-        var key = Ids.KeyOf(id.Slot);
-        if ((uint)key.Low != id.LowBits || Ids.Find(key) != id.Slot) return;
-        if (Ids.IsPinned(id.Slot) || id.AppendedTicks > nowTicks) return;
+        if (!Ids.IsAgeing(id.Slot) || (uint)Ids.KeyOf(id.Slot).Low != id.LowBits || id.AppendedTicks > nowTicks) return;
         _releasedUpToTicks = Math.Max(_releasedUpToTicks, id.AppendedTicks);
         Ids.Remove(id.Slot);
     }

@@ -1,4 +1,4 @@
-using System.Runtime.InteropServices;
+using System.Runtime.CompilerServices;
 
 namespace FloodActors.Deduplication;
 
@@ -8,7 +8,7 @@ namespace FloodActors.Deduplication;
 /// </summary>
 /// <remarks>
 /// The set never contains a nonce that was not added: at a limit, it declines the nonce instead of closing a gap. It
-/// forgets by discarding the older of two generations, each of which takes less than 1 MiB.
+/// forgets by discarding the older of two generations, each of which takes about 1 MiB at most.
 /// </remarks>
 internal sealed class NonceIntervals(long minCount, ulong salt)
 {
@@ -19,28 +19,42 @@ internal sealed class NonceIntervals(long minCount, ulong salt)
     internal const int MaxIntervalsPerOrigin = 1024;
 
     // Peers choose the origins, so the keys use the salted hash of message ids.
-    private Dictionary<MessageId, IntervalSet> _current = new(new SaltedMessageIdHasher.SaltedMessageIdComparer(salt));
-    private Dictionary<MessageId, IntervalSet> _previous = [];
+    private Dictionary<MessageId, StrongBox<IntervalSet>> _current =
+        new(new SaltedMessageIdHasher.SaltedMessageIdComparer(salt));
+    private Dictionary<MessageId, StrongBox<IntervalSet>> _previous = [];
+    private (ulong Origin, StrongBox<IntervalSet>? Set) _latest; // consecutive messages usually share their origin
     private long _nonceCount; // of the current generation, including declined nonces
     private int _intervalCount;
 
     public bool Contains(ulong origin, ulong nonce) =>
-        (_current.TryGetValue(KeyOf(origin), out var set) && set.Contains(nonce))
-        || (_previous.TryGetValue(KeyOf(origin), out set) && set.Contains(nonce));
+        (_current.TryGetValue(KeyOf(origin), out var set) && set.Value.Contains(nonce))
+        || (_previous.TryGetValue(KeyOf(origin), out set) && set.Value.Contains(nonce));
 
     /// <summary>Adds a nonce. Returns false if there is no room for it.</summary>
     public bool TryAdd(ulong origin, ulong nonce)
     {
-        if (++_nonceCount > minCount)
-            (_previous, _current, _nonceCount, _intervalCount) = (_current, new(_current.Comparer), 1, 0);
+        if (++_nonceCount > minCount) BeginGeneration();
         if (_intervalCount >= MaxIntervals) return false;
-        ref var set = ref CollectionsMarshal.GetValueRefOrAddDefault(_current, KeyOf(origin), out var exists);
-        var before = exists ? set.Count : 0;
+        if (_latest.Set is null || _latest.Origin != origin)
+            _latest = (origin, _current.GetValueOrDefault(KeyOf(origin)));
+        if (_latest.Set is null)
+        {
+            _current.Add(KeyOf(origin), new StrongBox<IntervalSet>(new IntervalSet(nonce)));
+            _intervalCount++;
+            return true;
+        }
+        ref var set = ref _latest.Set.Value;
+        var before = set.Count;
         if (before >= MaxIntervalsPerOrigin) return false;
-        if (!exists) set = new IntervalSet(nonce);
-        else if (!set.Contains(nonce)) set.Add(nonce, MaxIntervalsPerOrigin);
+        if (!set.Contains(nonce)) set.Add(nonce, MaxIntervalsPerOrigin);
         _intervalCount += set.Count - before;
         return true;
+    }
+
+    private void BeginGeneration()
+    {
+        (_previous, _current) = (_current, new(_current.Comparer));
+        (_latest, _nonceCount, _intervalCount) = (default, 1, 0);
     }
 
     private static MessageId KeyOf(ulong origin) => new(origin, 0);

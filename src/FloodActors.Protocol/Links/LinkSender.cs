@@ -107,7 +107,7 @@ internal sealed class LinkSender
         var (bytes, now) = (0, _link.Now);
         for (var i = 0; i < records.Length; i++)
         {
-            if (!_link.Capabilities.Supports(records[i].Type))
+            if (records[i].Type != RecordType.Message && !_link.Capabilities.Supports(records[i].Type))
                 throw new InvalidOperationException($"The peer cannot read a record of type {records[i].Type}.");
             bytes += records[i].Size;
             _pending.Enqueue(new QueuedOutboundRecord(records[i], i == records.Length - 1 ? upTo : 0, now));
@@ -337,7 +337,8 @@ internal sealed class LinkSender
         /// <summary>
         /// Adds the time in the queue to a log message's age, less 1 ms of clock resolution to keep it a lower bound.
         /// </summary>
-        public LinkRecord AgedTo(long now) => now - QueuedAt <= 1 || Record.Message is not { HasKey: false }
-            ? Record : Record with { AgeMs = (int)Math.Min(Record.AgeMs + now - QueuedAt - 1, int.MaxValue) };
+        public LinkRecord AgedTo(long now) =>
+            now - QueuedAt <= 1 || Record.Message is null or { Number: 0, HasKey: true }
+                ? Record : Record with { AgeMs = (int)Math.Min(Record.AgeMs + now - QueuedAt - 1, int.MaxValue) };
     }
 }

@@ -101,8 +101,15 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         topicBuffers?.All ?? Enumerable.Range(0, Count).Select(i => this[DataStart + i]);
 
     /// <summary>Returns the message at a position, or null if it is not in memory.</summary>
-    public FloodMessage? Find(long position) => Holds(position) ? this[position]
-        : topicBuffers?.NextFrom(position) is { } older && older.Position == position ? older : null;
+    public FloodMessage? Find(long position) => FirstBetween(position, position + 1);
+
+    /// <summary>
+    /// Reads the messages of a half-open range that are in memory, whether as objects, packed or in a topic buffer.
+    /// </summary>
+    public IEnumerable<FloodMessage> Read(long from, long before)
+    {
+        for (; FirstBetween(from, before) is { } message; from = message.Position + 1) yield return message;
+    }
 
     /// <summary>
     /// Returns the total size in bytes, including per-message overhead, of the messages from position
@@ -193,6 +200,16 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         }
     }
 
+    /// <inheritdoc cref="PackedMessageQueue.SpareBytes"/>
+    public long SpareBytes => _packed.SpareBytes;
+
+    /// <summary>
+    /// Keeps only the spare memory that a catch-up window of this size is likely to need again: its unused part after a
+    /// suspension, and at least an eighth, by which the packed part shrinks while a reader lags.
+    /// </summary>
+    public void TrimSpares(long windowBytes) =>
+        _packed.TrimSpares(Math.Max(windowBytes / 8, windowBytes - RetainedBytes));
+
     /// <summary>Removes the oldest message. Its metadata stays until <see cref="RemoveMetadataBefore"/>.</summary>
     public void RemoveFirst()
     {
@@ -259,6 +276,14 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
             if (note.FirstSender == slot) note.FirstSender = LogEntryMetadata.RemovedPeer;
             if (note.OrderedBy == slot) note.OrderedBy = LogEntryMetadata.RemovedPeer;
         }
+    }
+
+    private FloodMessage? FirstBetween(long from, long before)
+    {
+        if (from < First && topicBuffers?.NextFrom(from) is { } older && older.Position < Math.Min(before, First))
+            return older;
+        from = Math.Max(from, First);
+        return from < Math.Min(before, Next) ? this[from] : null;
     }
 
     private FloodMessage Unpack(long position)

@@ -22,13 +22,16 @@ internal sealed class PackedMessageQueue
     private long _usedBytes;
     private byte[]? _lastHeader;
 
+    /// <summary>The size of the empty chunks that are kept for reuse.</summary>
+    public long SpareBytes { get; private set; }
+
     /// <summary>Adds a copy of a message, without its id and position.</summary>
     public Location Enqueue(FloodMessage message)
     {
         var payload = message.Encoded.Span;
         var header = message.Header.AsSpan();
         // Padding is a large part of a small message, so keep only the number that it encodes.
-        var nonce = PayloadPadding.NumberOf(header, payload);
+        var nonce = header.IsEmpty ? null : PayloadPadding.NumberOf(payload);
         if (nonce is not null) payload = payload[..^PayloadPadding.Count];
         var length = Unsafe.SizeOf<Fields>() + header.Length + payload.Length;
         if (_chunks.Count == 0 || _chunks[^1].Used + length > _chunks[^1].Bytes.Length) AddChunk(length);
@@ -82,9 +85,13 @@ internal sealed class PackedMessageQueue
         _usedBytes -= chunk.Used;
         chunk.Used = 0;
         chunk.Sources.Clear();
-        // Keep one spare for every 32 chunks in use, rounded up, so that an empty queue holds no memory.
         _spares.Push(chunk);
-        while (_spares.Count > (_chunks.Count + 31) / 32) _spares.Pop();
+        SpareBytes += chunk.Bytes.Length;
+    }
+
+    public void TrimSpares(long maxBytes)
+    {
+        while (SpareBytes > Math.Max(0, maxBytes)) PopSpare();
     }
 
     // Chunks grow with the queue, so that a quiet node stays small. A chunk has room for at least 12 messages of the
@@ -93,8 +100,14 @@ internal sealed class PackedMessageQueue
     private void AddChunk(int messageLength)
     {
         var size = (int)Math.Clamp(Math.Max(_usedBytes / 64, 12 * messageLength), MinChunkBytes, MaxChunkBytes);
-        _chunks.Add(_spares.TryPop(out var spare) && spare.Bytes.Length >= size
-            ? spare : new Chunk(size * 5 / 4 / messageLength * messageLength));
+        while (_spares.TryPeek(out var spare) && spare.Bytes.Length < size) PopSpare();
+        _chunks.Add(_spares.Count > 0 ? PopSpare() : new Chunk(size * 5 / 4 / messageLength * messageLength));
+    }
+
+    private Chunk PopSpare()
+    {
+        SpareBytes -= _spares.Peek().Bytes.Length;
+        return _spares.Pop();
     }
 
     /// <summary>The number of a message's chunk, and the message's offset in that chunk.</summary>

@@ -64,7 +64,7 @@ internal sealed class AppendProcessor(
         _areHeld = false;
         for (var loads = wereHeld ? 2 : 1; loads > 0 && !_areHeld && queue.Load(); loads--)
         {
-            while (queue.TryPeek(0, out var request))
+            while (queue.Available is [var request, ..])
             {
                 if (MustWait(request))
                 {
@@ -132,7 +132,7 @@ internal sealed class AppendProcessor(
     {
         var state = node.State;
         var header = StampedHeader(request.Header);
-        if (CheckAppend(request with { Header = header }) is { } rejection)
+        if (CheckAppend(request, header) is { } rejection)
         {
             Refuse(request, rejection);
             return;
@@ -145,14 +145,10 @@ internal sealed class AppendProcessor(
         state.Trim();
     }
 
-    private FloodRejection? CheckAppend(in AppendRequest request) =>
-        node.AppendRejection ?? (NeedsNoCheck(request) ? null : node.State.Validation.CheckAppend(request));
-
-    /// <summary>
-    /// True if the append can skip validation, because no validator, limit or durability requirement applies to it.
-    /// </summary>
-    private bool NeedsNoCheck(in AppendRequest request) =>
-        request.Until is null && !node.State.Validation.Applies(request.Header);
+    /// <summary>Validates an append, unless no validator, limit or durability requirement applies to it.</summary>
+    private FloodRejection? CheckAppend(in AppendRequest request, byte[]? header) =>
+        node.AppendRejection ?? (request.Until is null && !node.State.Validation.Applies(header)
+            ? null : node.State.Validation.CheckAppend(request with { Header = header }));
 
     /// <summary>
     /// Returns a copy of the header with the append time. Consecutive appends with the same header and time share it.
@@ -175,9 +171,9 @@ internal sealed class AppendProcessor(
 
     private void PrefetchNext()
     {
-        for (var i = 0; i < CausalOrderer.PrefetchCount
-            && queue.TryPeek(CausalOrderer.PrefetchCount + i, out var later); i++)
-            node.State.Prefetch(later.ContentId);
+        var requests = queue.Available;
+        for (var i = CausalOrderer.PrefetchCount; i < Math.Min(2 * CausalOrderer.PrefetchCount, requests.Length); i++)
+            node.State.Prefetch(requests[i].ContentId);
     }
 
     /// <summary>
@@ -188,12 +184,12 @@ internal sealed class AppendProcessor(
         var values = queue.Values!;
         while (values.Load())
         {
-            while (values.TryPeek(0, out var request))
+            while (values.Available is [var request, ..])
             {
                 var id = default(MessageId);
                 if (node.Settings.Validator is not null || node.At.Now < _startupEndsAt)
                     MessageHeader.Stamp(request.Header!, node.At.WallTicks);
-                var refusal = CheckAppend(request) ?? node.State.SetKey(request, node.At, out id);
+                var refusal = CheckAppend(request, request.Header) ?? node.State.SetKey(request, node.At, out id);
                 values.Advance();
                 if (refusal is not null) Refuse(request, refusal);
                 else Complete(request, new Appended(id, true));

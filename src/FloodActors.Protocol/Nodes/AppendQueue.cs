@@ -163,13 +163,8 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
         }
     }
 
-    /// <summary>Gets the request <paramref name="ahead"/> positions after the next one, if it is available.</summary>
-    public bool TryPeek(int ahead, out AppendRequest request)
-    {
-        var index = _next + ahead;
-        request = index < _current.Count ? _current[index] : default;
-        return index < _current.Count;
-    }
+    /// <summary>The available requests, beginning with the next. <see cref="Advance"/> overwrites that one.</summary>
+    public ReadOnlySpan<AppendRequest> Available => CollectionsMarshal.AsSpan(_current)[_next..];
 
     /// <summary>
     /// Marks the next request as processed. It counts towards the limits until <see cref="Release"/> or
@@ -234,7 +229,7 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
         Close(why);
         while (Load())
         {
-            while (TryPeek(0, out var request))
+            while (Available is [var request, ..])
             {
                 Advance();
                 if (request is { Completion: null, Marker: null }) unawaited++;
@@ -255,7 +250,7 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
 
     private void SkipProcessed()
     {
-        while (_next < _current.Count && _current[_next].IsProcessed) _next++;
+        while (!Available.IsEmpty && Available[0].IsProcessed) _next++;
     }
 
     private void ReleaseCapacity()

@@ -13,7 +13,7 @@ namespace FloodActors.Retention;
 /// published after some time has also arrived after it.
 /// <para>
 /// If the node's store keeps every message for long enough, peers read the window from there, and only its metadata
-/// stays in memory. Messages that are kept in memory for minutes reach generation 2, and lengthen GC pauses.
+/// stays in memory.
 /// </para>
 /// </remarks>
 internal sealed class CatchUpWindow(
@@ -129,8 +129,8 @@ internal sealed class CatchUpWindow(
     }
 
     /// <summary>
-    /// True if the window would cover only a few seconds. Keeping it would then achieve little, but every message would
-    /// survive into the garbage collector's oldest generation, which lowers throughput.
+    /// True if the window would cover only a few seconds. Keeping it would then achieve little, but copying every
+    /// message through memory that is not in the processor's cache lowers throughput.
     /// </summary>
     /// <remarks>
     /// The traffic must first have replaced the whole window twice, which neither a burst that fits in the window nor a

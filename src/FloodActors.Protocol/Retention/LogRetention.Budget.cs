@@ -40,7 +40,8 @@ internal sealed partial class LogRetention
         var waitingBytes = log.BytesBetween(Math.Min(Window.FirstWaiting, subscribers.ReservedFrom), log.DataStart);
         var lagBytes = isLagFixed ? log.RetainedBytes : Math.Max(LagBytes, waitingBytes);
         var allowed = _budget.Report(this, new MemoryUsage(
-            seen.AllocatedBytes + log.DataBytes + lagBytes + subscribers.OverflowBytes, log.RetainedBytes - lagBytes));
+            seen.AllocatedBytes + log.DataBytes + lagBytes + subscribers.OverflowBytes,
+            Math.Max(log.RetainedBytes - lagBytes, log.SpareBytes)));
 
         var available = allowed.NeededBytes - seen.AllocatedBytes;
         if (available < 0 && settings.SeenMaxCount == Defaults.SeenMaxCount && seen.StopGrowing() is { } count)

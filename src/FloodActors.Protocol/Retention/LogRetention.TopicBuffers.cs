@@ -43,18 +43,6 @@ internal sealed partial class LogRetention
     }
 
     /// <summary>
-    /// Counts the messages, from a position on, that must still be sent to the peer and exist only in topic buffers.
-    /// </summary>
-    private long CountBuffered(Peer peer, long from)
-    {
-        var count = 0L;
-        for (var next = log.TopicBuffers!.NextFrom(from); next?.Position < log.First;
-            next = log.TopicBuffers.NextFrom(next.Position + 1))
-            if (peer.AcceptsKind(next) && rule.ShouldSend(next, peer, peerHasIt: false)) count++;
-        return count;
-    }
-
-    /// <summary>
     /// Counts the evicted messages as missed by lagging readers, unless a store can still supply them.
     /// </summary>
     private void RecordEvictions(TopicBuffers buffers)
@@ -75,8 +63,7 @@ internal sealed partial class LogRetention
         foreach (var message in _evicted)
         {
             var position = message.Position;
-            if (position < cursor.Acked || !peer.AcceptsKind(message)
-                || !rule.ShouldSend(message, peer, log.Holds(position) && log.IsKnown(position, peer.Slot))) continue;
+            if (position < cursor.Acked || !IsOwed(message, peer)) continue;
             if (position >= cursor.Sent) peer.Gaps.OnSkipped();
             // Do not count a message from before the peer joined as lost if its topic's own limit evicted it.
             if (position < peer.JoinPosition && buffers.HasOwnBuffer(message)) continue;

@@ -46,6 +46,7 @@ internal sealed partial class LogRetention(
         if (log.First < end) EvictBefore(end);
         log.RemoveMetadataBefore(Window.First);
         if (log.DataStart >= Math.Max(_lastPackedAt, end) + PackInterval) PackWindow();
+        log.TrimSpares(Math.Min(call.MaxLag, _windowBytes));
     }
 
     /// <summary>Packs the messages beyond <c>capacity</c> that every active reader has passed.</summary>
@@ -221,16 +222,15 @@ internal sealed partial class LogRetention(
     {
         // Count every message of the range that is only in the store, because the store does not record which peers
         // already have a message.
-        var count = storedLog.CountBetween(from, to);
-        if (log.TopicBuffers is not null && from < log.First && !storedLog.HasStore) count += CountBuffered(peer, from);
-        for (var position = Math.Max(from, log.First); position < to; position++)
-            // Do not count an oversized message that the sender has already passed, because it was reported as
-            // unsendable then.
-            if ((position < peer.Cursor.Scanned ? peer.Accepts(log[position]) : peer.AcceptsKind(log[position]))
-                && rule.ShouldSend(log[position], peer, log.IsKnown(position, peer.Slot)))
-                count++;
-        return count;
+        var stored = storedLog.CountBetween(from, to);
+        // An oversized message that the sender has already passed was reported as unsendable then.
+        return stored + log.Read(from + stored, to).Count(
+            message => IsOwed(message, peer) && (message.Position >= peer.Cursor.Scanned || peer.Accepts(message)));
     }
+
+    /// <summary>True if the peer takes this kind of message, and is not known to have this one.</summary>
+    private bool IsOwed(FloodMessage message, Peer peer) => peer.AcceptsKind(message)
+        && rule.ShouldSend(message, peer, log.Holds(message.Position) && log.IsKnown(message.Position, peer.Slot));
 
     /// <summary>Counts messages that a peer will not receive.</summary>
     /// <param name="peer">The peer.</param>

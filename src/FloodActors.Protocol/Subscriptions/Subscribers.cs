@@ -167,6 +167,7 @@ internal sealed partial class Subscribers
     public void OnMessage(FloodMessage message)
     {
         Observer?.Invoke(message);
+        if (message.Header is null) return;
         foreach (var topic in TopicsOf(message))
         {
             foreach (var subscriber in topic.Subscribers)

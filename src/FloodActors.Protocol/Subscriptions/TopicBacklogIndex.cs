@@ -14,10 +14,13 @@ internal sealed class TopicBacklogIndex
 
     private const int TrimThreshold = 16;
 
-    // In each sample, Count is the number of the topic's messages up to and including the log position Position.
+    // The first messages need no samples while their positions are consecutive, as they are in a burst on one topic.
+    private (long From, long Before) _run;
+
+    // In each sample, Count is the number of the topic's messages after the run, up to and including Position.
     private List<(long Position, long Count)> _samples = [];
     private long _count;
-    private long _step = 1; // messages per sample
+    private long _step = 1; // messages per sample; a power of two
 
     /// <summary>The first position that the index covers.</summary>
     public long From { get; private set; }
@@ -25,14 +28,20 @@ internal sealed class TopicBacklogIndex
     /// <summary>Clears the index and starts it at a position.</summary>
     public void Begin(long from)
     {
-        (From, _count, _step) = (from, 0, 1);
+        (From, _run, _count, _step) = (from, default, 0, 1);
         if (_samples.Capacity > TrimThreshold) _samples = [];
         _samples.Clear();
     }
 
     public void Add(long position)
     {
-        if (++_count % _step != 0) return;
+        if (_run.Before == 0) _run = (position, position);
+        if (position == _run.Before)
+        {
+            _run.Before++;
+            return;
+        }
+        if ((++_count & (_step - 1)) != 0) return;
         if (_samples.Count == MaxSamples) (_samples, _step) = ([.. _samples.Where((_, i) => i % 2 == 1)], 2 * _step);
         _samples.Add((position, _count));
     }
@@ -42,6 +51,7 @@ internal sealed class TopicBacklogIndex
     /// positions only while it has a sample for every message.
     /// </summary>
     public long NextCandidate(long position) => _step > 1 || position < From ? position
+        : position < _run.Before ? Math.Max(position, _run.From)
         : IndexOf(position) is var next && next < _samples.Count ? _samples[next].Position : long.MaxValue;
 
     /// <summary>Counts the messages in a half-open range of positions.</summary>
@@ -49,7 +59,9 @@ internal sealed class TopicBacklogIndex
     {
         var (first, end) = (IndexOf(from), IndexOf(before));
         var earlier = first > 0 ? _samples[first - 1].Count : 0;
-        return (end < _samples.Count ? _samples[end].Count - 1 : _count) - earlier;
+        var inRun = Math.Max(0, Math.Min(before, _run.Before) - Math.Max(from, _run.From));
+        if (before <= _run.Before) return inRun;
+        return inRun + (end < _samples.Count ? _samples[end].Count - 1 : _count) - earlier;
     }
 
     /// <summary>The index of the first sample at or after a position.</summary>

@@ -95,7 +95,8 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
     /// <summary>Removes the callbacks that the handler left on its token, or replaces a token that has fired.</summary>
     private void ResetToken()
     {
-        if (Interlocked.Exchange(ref _deadline, Idle) != Expired && _cancellation.TryReset()) return;
+        var hasExpired = Timeout is not null && Interlocked.Exchange(ref _deadline, Idle) == Expired;
+        if (!hasExpired && _cancellation.TryReset()) return;
         lock (_gate)
             if (!_isAborted) _cancellation = new CancellationTokenSource();
     }

@@ -10,6 +10,23 @@ public sealed class PackedMessageTests
     private static readonly FieldInfo[] Fields =
         typeof(FloodMessage).GetFields(BindingFlags.Instance | BindingFlags.NonPublic);
 
+    [Fact]
+    public void Emptied_window_keeps_its_memory_for_reuse_within_its_limit()
+    {
+        var (random, log) = (new Random(1), new FloodLog());
+        while (log.Next < 1000) log.Append(RandomMessage(random, log.Next), default);
+        log.PackBefore(log.Next);
+        while (log.First < log.Next) log.RemoveFirst();
+        var spareBytes = log.SpareBytes;
+
+        log.Append(RandomMessage(new Random(1), log.Next), default);
+        log.PackBefore(log.Next);
+        Assert.InRange(log.SpareBytes, 1, spareBytes - 1);
+
+        log.TrimSpares(windowBytes: 0);
+        Assert.Equal(0, log.SpareBytes);
+    }
+
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
     public void Log_returns_equal_messages_however_packing_and_removal_interleave(int seed)
     {

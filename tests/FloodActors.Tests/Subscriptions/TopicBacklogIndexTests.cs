@@ -26,6 +26,18 @@ public sealed class TopicBacklogIndexTests
         }
     }
 
+    [Fact]
+    public void Burst_on_one_topic_is_indexed_exactly()
+    {
+        var index = new TopicBacklogIndex();
+        index.Begin(5);
+        for (var position = 10; position < 100_010; position++) index.Add(position);
+        index.Add(200_000);
+
+        Assert.Equal([3, 99_994], [index.Count(5, 13), index.Count(17, 200_001)]);
+        Assert.Equal([10, 77, 200_000], new long[] { 5, 77, 100_010 }.Select(index.NextCandidate));
+    }
+
     [Theory]
     [InlineData(null), InlineData("billing")]
     public void Subscriber_overtaken_by_retention_gets_a_skipped_count_for_its_own_topic_only(string? name)

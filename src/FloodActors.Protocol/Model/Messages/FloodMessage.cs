@@ -96,8 +96,9 @@ public sealed class FloodMessage
     public bool PublishedBeforeStart => PublishedAtMs < 0;
 
     /// <summary>
-    /// True if this node had already received a later message from the same publisher. That happens only when a peer
-    /// supplies a message that another peer could not. A handler that keeps the latest value should ignore it.
+    /// True if this node had already received a later message from the same publisher. That happens when a peer
+    /// supplies a message that another peer could not, or when a subscriber resumes after it has begun to receive.
+    /// A handler that keeps the latest value should ignore the message.
     /// </summary>
     public bool IsLate
     {
@@ -239,12 +240,14 @@ public sealed class FloodMessage
     /// </summary>
     internal FloodMessage WithDecodedObject() =>
         Kind == PayloadKind.Object && _source.Decoder is IPayloadDecoder decoder
-            ? new FloodMessage(
-                Id, Encoded, _source with { Decoder = decoder.DecodeObject(Body) }, Position, ReceivedTicks)
-            {
-                Header = Header, Number = Number, PublishedAtMs = PublishedAtMs,
-            }
-            : this;
+            ? WithSource(_source with { Decoder = decoder.DecodeObject(Body) }) : this;
+
+    internal FloodMessage AsLate() => WithSource(_source with { IsLate = true });
+
+    private FloodMessage WithSource(SharedMessageMetadata source) => new(Id, Encoded, source, Position, ReceivedTicks)
+    {
+        Header = Header, Number = Number, PublishedAtMs = PublishedAtMs,
+    };
 
     /// <summary>Returns a copy of a keyed value with another author, and the id that follows from it.</summary>
     internal FloodMessage WithAuthor(Origin author, byte[]? header) =>

@@ -213,10 +213,10 @@ internal static partial class MessageHeader
     /// <summary>Returns the value of the first field with a tag; empty if there is none.</summary>
     public static ReadOnlySpan<byte> Field(ReadOnlySpan<byte> header, byte tag)
     {
-        while (header.Length >= 2 && header.Length >= 2 + header[1])
+        for (var at = 0; at + 1 < header.Length; at += 2 + header[at + 1])
         {
-            if (header[0] == tag) return header.Slice(2, header[1]);
-            header = header[(2 + header[1])..];
+            if (header[at] != tag) continue;
+            return at + 2 + header[at + 1] <= header.Length ? header.Slice(at + 2, header[at + 1]) : [];
         }
         return [];
     }

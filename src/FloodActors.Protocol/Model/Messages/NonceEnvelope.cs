@@ -44,7 +44,8 @@ internal static class NonceEnvelope
     /// <summary>Returns the nonce in a message's envelope or padding, or null if the message has neither.</summary>
     public static ulong? NonceOf(ReadOnlySpan<byte> header, PayloadKind kind, ReadOnlySpan<byte> body)
     {
-        if (kind is PayloadKind.Text or PayloadKind.Json) return PayloadPadding.NumberOf(header, body);
+        if (kind is PayloadKind.Text or PayloadKind.Json)
+            return MessageHeader.PaddingOf(header) == PayloadPadding.Count ? PayloadPadding.NumberOf(body) : null;
         return WrappedCodec(header, kind, body).IsEmpty ? null : BinaryPrimitives.ReadUInt64BigEndian(body);
     }
 

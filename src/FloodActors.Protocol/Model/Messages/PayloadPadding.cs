@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 
 namespace FloodActors;
@@ -38,18 +39,19 @@ internal static class PayloadPadding
         }
     }
 
-    /// <summary>Returns the number that <see cref="Write"/> added, or null if the payload is not padded.</summary>
-    public static ulong? NumberOf(ReadOnlySpan<byte> header, ReadOnlySpan<byte> body)
+    /// <summary>Returns the number at the end of a payload, or null if that end is not valid padding.</summary>
+    public static ulong? NumberOf(ReadOnlySpan<byte> body)
     {
-        if (body.Length < Count || MessageHeader.PaddingOf(header) != Count) return null;
+        if (body.Length < Count) return null;
         var number = 0UL;
-        for (var bit = 0; bit < Count; bit += 16)
+        var padding = MemoryMarshal.Cast<byte, Vector128<byte>>(body[^Count..]);
+        for (var i = 0; i < padding.Length; i++)
         {
-            var bytes = Vector128.Create(body[^(Count - bit)..]);
+            var bytes = padding[i];
             var isTab = Vector128.Equals(bytes, Vector128.Create((byte)'\t'));
             var isSpace = Vector128.Equals(bytes, Vector128.Create((byte)' '));
             if ((isTab | isSpace) != Vector128<byte>.AllBitsSet) return null;
-            number |= (ulong)isTab.ExtractMostSignificantBits() << bit;
+            number |= (ulong)isTab.ExtractMostSignificantBits() << (16 * i);
         }
         return number;
     }

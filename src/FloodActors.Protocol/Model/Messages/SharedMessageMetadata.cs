@@ -34,11 +34,13 @@ internal sealed record SharedMessageMetadata(
 /// </summary>
 internal sealed class SharedMessageMetadataCache(IPayloadDecoder? decoder)
 {
-    private readonly SharedMessageMetadata?[] _latest = new SharedMessageMetadata?[64];
+    private const int Size = 64;
+
+    private readonly SharedMessageMetadata?[] _latest = new SharedMessageMetadata?[Size];
 
     public SharedMessageMetadata Of(PayloadKind kind, Origin author, string? from, int hops, bool bringsOrigin)
     {
-        ref var latest = ref _latest[author.Incarnation % (ulong)_latest.Length];
+        ref var latest = ref _latest[author.Incarnation % Size];
         if (latest is { } same && same.Kind == kind && ReferenceEquals(same.Author, author)
             && ReferenceEquals(same.From, from) && same.Hops == hops && same.BringsOrigin == bringsOrigin) return same;
         return latest = new SharedMessageMetadata(kind, author, from, hops, decoder, bringsOrigin);
