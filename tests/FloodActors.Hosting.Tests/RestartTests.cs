@@ -140,6 +140,60 @@ public sealed class RestartTests : IDisposable
 
     [Theory]
     [InlineData(true), InlineData(false)]
+    public async Task Next_run_gets_the_notice_of_a_loss_that_was_found_after_the_subscriber_had_stopped(bool hasStore)
+    {
+        await AddPeerAsync(hasStore: false);
+        using (var first = Build(
+            "app", hasStore, services => Add(services.AddStep(stop: MissAsync), Kind.Class),
+            ("MaxMessageSize", "1KiB")))
+        {
+            await first.StartAsync();
+            await ReceiveAsync(FloodOf(first));
+            await first.StopAsync();
+        }
+        Assert.Empty(_recorder.Notices);
+
+        using var second = Build("app", hasStore, services => Add(services, Kind.Class));
+        await second.StartAsync();
+
+        await Eventually.Holds(() => !_recorder.Notices.IsEmpty, "the loss is reported");
+
+        async Task MissAsync(Flood flood)
+        {
+            await FloodOf(_peers[0]).Topic<string>("other").PublishAsync(new string('x', 2000));
+            await ReceiveAsync(flood);
+        }
+    }
+
+    [Fact]
+    public async Task Lambda_resumes_if_the_peer_that_remembers_its_node_links_after_it_has_subscribed()
+    {
+        await AddPeerAsync(hasStore: false);
+        using (var first = Build("app", hasStore: false, services => Add(services, Kind.Lambda)))
+        {
+            await first.StartAsync();
+            await FloodOf(first).WhenConnectedAsync(1);
+            await FloodOf(_peers[0]).WhenConnectedAsync(1);
+            await first.StopAsync();
+        }
+        using var oldPeer = _peers[0];
+        _peers.Clear();
+        _peers.Add(Build("new-peer", hasStore: false, _ => { }));
+        await _peers[0].StartAsync();
+        using var second = Build(
+            "app", hasStore: false, services => Add(services.AddStep(start: ReceiveAsync), Kind.Lambda));
+        await second.StartAsync();
+        var published = await PublishLastAsync(second);
+
+        await FloodOf(second).ConnectAsync(TestHostHelpers.AddressOf(oldPeer));
+
+        await Eventually.Holds(() => _recorder.Handled.Count >= _published, "the earlier messages are handled");
+        Assert.Equal(published, _recorder.Handled.Order());
+        Assert.Equal(Burst, _recorder.LateCount);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
     public async Task Next_run_gets_what_a_run_received_whose_start_failed(bool hasStore)
     {
         await AddPeerAsync(hasStore: false);
@@ -321,11 +375,14 @@ public sealed class RestartTests : IDisposable
 
         public ConcurrentQueue<FloodEvent> Notices { get; } = [];
 
+        public int LateCount { get; private set; }
+
         public TaskCompletionSource? Gate { get; set; }
 
         public async Task HandleAsync(MessageContext<int> context)
         {
             if (Gate is { } gate) await gate.Task.WaitAsync(context.Cancellation);
+            if (context.Message.IsLate) LateCount++;
             Handled.Enqueue(context.Value);
         }
     }

@@ -185,6 +185,7 @@ internal sealed partial class GapDetector(
     {
         var gaps = from.Gaps;
         if (record.Flags.HasFlag(ProgressRecordFlags.Resumes)) IsResumed = gaps.InboundIsResumed = true;
+        if (IsResumed) subscribers.OnRememberedByPeer();
         if (record.Flags.HasFlag(ProgressRecordFlags.Preamble))
         {
             OnPreamble(from, record);

@@ -53,6 +53,7 @@ internal sealed class GracefulLeave(
         _isDialling = true;
         _evictedBeforeLeave = node.State.Counters.RemovalsForgotten;
         node.State.Subscribers.End();
+        if (node.State.Gaps.IsPending) node.State.Subscribers.DeferLossNotice();
         foreach (var link in node.Links.All) ReportUnhandled(link);
         // Reserve part of the timeout for sending Bye.
         var (now, timeout) = (node.At.Now, node.Settings.LeaveTimeoutMs);

@@ -25,6 +25,7 @@ internal sealed partial class Subscribers
         MissedReports++;
         _missedSinceStart += sinceStart + beforeStart;
         _hasMissedLiveMessages |= sinceStart > 0;
+        DeferLossNotice();
         foreach (var subscriber in _allTopicSubscribers)
             if (subscriber.Name is not null) QueueMissed(subscriber, sinceStart + beforeStart);
         foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers))

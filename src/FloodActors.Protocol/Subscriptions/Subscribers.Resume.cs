@@ -18,10 +18,14 @@ internal sealed partial class Subscribers
     /// <summary>The pattern of all topics. Its resume point applies to every subscription.</summary>
     private const string AllTopics = ">";
 
+    /// <summary>A stored resume point with this name, which no topic has, stands for an unreported loss.</summary>
+    private const string LossMarker = "";
+
     private SubscriptionStartPoint _runStart = new(0, 0, 0);
     private Dictionary<string, ResumePoint>? _restoredPoints = []; // null if the stored record is damaged
     private HashSet<string>? _endedDuringStartup; // topics; null outside the startup
     private bool _hasRunBefore;
+    private bool _hasInheritedLoss;
     private bool _isHosted;
     private bool _isShuttingDown;
 
@@ -46,12 +50,18 @@ internal sealed partial class Subscribers
     {
         (_runStart, _hasRunBefore) = (Now, stored.Next > 0 || stored.ResumePoints is not null);
         if (stored.ResumePoints is { } bytes) _restoredPoints = ResumePoint.Decode(bytes, stored.Next);
+        _hasInheritedLoss = _restoredPoints?.Remove(LossMarker) == true;
     }
 
     /// <summary>Encodes the resume points for the last write of this run, or returns null to write none.</summary>
-    public byte[]? EncodeResumePoints() => !_isShuttingDown ? null : ResumePoint.Encode(
-        SubscribedTopics.Where(topic => topic.StoppedAt is not null).Select(topic => (NameOf(topic), topic.StoppedAt!)),
-        _log.Next);
+    public byte[]? EncodeResumePoints()
+    {
+        if (!_isShuttingDown) return null;
+        var points = SubscribedTopics.Where(topic => topic.StoppedAt is not null)
+            .Select(topic => (NameOf(topic), topic.StoppedAt!));
+        if (Unhandled?.HasLoss == true) points = points.Append((LossMarker, new ResumePoint(0, 0)));
+        return ResumePoint.Encode(points, _log.Next);
+    }
 
     public void BeginStartup()
     {
@@ -76,23 +86,54 @@ internal sealed partial class Subscribers
     /// <param name="subscriber">The subscriber, which has received nothing yet.</param>
     /// <param name="isRegistered">True if the application declared the subscriber before the node started.</param>
     /// <param name="isReplay">True if the subscriber starts with the retained history.</param>
-    /// <param name="isRemembered">True if a peer knows an earlier run of this node.</param>
-    public void Resume(Subscriber subscriber, bool isRegistered, bool isReplay, bool isRemembered)
+    public void Resume(Subscriber subscriber, bool isRegistered, bool isReplay)
     {
         if (subscriber.Topic is not { } topic) return;
         var name = NameOf(topic);
-        var continues = subscriber.Resumes && (_hasRunBefore || isRemembered) && !HasAwaitedSync
-            && _endedDuringStartup?.Contains(name) == false;
-        if (!isRegistered && !continues) return;
+        var continues = subscriber.Resumes && !HasAwaitedSync && _endedDuringStartup?.Contains(name) == false;
+        if (!isRegistered && !(continues && _hasRunBefore))
+        {
+            if (continues) subscriber.UnresumedStart = subscriber.Next;
+            return;
+        }
         var from = EarliestPoint(subscriber.Resumes ? [name, AllTopics] : null);
         if (from.Position < subscriber.DataEnd)
             (subscriber.DataEnd, subscriber.Next) = (from.Position, Math.Min(subscriber.Next, from.Position));
         Rewind(subscriber, _runStart with { Position = from.Position, KeyChange = from.KeyChange }, isReplay);
         if (subscriber.Name is not null || !_storedLog.HasStore) return;
-        if (_restoredPoints is null) Skip(subscriber, 1);
+        if (_restoredPoints is null || (_hasInheritedLoss && subscriber.Resumes)) Skip(subscriber, 1);
         // The store cannot supply or count the messages of a topic that it does not keep, so report an upper bound.
         if (topic.ExactName is null ? _keys.Topics.HasUnstoredTopics : _keys.Topics.WhyNotStored(name) is not null)
             Skip(subscriber, Math.Max(_log.First, _runStart.Position) - from.Position);
+    }
+
+    /// <summary>
+    /// Records that a peer knows an earlier run of this node. Other peers may have linked first, so subscribers that
+    /// have started in the meantime now get the messages that had arrived before them.
+    /// </summary>
+    public void OnRememberedByPeer()
+    {
+        if (_hasRunBefore) return;
+        _hasRunBefore = true;
+        foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers))
+        {
+            var messages = _log.Read(0, subscriber.UnresumedStart).ToList();
+            Wake(subscriber, _log.Next);
+            // The topics of evicted messages are unknown, so this count is an upper bound.
+            Skip(subscriber, subscriber.UnresumedStart - messages.Count);
+            foreach (var message in messages.Where(subscriber.Topic!.Has))
+            {
+                subscriber.BacklogBytes += message.AccountedSize;
+                OnEvicted(subscriber, subscriber.DeliveredMessages > 0 ? message.AsLate() : message);
+            }
+        }
+        _call.PendingWork |= PendingWork.Dispatch;
+    }
+
+    /// <summary>Leaves a loss notice to the next run, if subscribers have stopped and will continue there.</summary>
+    public void DeferLossNotice()
+    {
+        if (SubscribedTopics.Any(topic => topic.StoppedAt is not null)) (Unhandled ??= new()).AddLoss();
     }
 
     private static string NameOf(SubscribedTopic topic) => Encoding.UTF8.GetString(topic.Name);
@@ -114,7 +155,10 @@ internal sealed partial class Subscribers
         if (_endedDuringStartup is null || _restoredPoints is null) return;
         // The shutdown has cut the startup short, so pass on the points that no subscriber has used yet.
         foreach (var name in _restoredPoints.Keys.Except(_endedDuringStartup.Append(AllTopics)))
+        {
             MarkStopped(Watch(name, isPattern: true), EarliestPoint([name, AllTopics]));
+            if (_hasInheritedLoss) DeferLossNotice();
+        }
     }
 
     private void MarkStopped(Subscriber subscriber)
@@ -126,6 +170,7 @@ internal sealed partial class Subscribers
         var isBusy = PollDemand(subscriber, subscriber.Version) is null;
         var (position, keyChange) = (isBusy ? subscriber.BatchStart : null) ?? DeliveredUpTo(subscriber);
         MarkStopped(topic, new ResumePoint(Math.Max(position, subscriber.Progress.Handled), keyChange));
+        if (subscriber.Skipped + subscriber.MissedByNode > 0) DeferLossNotice();
         if (subscriber.Overflow is not { } overflow) return;
         foreach (var (message, _) in overflow.UnorderedItems) MarkUnhandled(topic, message);
     }
@@ -134,8 +179,7 @@ internal sealed partial class Subscribers
     {
         // Messages in memory are examined one by one, so a topic without a backlog gets no position.
         topic.StoppedAt = (at.Position < _log.First ? at : at with { Position = long.MaxValue }).Min(topic.StoppedAt);
-        for (var position = Math.Max(at.Position, _log.First); position < _log.Next; position++)
-            if (topic.Has(_log[position])) MarkUnhandled(topic, _log[position]);
+        foreach (var message in _log.Read(at.Position, _log.Next).Where(topic.Has)) MarkUnhandled(topic, message);
     }
 
     private void MarkUnhandled(SubscribedTopic topic, FloodMessage message)

@@ -10,10 +10,18 @@ namespace FloodActors.Subscriptions;
 /// </summary>
 internal sealed class UnhandledMessages
 {
+    /// <summary>Stands for lost messages in the record.</summary>
+    private static readonly MessageId LossMarker = new(0, 0);
+
     private readonly Dictionary<ulong, (long Number, MessageId Id)> _firstByOrigin = [];
 
     /// <summary>Increases whenever the result of <see cref="ToRecord"/> changes.</summary>
     public long Version { get; private set; }
+
+    /// <summary>True if the subscribers have also lost messages, and have stopped before their notice.</summary>
+    public bool HasLoss { get; private set; }
+
+    public void AddLoss() => (HasLoss, Version) = (true, Version + 1);
 
     public void Add(FloodMessage message)
     {
@@ -26,20 +34,21 @@ internal sealed class UnhandledMessages
 
     public LinkRecord ToRecord()
     {
-        var bytes = new byte[_firstByOrigin.Count * MessageId.Size];
-        foreach (var (i, first) in _firstByOrigin.Values.Index()) first.Id.WriteTo(bytes.AsSpan(i * MessageId.Size));
+        var ids = _firstByOrigin.Values.Select(first => first.Id).Concat(HasLoss ? [LossMarker] : []).ToList();
+        var bytes = new byte[ids.Count * MessageId.Size];
+        foreach (var (i, id) in ids.Index()) id.WriteTo(bytes.AsSpan(i * MessageId.Size));
         return new LinkRecord(RecordType.Unhandled, null, bytes);
     }
 
     /// <summary>
     /// Returns the position from which a peer's next run is owed this node's log, and how many of the peer's unhandled
-    /// messages are not found. If there are any, the position is <c>oldest</c> or earlier.
+    /// messages are lost or not found. If an id is not found, the position is <c>oldest</c> or earlier.
     /// </summary>
     public static (long Position, int NotFound) Locate(Peer peer, FloodLog log, long oldest)
     {
         var ids = peer.UnhandledIds.Chunk(MessageId.Size).Select(id => MessageId.Read(id)).ToHashSet();
-        var position = log.Next;
+        var (position, lost) = (log.Next, ids.Remove(LossMarker) ? 1 : 0);
         while (ids.Count > 0 && position > log.MetadataFirst) ids.Remove(log.MetadataOf(--position).Id);
-        return (Math.Min(ids.Count > 0 ? oldest : position, peer.Cursor.Acked), ids.Count);
+        return (Math.Min(ids.Count > 0 ? oldest : position, peer.Cursor.Acked), lost + ids.Count);
     }
 }

@@ -136,6 +136,7 @@ internal enum RecordType : byte
     /// <summary>
     /// Sent by a leaving node: for each origin, the 16-byte id of the first message that its subscribers have not
     /// handled. The receiver sends the node's next run everything from there. A later record replaces an earlier one.
+    /// An id of zero means that the next run must also get a loss notice.
     /// </summary>
     Unhandled = 62,
 }

@@ -72,8 +72,7 @@ public sealed partial class FloodActor
             state.Subscribers.Rewind(added, at == SubscriptionStartPoint.NodeStart ? _nodeStart : at, sink.Replay);
         var options = sink.Filter?.Options;
         added.Resumes = sink.Name is null && (options?.Resumes ?? sink is ActorSink);
-        state.Subscribers.Resume(
-            added, options?.IsRegistered == true, sink.Replay, state.Gaps.IsResumed);
+        state.Subscribers.Resume(added, options?.IsRegistered == true, sink.Replay);
         // A subscription with options does not wait for its replay, and keeps the marker for draining.
         if (sink is { Replay: true, Filter: null }) added.ReplayEnd = (state.Log.Next, state.Keys.Changes);
         if (sink.CommitsManually) added.ManualOffset = added.Next;
