@@ -26,7 +26,8 @@ internal sealed record Deployment(
     SlowServicePosition SlowService,
     bool Tracing,
     bool TopicRule,
-    bool MemoryLimit)
+    bool MemoryLimit,
+    bool ShortPeerGrace)
 {
     public const int InitialNodes = 3;
 
@@ -50,7 +51,7 @@ internal sealed record Deployment(
             random.Pick<HandlerKind>(), host, consumption, random.Pick<IdMode>(), stores,
             host == HostKind.Cluster ? Topology.Mesh : random.Pick<Topology>(), random.Pick<SlowServicePosition>(),
             Tracing: random.Pick(false, true), TopicRule: random.Pick(false, true),
-            MemoryLimit: random.Pick(false, false, true));
+            MemoryLimit: random.Pick(false, false, true), ShortPeerGrace: random.Pick(false, true));
     }
 
     public bool HasStore(int node) =>
@@ -61,6 +62,8 @@ internal sealed record Deployment(
 
     /// <summary>Returns true if the other nodes stay connected while any one node is down.</summary>
     public bool HasRedundantLinks() => Topology is Topology.Mesh or Topology.Seeds;
+
+    public int FirstPeerOf(int node) => DialledBy(node).Append(1).First(other => other != node);
 
     /// <summary>Returns the nodes whose addresses are in a node's configuration.</summary>
     public IEnumerable<int> DialledBy(int node) => Topology switch

@@ -15,7 +15,10 @@ internal enum EventKind
 
     Kill,
     Freeze,
+
+    /// <summary>A node's links are cut. In a chain they heal in turn, so that the node relays its catch-up.</summary>
     CutOff,
+
     ScaleOut,
 
     /// <summary>A process starts, publishes and stops at once.</summary>
@@ -51,9 +54,10 @@ internal sealed record Scenario(int Seed, Deployment Deployment, IReadOnlyList<D
         // Random gives correlated sequences for consecutive seeds.
         var random = new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed))));
         var deployment = Deployment.Draw(random);
-        var kinds = Enum.GetValues<EventKind>().Where(kind => IsPossible(kind, deployment)).ToArray();
+        var kinds = Enum.GetValues<EventKind>();
         random.Shuffle(kinds);
-        return new Scenario(seed, deployment, [.. kinds.Take(3).Select(kind => DeploymentEvent.Draw(random, kind))]);
+        var events = kinds.Select(kind => DeploymentEvent.Draw(random, kind)).Where(one => IsPossible(one, deployment));
+        return new Scenario(seed, deployment, [.. events.Take(3)]);
     }
 
     /// <summary>
@@ -83,13 +87,13 @@ internal sealed record Scenario(int Seed, Deployment Deployment, IReadOnlyList<D
 
     public override string ToString() => $"Seed {Seed}: {Deployment}\n  {string.Join("\n  ", Events)}";
 
-    private static bool IsPossible(EventKind kind, Deployment deployment) => kind switch
+    private static bool IsPossible(DeploymentEvent one, Deployment deployment) => one.Kind switch
     {
         // A process that stops at once never becomes a member.
         EventKind.ShortJob => deployment.Host != HostKind.Cluster,
         // The peer must have a store or another peer, because its messages would otherwise end with its process.
         EventKind.OverlappingRestarts =>
-            deployment.Stores == StorePlacement.AllNodes || deployment.HasRedundantLinks(),
+            deployment.HasStore(deployment.FirstPeerOf(one.Node)) || deployment.HasRedundantLinks(),
         _ => true,
     };
 }

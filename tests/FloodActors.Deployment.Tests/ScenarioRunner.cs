@@ -84,7 +84,7 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
             case EventKind.OverlappingRestarts:
                 await StopAsync(node);
                 await PassOutageAsync(one);
-                var peer = _deployment.DialledBy(node).Append(1).First(other => other != node);
+                var peer = _deployment.FirstPeerOf(node);
                 await StopAsync(peer);
                 var restarted = Start(peer);
                 await WaitAsync(() => !restarted.Run.Published.IsEmpty, $"node {peer} publishes");
@@ -106,6 +106,8 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
                 var proxies = _deployment.DialledBy(node).Append(node).Select(end => _addresses[end].Proxy).ToList();
                 proxies.ForEach(proxy => proxy.Cut());
                 await PassOutageAsync(one);
+                _addresses[node].Proxy.Heal();
+                if (_deployment.Topology == Topology.Chain) await Task.Delay(TimeSpan.FromSeconds(5));
                 proxies.ForEach(proxy => proxy.Heal());
                 break;
             case EventKind.ScaleOut:

@@ -57,6 +57,8 @@ internal static class OrderApplication
         section["NodeName"] = $"node{node}";
         if (deployment.Ids == IdMode.Sequence) section["MessageId"] = "sequence";
         if (deployment.HasStore(node)) section["Store:Path"] = Path.GetFullPath($"node{node}.db");
+        // Peers then forget a node within every outage, as they do by default after two minutes.
+        if (deployment.ShortPeerGrace) section["PeerGrace"] = "1s";
         if (deployment.TopicRule) section["Topics:0"] = $"{BurstTopic}: capacity = 10";
         if (deployment.Host != HostKind.Cluster && dialled.Count > 0)
             section[deployment.Topology == Topology.Seeds ? "Seeds" : "Peers"] = string.Join(',', dialled);
