@@ -16,16 +16,20 @@ internal sealed record PhaseResult(
 /// <summary>The results of one run of one system.</summary>
 internal sealed record RunResult(
     PhaseResult WarmUp, PhaseResult OneLoop, PhaseResult ManyLoops, PhaseResult Steady, double IdleCpuPercent,
-    double PeakMiB);
+    double PeakMiB, double SustainedMiB);
 
 /// <summary>One system's publisher, subscribers and broker. Disposing kills them.</summary>
 internal sealed class Deployment : IAsyncDisposable
 {
     public const int ManyLoops = 64;
     public const double WarmUpSeconds = 15;
+    public const int SustainedRate = 20_000;
 
     private const int SubscriberCount = 3;
     private const double PhaseSeconds = 3;
+
+    /// <summary>Enough time at the sustained rate to fill the catch-up window and the deduplication table.</summary>
+    private const double SustainedSeconds = 25;
 
     /// <summary>Missing messages count as lost when nothing has been delivered for this long.</summary>
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
@@ -48,7 +52,15 @@ internal sealed class Deployment : IAsyncDisposable
     private IEnumerable<Process> Processes =>
         Workers.Select(worker => worker.Process).Concat(_broker is null ? [] : [_broker.Process]);
 
-    public async Task<RunResult> MeasureAsync()
+    /// <summary>Returns the largest working set of a process after steady traffic. Needs a new deployment.</summary>
+    public async Task<double> MeasureSustainedMiBAsync()
+    {
+        await Task.WhenAll(Workers.Select(worker => worker.ReadReplyAsync()));
+        await RunPhaseAsync(new(WorkerCommandKind.Sustain, SustainedSeconds));
+        return Processes.Max(process => process.WorkingSet64) / (1024.0 * 1024);
+    }
+
+    public async Task<RunResult> MeasureAsync(double sustainedMiB)
     {
         await Task.WhenAll(Workers.Select(worker => worker.ReadReplyAsync()));
         var warmUp = await RunPhaseAsync(new(WorkerCommandKind.Saturate, WarmUpSeconds));
@@ -61,7 +73,8 @@ internal sealed class Deployment : IAsyncDisposable
         await RunPhaseAsync(new(WorkerCommandKind.PublishSteadily, PhaseSeconds));
         var steady = await RunPhaseAsync(new(WorkerCommandKind.PublishSteadily, PhaseSeconds));
         var peakMiB = Processes.Max(process => process.PeakWorkingSet64) / (1024.0 * 1024);
-        return new RunResult(warmUp, oneLoop, manyLoops, steady, await MeasureIdleCpuPercentAsync(), peakMiB);
+        return new RunResult(
+            warmUp, oneLoop, manyLoops, steady, await MeasureIdleCpuPercentAsync(), peakMiB, sustainedMiB);
     }
 
     public async ValueTask DisposeAsync()

@@ -15,7 +15,8 @@ internal static class ResultTable
         Add("bytes allocated/publish, one loop", run => run.OneLoop.AllocatedBytes);
         Add("p50 latency at 1,000 messages/s, us", run => Statistics.Percentile(run.Steady.LatenciesUs, 0.5));
         Add("p99 latency at 1,000 messages/s, us", run => Statistics.Percentile(run.Steady.LatenciesUs, 0.99));
-        Add("peak memory of a process, MiB", run => run.PeakMiB);
+        Add("memory at up to 20,000 messages/s, MiB", run => run.SustainedMiB);
+        Add("peak memory at saturation, MiB", run => run.PeakMiB);
         Add("idle CPU of a process, % of a core", run => run.IdleCpuPercent);
         return table;
 

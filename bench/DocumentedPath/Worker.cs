@@ -18,6 +18,9 @@ internal enum WorkerCommandKind
     /// <summary>Publishes one message with a timestamp every millisecond.</summary>
     PublishSteadily,
 
+    /// <summary>Publishes at <see cref="Deployment.SustainedRate"/>, or as fast as a slower client can.</summary>
+    Sustain,
+
     /// <summary>Reports the deliveries since the last reset.</summary>
     Count,
 
@@ -84,11 +87,13 @@ internal sealed class Worker(IOrderClient client)
             {
                 await client.PublishAsync(new Order(count, "Customer 4711", "espresso machine", 3, isSteady ? now : 0));
                 // Task.Delay is too coarse for one millisecond.
-                if (isSteady) Thread.Sleep(1);
+                if (isSteady || (command.Kind == WorkerCommandKind.Sustain && IsAhead(count, now))) Thread.Sleep(1);
             }
             return count;
         })));
         return new WorkerReply(counts.Sum(), start) { AllocatedBytes = GC.GetTotalAllocatedBytes() - allocated };
+
+        bool IsAhead(long count, long now) => count > (now - start) * Deployment.SustainedRate / Stopwatch.Frequency;
     }
 
     private void OnDelivered(Order order)
