@@ -19,9 +19,10 @@ internal sealed class NodeProcess : IAsyncDisposable
             RedirectStandardOutput = true,
             RedirectStandardError = true,
         };
-        // Many short-lived processes share few cores, so spinning and recompiling only take time from the others.
+        // Many short-lived processes share few cores, so they do not spin, recompile or remap compiled code.
         start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
-        start.Environment["DOTNET_TC_CallCountThreshold"] = "FFFF";
+        start.Environment["DOTNET_TC_CallCountingDelayMs"] = $"{600_000:X}";
+        start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
         // This is the heap limit that .NET sets in a container with 256 MiB.
         if (limitMemory) start.Environment["DOTNET_GCHeapHardLimit"] = $"{192 << 20:X}";
         _process = Process.Start(start)!;
