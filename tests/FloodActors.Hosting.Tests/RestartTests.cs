@@ -156,7 +156,7 @@ public sealed class RestartTests : IDisposable
         using var second = Build("app", hasStore, services => Add(services, Kind.Class));
         await second.StartAsync();
 
-        await Eventually.Holds(() => !_recorder.Notices.IsEmpty, "the loss is reported");
+        await Eventually.Holds(() => _recorder.Notices.OfType<MessagesMissed>().Any(), "the loss is reported");
 
         async Task MissAsync(Flood flood)
         {
@@ -180,6 +180,8 @@ public sealed class RestartTests : IDisposable
         _peers.Clear();
         _peers.Add(Build("new-peer", hasStore: false, _ => { }));
         await _peers[0].StartAsync();
+        await using var map = await FloodOf(_peers[0]).MapAsync<int>("numbers");
+        await map.SetAsync("key", ++_published);
         using var second = Build(
             "app", hasStore: false, services => Add(services.AddStep(start: ReceiveAsync), Kind.Lambda));
         await second.StartAsync();

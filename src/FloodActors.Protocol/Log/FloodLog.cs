@@ -204,8 +204,8 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     public long SpareBytes => _packed.SpareBytes;
 
     /// <summary>
-    /// Keeps only the spare memory that a catch-up window of this size is likely to need again: its unused part after a
-    /// suspension, and at least an eighth, by which the packed part shrinks while a reader lags.
+    /// Limits the spare memory to the unused part of a catch-up window. An eighth of the window's size may always stay,
+    /// because fewer messages are packed while a reader lags.
     /// </summary>
     public void TrimSpares(long windowBytes) =>
         _packed.TrimSpares(Math.Max(windowBytes / 8, windowBytes - RetainedBytes));

@@ -163,7 +163,7 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
         }
     }
 
-    /// <summary>The available requests, beginning with the next. <see cref="Advance"/> overwrites that one.</summary>
+    /// <summary>The available requests. <see cref="Advance"/> clears the first, so copy it beforehand.</summary>
     public ReadOnlySpan<AppendRequest> Available => CollectionsMarshal.AsSpan(_current)[_next..];
 
     /// <summary>

@@ -88,8 +88,8 @@ internal sealed class FlowController
     {
         if (count == 0 || !Requests.MustPace) return;
         var cost = Math.Max(bytes, count * MinMessageBytes);
-        // A full bucket pays for a sixteenth of max-lag in messages of this size. A steady publisher thus rides out a
-        // brief backlog, such as that of a subscriber whose node has just caught up.
+        // A full bucket allows a burst of max-lag / 16 in messages of this size. A brief backlog, such as that of a
+        // subscriber whose node has just caught up, therefore does not pause a steady publisher.
         var bucket = Math.Max(MaxLag / 16 * (cost / bytes), 20 * BytesPerMs);
         _tokens = Math.Min(bucket, _tokens + ((Now - _refilledAt) * BytesPerMs));
         _refilledAt = Now;

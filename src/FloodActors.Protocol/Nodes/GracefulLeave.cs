@@ -53,7 +53,7 @@ internal sealed class GracefulLeave(
         _isDialling = true;
         _evictedBeforeLeave = node.State.Counters.RemovalsForgotten;
         node.State.Subscribers.End();
-        if (node.State.Gaps.IsPending) node.State.Subscribers.DeferLossNotice();
+        DeferPendingLoss();
         foreach (var link in node.Links.All) ReportUnhandled(link);
         // Reserve part of the timeout for sending Bye.
         var (now, timeout) = (node.At.Now, node.Settings.LeaveTimeoutMs);
@@ -71,6 +71,7 @@ internal sealed class GracefulLeave(
         if (_flush is null) return false;
         var (now, state) = (node.At.Now, node.State);
         var isLate = now >= _sendByeBy;
+        DeferPendingLoss();
         // Reject the appends that backpressure still blocks. The links are about to close, so no peer would receive
         // those messages.
         if (isLate && appendProcessor.AreHeld) appendProcessor.Refuse(AppendQueue.Left);
@@ -153,6 +154,12 @@ internal sealed class GracefulLeave(
         _unhandledReports[link] = (unhandled.Version, link.Probes.Request());
         node.State.Call.PendingWork |= PendingWork.ProbeLinks;
         return false;
+    }
+
+    /// <summary>The node cannot wait for a gap to be filled, so in case of doubt its next run reports a loss.</summary>
+    private void DeferPendingLoss()
+    {
+        if (node.State.Gaps.IsPending) node.State.Subscribers.DeferLossNotice();
     }
 
     private bool HasAll(Peer peer) => !appendProcessor.AreHeld && peer.IsDoneWith(

@@ -39,6 +39,7 @@ internal sealed partial class LogRetention
         var isLagFixed = settings.MaxLag != Defaults.MaxLag;
         var waitingBytes = log.BytesBetween(Math.Min(Window.FirstWaiting, subscribers.ReservedFrom), log.DataStart);
         var lagBytes = isLagFixed ? log.RetainedBytes : Math.Max(LagBytes, waitingBytes);
+        // A growing window fills the spare memory first, so only the larger of the two counts.
         var allowed = _budget.Report(this, new MemoryUsage(
             seen.AllocatedBytes + log.DataBytes + lagBytes + subscribers.OverflowBytes,
             Math.Max(log.RetainedBytes - lagBytes, log.SpareBytes)));

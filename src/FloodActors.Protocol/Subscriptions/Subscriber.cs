@@ -39,8 +39,14 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>True for a non-durable subscriber that a hosted application continues in its next run.</summary>
     public bool Resumes { get; set; }
 
-    /// <summary>The position at which the subscriber began because no earlier run was known yet; otherwise 0.</summary>
-    public long UnresumedStart { get; set; }
+    /// <summary>Where the subscriber began because no earlier run was known yet; otherwise null.</summary>
+    public SubscriptionStartPoint? UnresumedStart { get; set; }
+
+    /// <summary>
+    /// True if the latest batch has a loss notice or a message from <see cref="Overflow"/>. The next run cannot repeat
+    /// those from <see cref="BatchStart"/>.
+    /// </summary>
+    public bool IsBatchUnrepeatable { get; set; }
 
     /// <summary>With <see cref="Resumes"/>: the position and key change at which the latest batch began.</summary>
     public (long Position, long KeyChange)? BatchStart { get; set; }

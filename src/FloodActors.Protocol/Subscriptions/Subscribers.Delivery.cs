@@ -84,6 +84,7 @@ internal sealed partial class Subscribers
             return false;
         var start = into.Count;
         if (subscriber.Resumes) subscriber.BatchStart = DeliveredUpTo(subscriber);
+        subscriber.IsBatchUnrepeatable = subscriber.MissedByNode > 0 || subscriber.OverflowBytes > 0;
         if (subscriber.Topic is not null || subscriber.Name is not null) subscriber.NextEvent = events.Next;
         if (subscriber.NextEvent < events.First)
         {
@@ -135,7 +136,7 @@ internal sealed partial class Subscribers
     {
         if (subscriber.Skipped == 0) return;
         into.Add(new SubscriberDeliveryItem(null, new SubscriberLagged(subscriber.Skipped), false));
-        subscriber.Skipped = 0;
+        (subscriber.Skipped, subscriber.IsBatchUnrepeatable) = (0, true);
     }
 
     private bool Next(Subscriber subscriber, out SubscriberDeliveryItem notice)

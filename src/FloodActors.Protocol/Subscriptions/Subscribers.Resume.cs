@@ -93,7 +93,8 @@ internal sealed partial class Subscribers
         var continues = subscriber.Resumes && !HasAwaitedSync && _endedDuringStartup?.Contains(name) == false;
         if (!isRegistered && !(continues && _hasRunBefore))
         {
-            if (continues) subscriber.UnresumedStart = subscriber.Next;
+            var keyChange = isReplay ? 0 : _keys.Changes;
+            if (continues) subscriber.UnresumedStart = Now with { Position = subscriber.Next, KeyChange = keyChange };
             return;
         }
         var from = EarliestPoint(subscriber.Resumes ? [name, AllTopics] : null);
@@ -101,7 +102,8 @@ internal sealed partial class Subscribers
             (subscriber.DataEnd, subscriber.Next) = (from.Position, Math.Min(subscriber.Next, from.Position));
         Rewind(subscriber, _runStart with { Position = from.Position, KeyChange = from.KeyChange }, isReplay);
         if (subscriber.Name is not null || !_storedLog.HasStore) return;
-        if (_restoredPoints is null || (_hasInheritedLoss && subscriber.Resumes)) Skip(subscriber, 1);
+        if (_restoredPoints is null) Skip(subscriber, 1);
+        if (_hasInheritedLoss) QueueMissed(subscriber, 1);
         // The store cannot supply or count the messages of a topic that it does not keep, so report an upper bound.
         if (topic.ExactName is null ? _keys.Topics.HasUnstoredTopics : _keys.Topics.WhyNotStored(name) is not null)
             Skip(subscriber, Math.Max(_log.First, _runStart.Position) - from.Position);
@@ -116,17 +118,7 @@ internal sealed partial class Subscribers
         if (_hasRunBefore) return;
         _hasRunBefore = true;
         foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers))
-        {
-            var messages = _log.Read(0, subscriber.UnresumedStart).ToList();
-            Wake(subscriber, _log.Next);
-            // The topics of evicted messages are unknown, so this count is an upper bound.
-            Skip(subscriber, subscriber.UnresumedStart - messages.Count);
-            foreach (var message in messages.Where(subscriber.Topic!.Has))
-            {
-                subscriber.BacklogBytes += message.AccountedSize;
-                OnEvicted(subscriber, subscriber.DeliveredMessages > 0 ? message.AsLate() : message);
-            }
-        }
+            if (subscriber.UnresumedStart is { } start) QueueEverythingBefore(subscriber, start);
         _call.PendingWork |= PendingWork.Dispatch;
     }
 
@@ -134,6 +126,22 @@ internal sealed partial class Subscribers
     public void DeferLossNotice()
     {
         if (SubscribedTopics.Any(topic => topic.StoppedAt is not null)) (Unhandled ??= new()).AddLoss();
+    }
+
+    private void QueueEverythingBefore(Subscriber subscriber, SubscriptionStartPoint start)
+    {
+        var (topic, messages) = (subscriber.Topic!, _log.Read(0, start.Position).ToList());
+        Wake(subscriber, _log.Next);
+        QueueMissed(subscriber, start.Missed);
+        // The topics of evicted messages are unknown, so this count is an upper bound.
+        Skip(subscriber, start.Position - messages.Count);
+        foreach (var message in messages.Where(topic.Has))
+        {
+            subscriber.BacklogBytes += message.AccountedSize;
+            OnEvicted(subscriber, subscriber.DeliveredMessages > 0 ? message.AsLate() : message);
+        }
+        foreach (var entry in _keys.Where(entry => entry.Change <= start.KeyChange && topic.Has(entry.Message)))
+            QueueKey(subscriber, entry);
     }
 
     private static string NameOf(SubscribedTopic topic) => Encoding.UTF8.GetString(topic.Name);
@@ -170,7 +178,8 @@ internal sealed partial class Subscribers
         var isBusy = PollDemand(subscriber, subscriber.Version) is null;
         var (position, keyChange) = (isBusy ? subscriber.BatchStart : null) ?? DeliveredUpTo(subscriber);
         MarkStopped(topic, new ResumePoint(Math.Max(position, subscriber.Progress.Handled), keyChange));
-        if (subscriber.Skipped + subscriber.MissedByNode > 0) DeferLossNotice();
+        if (subscriber.Skipped + subscriber.MissedByNode > 0 || (isBusy && subscriber.IsBatchUnrepeatable))
+            DeferLossNotice();
         if (subscriber.Overflow is not { } overflow) return;
         foreach (var (message, _) in overflow.UnorderedItems) MarkUnhandled(topic, message);
     }

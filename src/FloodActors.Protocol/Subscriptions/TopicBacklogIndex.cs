@@ -15,9 +15,9 @@ internal sealed class TopicBacklogIndex
     private const int TrimThreshold = 16;
 
     // The first messages need no samples while their positions are consecutive, as they are in a burst on one topic.
-    private (long From, long Before) _run;
+    private (long From, long Before) _prefix;
 
-    // In each sample, Count is the number of the topic's messages after the run, up to and including Position.
+    // In each sample, Count is the number of the topic's messages after the prefix, up to and including Position.
     private List<(long Position, long Count)> _samples = [];
     private long _count;
     private long _step = 1; // messages per sample; a power of two
@@ -28,17 +28,17 @@ internal sealed class TopicBacklogIndex
     /// <summary>Clears the index and starts it at a position.</summary>
     public void Begin(long from)
     {
-        (From, _run, _count, _step) = (from, default, 0, 1);
+        (From, _prefix, _count, _step) = (from, default, 0, 1);
         if (_samples.Capacity > TrimThreshold) _samples = [];
         _samples.Clear();
     }
 
     public void Add(long position)
     {
-        if (_run.Before == 0) _run = (position, position);
-        if (position == _run.Before)
+        if (_prefix.Before == 0) _prefix = (position, position);
+        if (position == _prefix.Before)
         {
-            _run.Before++;
+            _prefix.Before++;
             return;
         }
         if ((++_count & (_step - 1)) != 0) return;
@@ -51,7 +51,7 @@ internal sealed class TopicBacklogIndex
     /// positions only while it has a sample for every message.
     /// </summary>
     public long NextCandidate(long position) => _step > 1 || position < From ? position
-        : position < _run.Before ? Math.Max(position, _run.From)
+        : position < _prefix.Before ? Math.Max(position, _prefix.From)
         : IndexOf(position) is var next && next < _samples.Count ? _samples[next].Position : long.MaxValue;
 
     /// <summary>Counts the messages in a half-open range of positions.</summary>
@@ -59,9 +59,9 @@ internal sealed class TopicBacklogIndex
     {
         var (first, end) = (IndexOf(from), IndexOf(before));
         var earlier = first > 0 ? _samples[first - 1].Count : 0;
-        var inRun = Math.Max(0, Math.Min(before, _run.Before) - Math.Max(from, _run.From));
-        if (before <= _run.Before) return inRun;
-        return inRun + (end < _samples.Count ? _samples[end].Count - 1 : _count) - earlier;
+        var inPrefix = Math.Max(0, Math.Min(before, _prefix.Before) - Math.Max(from, _prefix.From));
+        if (before <= _prefix.Before) return inPrefix;
+        return inPrefix + (end < _samples.Count ? _samples[end].Count - 1 : _count) - earlier;
     }
 
     /// <summary>The index of the first sample at or after a position.</summary>

@@ -18,10 +18,13 @@ internal sealed class UnhandledMessages
     /// <summary>Increases whenever the result of <see cref="ToRecord"/> changes.</summary>
     public long Version { get; private set; }
 
-    /// <summary>True if the subscribers have also lost messages, and have stopped before their notice.</summary>
+    /// <summary>True if the subscribers have stopped before a loss notice was delivered to them.</summary>
     public bool HasLoss { get; private set; }
 
-    public void AddLoss() => (HasLoss, Version) = (true, Version + 1);
+    public void AddLoss()
+    {
+        if (!HasLoss) (HasLoss, Version) = (true, Version + 1);
+    }
 
     public void Add(FloodMessage message)
     {

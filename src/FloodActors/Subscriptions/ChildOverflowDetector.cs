@@ -21,7 +21,7 @@ internal sealed class ChildOverflowDetector : IDisposable
         _listener = new InlineActorRef(parent, message =>
         {
             if (message is DeadLetter letter && IsWithin(letter.Recipient.Path, parent.Path)
-                && _sent.TryRemove(letter.Message, out var source))
+                && SubscriberMailbox.IsRunning(letter.Recipient) && _sent.TryRemove(letter.Message, out var source))
                 _refused.Enqueue((letter.Message, source));
         });
         _events.Subscribe(_listener, typeof(DeadLetter));

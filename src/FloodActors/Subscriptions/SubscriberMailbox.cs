@@ -77,7 +77,7 @@ internal sealed class SubscriberMailbox(IActorRef actor, IActorRef node)
         return true;
     }
 
-    private static bool IsRunning(IActorRef target) => target is ActorRefWithCell { Underlying.IsTerminated: false };
+    public static bool IsRunning(IActorRef target) => target is ActorRefWithCell { Underlying.IsTerminated: false };
 
     private Task<bool> IdentifyAsync()
     {

@@ -97,8 +97,8 @@ public sealed class FloodMessage
 
     /// <summary>
     /// True if this node had already received a later message from the same publisher. That happens when a peer
-    /// supplies a message that another peer could not, or when a subscriber resumes after it has begun to receive.
-    /// A handler that keeps the latest value should ignore the message.
+    /// supplies a message that another peer could not. A handler that keeps the latest value should ignore it.
+    /// <para>It is also true if a subscriber resumes after a restart, but has already handled newer messages.</para>
     /// </summary>
     public bool IsLate
     {
