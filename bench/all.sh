@@ -36,7 +36,7 @@ command_of() {
       "--warm-up 4 --seconds 1.5 $fleet" ;;
     burst) echo "FloodActors.Benchmarks burst $fleet" ;;
     groups) echo "SharedWork compare --runs $runs" ;;
-    backlog) echo "SharedWork backlog --runs $runs" ;;
+    backlog) echo "SharedWork backlog --messages 250000 1000000 --runs $runs" ;;
     transport) echo "FloodActors.Benchmarks processes --systems akka akka-sockets --nodes 2" \
       "--sizes 200 10000 --warm-up 5 --seconds 2 $fleet" ;;
     store-cost) echo "FloodActors.Benchmarks processes --systems flood-star --store $saturated" ;;
