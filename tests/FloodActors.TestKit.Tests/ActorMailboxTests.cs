@@ -48,6 +48,20 @@ public sealed class ActorMailboxTests() : LongTimeoutTestKit(Mailboxes)
     }
 
     [Fact]
+    public async Task Crash_behind_a_backoff_supervisor_loses_only_the_forwarded_messages_and_is_reported()
+    {
+        var topic = Flood.Start(Sys, configure: settings => settings with { ListenerBatch = 8 }).Topic<string>("news");
+        for (var i = 0; i < 50; i++) await topic.PublishAsync($"{i}");
+        Func<Task> work = () => _received.Count == 3 ? throw new IOException() : Task.CompletedTask;
+
+        await topic.Subscribe(
+            Sys.ActorOf(Behind("backoff", Props.Create(() => new Recorder(_received, work)))), replay: true);
+
+        await AwaitConditionAsync(() => Task.FromResult(Handled + Skipped == 50));
+        Assert.InRange(Skipped, 1, 16);
+    }
+
+    [Fact]
     public async Task Durable_subscription_dead_letters_the_messages_that_overflow_the_mailbox()
     {
         await using var network =

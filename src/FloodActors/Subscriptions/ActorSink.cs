@@ -21,7 +21,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     private readonly IActorRef _actor = Flood.RequireLocal(subscriber);
     private Func<FloodMessage, object>? _decode = decode;
     private SubscriberMailbox _mailbox = null!;
-    private ChildOverflowDetector? _childOverflows;
+    private ForwardingLossDetector? _forwardingLosses;
     private int _refused; // the messages and events of this batch that did not fit in the mailbox
     private long _unreported; // the sum of this batch's loss notices that did not fit in the mailbox
 
@@ -42,7 +42,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         AppendCallerClassifier.Begin(_actor);
         SubscriberMailbox.ListenForOverflows(((ActorRefWithCell)node).Underlying.System);
         _mailbox = new SubscriberMailbox(_actor, node);
-        if (SubscriberMailbox.ForwardsToChildren(_actor)) _childOverflows = new((ActorRefWithCell)_actor);
+        if (SubscriberMailbox.ForwardsToChildren(_actor)) _forwardingLosses = new((ActorRefWithCell)_actor);
         if (_mailbox.HidesBacklog)
             log.Warning(
                 "The subscriber {Actor} forwards messages to mailboxes that flood.max-lag cannot bound. If their "
@@ -61,7 +61,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     public override void OnEnded()
     {
         AppendCallerClassifier.End(_actor);
-        _childOverflows?.Dispose();
+        _forwardingLosses?.Dispose();
     }
 
     public override void OnMessage(FloodMessage message, bool isDrop) =>
@@ -82,8 +82,8 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
 
     private void Send(object item, IActorRef? sender, FloodMessage? source = null)
     {
-        _childOverflows?.Track(item, source);
-        if (!_mailbox.TryTell(item, sender) && _childOverflows is null) OnRefused(item, source);
+        _forwardingLosses?.Track(item, source);
+        if (!_mailbox.TryTell(item, sender) && _forwardingLosses is null) OnRefused(item, source);
     }
 
     private void OnRefused(object item, FloodMessage? source)
@@ -91,7 +91,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         if (item is SubscriberLagged lagged) _unreported += lagged.Skipped;
         else if (item is MessagesMissed missed) _unreported += missed.Count;
         else _refused++;
-        if (source is not null) DeadLetterIfDurable(source, "The actor's mailbox was full.");
+        if (source is not null) DeadLetterIfDurable(source, "The actor's mailbox was full, or its child had stopped.");
     }
 
     /// <summary>Makes a durable subscription deliver the message again when it next starts.</summary>
@@ -105,7 +105,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     private async Task AckWhenProcessedAsync()
     {
         if (!await _mailbox.WhenProcessedAsync(MaxBatchSize).ConfigureAwait(false)) return;
-        foreach (var (item, source) in _childOverflows?.EndBatch() ?? []) OnRefused(item, source);
+        foreach (var (item, source) in _forwardingLosses?.TakeLost() ?? []) OnRefused(item, source);
         foreach (var notice in Batch.Notices.Take(DeliveredCount))
         {
             if (notice.Message is not { } handled) continue;

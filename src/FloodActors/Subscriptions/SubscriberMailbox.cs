@@ -15,7 +15,7 @@ namespace FloodActors.Subscriptions;
 /// <param name="node">The node's actor.</param>
 internal sealed class SubscriberMailbox(IActorRef actor, IActorRef node)
 {
-    private static readonly TimeSpan FullMailboxRetryDelay = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MaxStartWait = TimeSpan.FromSeconds(1);
     private static readonly Identify Probe = new(null);
     private static readonly ConditionalWeakTable<ActorSystem, IActorRef> DeadLetterListeners = [];
@@ -31,8 +31,7 @@ internal sealed class SubscriberMailbox(IActorRef actor, IActorRef node)
 
     /// <summary>True if the actor is a pool router or a backoff supervisor.</summary>
     public static bool ForwardsToChildren(IActorRef parent) =>
-        parent is ActorRefWithCell { Underlying.Props: var props }
-        && (props.RouterConfig is Pool || typeof(BackoffSupervisorBase).IsAssignableFrom(props.Type));
+        parent is ActorRefWithCell { Underlying.Props.RouterConfig: Pool } || IsBackoffSupervisor(parent);
 
     /// <summary>Starts to detect overflows in an actor system. Later calls have no effect.</summary>
     public static void ListenForOverflows(ActorSystem system) => DeadLetterListeners.GetValue(system, _ =>
@@ -58,26 +57,40 @@ internal sealed class SubscriberMailbox(IActorRef actor, IActorRef node)
 
     /// <summary>Waits until the actor has processed the messages sent so far. Returns false if it stops.</summary>
     /// <param name="maxForwarded">
-    /// How many messages may remain in its children's mailboxes, so that one busy routee does not idle the others.
+    /// How many messages may remain in a router's routees, so that one busy routee does not idle the others.
     /// </param>
     public async Task<bool> WhenProcessedAsync(int maxForwarded)
+    {
+        if (!IsBackoffSupervisor(actor)) return await WhenDrainedAsync(maxForwarded).ConfigureAwait(false);
+        if (!await WhenDrainedAsync(maxForwarded: 0).ConfigureAwait(false)) return false;
+        // The supervisor discards messages until it has started a new child.
+        while (IsRunning(actor) && !((ActorRefWithCell)actor).Children.Any(IsRunning))
+            await Task.Delay(RetryDelay).ConfigureAwait(false);
+        return true;
+    }
+
+    private static bool IsBackoffSupervisor(IActorRef target) =>
+        target is ActorRefWithCell { Underlying.Props: { RouterConfig: not Pool } props }
+        && typeof(BackoffSupervisorBase).IsAssignableFrom(props.Type);
+
+    private async Task<bool> WhenDrainedAsync(int maxForwarded)
     {
         // Akka answers with a null Subject both for a terminated actor and for a full mailbox.
         while (!await IdentifyAsync().ConfigureAwait(false))
         {
             if (!IsRunning(actor)) return false;
-            await Task.Delay(FullMailboxRetryDelay).ConfigureAwait(false);
+            await Task.Delay(RetryDelay).ConfigureAwait(false);
         }
         if (!ForwardsToChildren(actor)) return true;
         var children = ((ActorRefWithCell)actor).Children.OfType<ActorRefWithCell>().ToList();
         var share = maxForwarded / Math.Max(1, children.Count);
         await Task.WhenAll(children
             .Where(child => child.Underlying.NumberOfMessages > share || ForwardsToChildren(child))
-            .Select(child => new SubscriberMailbox(child, node).WhenProcessedAsync(share))).ConfigureAwait(false);
+            .Select(child => new SubscriberMailbox(child, node).WhenDrainedAsync(share))).ConfigureAwait(false);
         return true;
     }
 
-    public static bool IsRunning(IActorRef target) => target is ActorRefWithCell { Underlying.IsTerminated: false };
+    private static bool IsRunning(IActorRef target) => target is ActorRefWithCell { Underlying.IsTerminated: false };
 
     private Task<bool> IdentifyAsync()
     {
