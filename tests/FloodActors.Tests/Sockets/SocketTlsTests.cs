@@ -250,7 +250,7 @@ public class SocketTlsTests : IDisposable
     /// </summary>
     private static bool IsAuthenticated(AssociationHandle handle) =>
         $"{Field(ChannelOf(handle).Pipeline.Get<TlsHandler>(), "state")}"
-            .Contains("Authenticated", StringComparison.Ordinal);
+            .Split(", ").Contains("Authenticated");
 
     private static IChannel ChannelOf(AssociationHandle handle) => (IChannel)Field(handle, "_channel")!;
 
