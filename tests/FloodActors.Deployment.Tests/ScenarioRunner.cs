@@ -104,6 +104,9 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
             case EventKind.CutOff:
                 // A proxy cannot tell its clients apart, so other links to the node's peers are cut too.
                 var proxies = _deployment.DialledBy(node).Append(node).Select(end => _addresses[end].Proxy).ToList();
+                // If only one end of a link fails to dial, Akka.Remote restarts its numbering of system messages, and
+                // later quarantines the member. Cut the added node in both directions too.
+                if (_deployment.Host == HostKind.Cluster) proxies.Add(_addresses[Deployment.AddedNode].Proxy);
                 proxies.ForEach(proxy => proxy.Cut());
                 await PassOutageAsync(one);
                 _addresses[node].Proxy.Heal();

@@ -85,6 +85,8 @@ internal static class OrderApplication
 
     private static async Task ServeAsync(Flood flood, OrderPublisher publisher)
     {
+        // A node that dials nobody counts as caught up at once, but its only peer must not restart before they link.
+        await flood.WhenConnectedAsync(1);
         await flood.WhenCaughtUpAsync();
         Report.Ready();
         var (images, image) = (flood.Topic<string>(BurstTopic), new string('x', 100_000));
