@@ -17,8 +17,8 @@ script=$(realpath "$0")
 cd "$(dirname "$script")/.." || exit
 
 page=docs/benchmarks.md
-printed_only=(store-cost burst growth) # not on the page
-all_sections=(documented-path throughput latency steady ready-to-run groups backlog transport store scaling signalr
+printed_only=(steady store-cost burst growth) # not on the page
+all_sections=(documented-path throughput latency start-up ready-to-run groups backlog transport store scaling signalr
   fusioncache mediator "${printed_only[@]}")
 
 # Prints a section's command: the project in bench/, followed by its arguments.
@@ -29,8 +29,9 @@ command_of() {
   case $1 in
     documented-path) echo "DocumentedPath --runs $runs" ;;
     throughput) echo "FloodActors.Benchmarks processes --systems flood-star flood-complete $peers $saturated" ;;
-    steady) echo "FloodActors.Benchmarks scale --systems flood flood-dotnet-sockets bare-actor-system empty-process" \
-      "zenoh nats pubsub --rates 240 --warm-up 10 --seconds 5 $fleet" ;;
+    start-up) echo "FloodActors.Benchmarks startup --systems flood flood-dotnet-sockets bare-actor-system" \
+      "empty-process zenoh nats pubsub $fleet" ;;
+    steady) echo "FloodActors.Benchmarks scale --systems flood zenoh nats pubsub --rates 240 --seconds 5 $fleet" ;;
     ready-to-run) echo "FloodActors.Benchmarks startup --systems flood bare-actor-system nats $fleet" ;;
     latency) echo "FloodActors.Benchmarks latency --systems flood flood-dotnet-sockets $peers akka akka-sockets" \
       "--warm-up 4 --seconds 1.5 $fleet" ;;
@@ -104,6 +105,8 @@ write_section() {
     echo "Section $1 has no results, so $page is unchanged." >&2
     return 1
   fi
+  # A long processor name would make the line that describes the machine too wide.
+  sed -i -E 's/^(.{60,},) (\.NET [0-9].* UTC)/\1\n\2/' "$work/section"
   awk -v begin="<!-- begin $1 -->" -v end="<!-- end $1 -->" -v file="$work/section" '
     $0 == end && skipping { print ""; skipping = 0; replaced = 1 }
     !skipping { print }
