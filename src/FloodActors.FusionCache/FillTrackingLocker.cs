@@ -1,5 +1,6 @@
 using Microsoft.Extensions.Caching.Memory;
 using Microsoft.Extensions.Logging;
+using ZiggyCreatures.Caching.Fusion;
 using ZiggyCreatures.Caching.Fusion.Backplane;
 using ZiggyCreatures.Caching.Fusion.Locking;
 
@@ -11,7 +12,8 @@ namespace FloodActors.FusionCache;
 /// <remarks>
 /// FusionCache publishes the same notification for both, but only a fill takes the key's lock. A fill writes the entry,
 /// releases the lock and then publishes, all in one asynchronous flow. A <c>Set</c> that follows in the same flow has a
-/// timestamp from after the release.
+/// timestamp from after the release, and replaces the entry. The timestamp alone is not enough: FusionCache reads it
+/// when it publishes, and renews it if another instance's notification has expired the entry before then.
 /// </remarks>
 /// <param name="inner">The application's locker, or null to use a semaphore for each key.</param>
 /// <param name="memory">Returns the cache's memory level.</param>
@@ -28,12 +30,14 @@ internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Func<M
 
     // The time of the last change, by key hash. A slot is 0 until a fill of one of its keys could not be tracked.
     private readonly long[] _changedTicks = new long[TableSize];
-    private readonly AsyncLocal<(string Key, long Ticks)> _lastRelease = new();
+    private readonly AsyncLocal<(string Key, long Ticks, WeakReference Entry)> _lastRelease = new();
 
     /// <summary>True if the notification that the current flow is publishing comes from a fill.</summary>
-    public bool IsFill(BackplaneMessage message) =>
+    public bool IsFill(BackplaneMessage message, FusionCacheEntryOptions options) =>
         message.Action == BackplaneMessageAction.EntrySet && message.CacheKey == _lastRelease.Value.Key
-        && message.Timestamp < _lastRelease.Value.Ticks;
+        && (message.Timestamp < _lastRelease.Value.Ticks
+            || (!options.SkipMemoryCacheWrite && _lastRelease.Value.Entry.Target is { } filled
+                && ReferenceEquals(filled, memory().Get(_lastRelease.Value.Key))));
 
     /// <summary>
     /// Prevents a running fill from leaving its result in the cache, because its factory may have read the data before
@@ -110,10 +114,10 @@ internal sealed class FillTrackingLocker(IFusionCacheMemoryLocker? inner, Func<M
         string cacheName, string cacheInstanceId, string operationId, string key, object? lockObj, ILogger? logger)
     {
         if (lockObj is not Fill fill) return;
-        _lastRelease.Value = (key, DateTime.UtcNow.Ticks);
         try
         {
             Leave(key, fill);
+            _lastRelease.Value = (key, DateTime.UtcNow.Ticks, new WeakReference(memory().Get(key)));
             if (fill.IsInvalidated) memory().Remove(key);
         }
         finally

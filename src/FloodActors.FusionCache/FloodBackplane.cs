@@ -90,7 +90,7 @@ public sealed class FloodBackplane : IFusionCacheBackplane
     {
         if (IsLocalFill(message, options)) return default;
         // The entry of a tag records a removal, so it must never be evicted.
-        if (!_cache.HasDistributedCache && Fills?.IsFill(message) == false && message.CacheKey is { } key
+        if (!_cache.HasDistributedCache && Fills?.IsFill(message, options) == false && message.CacheKey is { } key
             && !key.StartsWith(_tagKeyPrefix, StringComparison.Ordinal))
             Fills.OnLocalChange(key, message.Timestamp, isSet: message.Action == BackplaneMessageAction.EntrySet);
         return new(Topic.PublishAsync(message, token));
@@ -112,7 +112,7 @@ public sealed class FloodBackplane : IFusionCacheBackplane
     /// fills would evict this one in turn. A fill that bypasses the cached entry is a forced refresh, and is published.
     /// </summary>
     private bool IsLocalFill(BackplaneMessage message, FusionCacheEntryOptions options) =>
-        !_cache.HasDistributedCache && Fills?.IsFill(message) == true && !options.SkipMemoryCacheRead;
+        !_cache.HasDistributedCache && Fills?.IsFill(message, options) == true && !options.SkipMemoryCacheRead;
 
     private FloodTopic<BackplaneMessage> Topic => _topic ?? throw new InvalidOperationException(
         $"The cache '{_cache.CacheName}' has not subscribed to its backplane yet. Set "

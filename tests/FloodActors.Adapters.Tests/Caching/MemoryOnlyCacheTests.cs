@@ -69,6 +69,25 @@ public sealed class MemoryOnlyCacheTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Fill_that_a_remote_set_overtakes_does_not_evict_the_new_value()
+    {
+        var locker = new RecordingLocker();
+        var (a, b) = (Add(0), Add(1, builder => builder.WithMemoryLocker(locker)));
+        // The fill has written its entry at this point, and has not yet created its notification.
+        locker.OnRelease = key =>
+        {
+            if (key != "key") return;
+            a.Set("key", "new");
+            Task.Run(() => WhenEvictedAsync(b, "key")).GetAwaiter().GetResult();
+        };
+
+        await b.GetOrSetAsync("key", "old", entry => entry.AllowBackgroundBackplaneOperations = false);
+
+        await SyncAsync(b, a);
+        Assert.Equal("new", a.GetOrDefault<string>("key"));
+    }
+
+    [Fact]
     public async Task Fill_that_bypasses_the_cached_entry_evicts_the_other_copy()
     {
         var (a, b) = (Add(0), Add(1));
@@ -277,6 +296,8 @@ public sealed class MemoryOnlyCacheTests : IAsyncLifetime
     {
         public ConcurrentQueue<string> Calls { get; } = new();
 
+        public Action<string>? OnRelease { get; set; }
+
         public ValueTask<object?> AcquireLockAsync(
             string cacheName, string cacheInstanceId, string operationId, string key, TimeSpan timeout, ILogger? logger,
             CancellationToken token) =>
@@ -291,8 +312,11 @@ public sealed class MemoryOnlyCacheTests : IAsyncLifetime
         }
 
         public void ReleaseLock(
-            string cacheName, string cacheInstanceId, string operationId, string key, object? lockObj,
-            ILogger? logger) => Calls.Enqueue($"release {lockObj}");
+            string cacheName, string cacheInstanceId, string operationId, string key, object? lockObj, ILogger? logger)
+        {
+            Calls.Enqueue($"release {lockObj}");
+            OnRelease?.Invoke(key);
+        }
 
         public void Dispose()
         {
