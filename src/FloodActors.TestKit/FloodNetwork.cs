@@ -162,7 +162,7 @@ public sealed partial class FloodNetwork : IAsyncDisposable
         await Task.WhenAll(running.Select(node => node.Flood.LeaveAsync())).ConfigureAwait(false);
         foreach (var node in running) node.IsStopped = true;
         if (_sharedSystem is null)
-            await Task.WhenAll(running.Select(node => TerminateQuietlyAsync(node.System))).ConfigureAwait(false);
+            await TerminateQuietlyAsync([.. running.Select(node => node.System)]).ConfigureAwait(false);
         if (Directory.Exists(_storeFolder)) Directory.Delete(_storeFolder, recursive: true);
     }
 
@@ -185,11 +185,12 @@ public sealed partial class FloodNetwork : IAsyncDisposable
         }
     }
 
-    /// <summary>Terminates a system without Akka.Remote's log lines about the connections that end with it.</summary>
-    private static Task TerminateQuietlyAsync(ActorSystem system)
+    /// <summary>Terminates systems without Akka.Remote's log lines about the connections that end with them.</summary>
+    private static Task TerminateQuietlyAsync(params ActorSystem[] systems)
     {
-        system.EventStream.SetLogLevel(NoLogLevel);
-        return system.Terminate();
+        // Both ends of a connection log its end, so every system is silenced before the first one terminates.
+        foreach (var system in systems) system.EventStream.SetLogLevel(NoLogLevel);
+        return Task.WhenAll(systems.Select(system => system.Terminate()));
     }
 
     private static (int A, int B) Ordered(int a, int b) => (Math.Min(a, b), Math.Max(a, b));
