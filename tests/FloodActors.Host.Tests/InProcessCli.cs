@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using FloodActors.Host.Commands;
+using FloodActors.Hosting.Admin;
 
 namespace FloodActors.Host.Tests;
 
@@ -11,15 +12,21 @@ namespace FloodActors.Host.Tests;
 internal sealed class InProcessCli : IDisposable
 {
     private readonly Dictionary<string, string?> _original = [];
+    private readonly Func<Environment.SpecialFolder, string> _originalFolders = UserDataFolder.ResolveSpecialFolder;
 
     public InProcessCli()
     {
         Set("XDG_DATA_HOME", Folder);
         Set("XDG_CONFIG_HOME", "/dev/null");
         Set("FLOOD_PEER", null);
+        // .NET reads the XDG variables only on Linux.
+        if (!OperatingSystem.IsLinux()) UserDataFolder.ResolveSpecialFolder = _ => Folder;
     }
 
-    public string Folder { get; } = Directory.CreateTempSubdirectory("flood-").FullName;
+    /// <summary>The private folder. On macOS, the user's temporary folder is too long for a socket's path.</summary>
+    public string Folder { get; } = OperatingSystem.IsMacOS()
+        ? Directory.CreateDirectory($"/tmp/{Path.GetRandomFileName()}").FullName
+        : Directory.CreateTempSubdirectory("flood-").FullName;
 
     /// <summary>Runs a command and returns what it wrote to <see cref="Console.Out"/>.</summary>
     /// <exception cref="HostException">The command failed.</exception>
@@ -57,6 +64,7 @@ internal sealed class InProcessCli : IDisposable
     public void Dispose()
     {
         foreach (var (name, value) in _original) Environment.SetEnvironmentVariable(name, value);
+        UserDataFolder.ResolveSpecialFolder = _originalFolders;
         Directory.Delete(Folder, recursive: true);
     }
 

@@ -128,7 +128,9 @@ public sealed partial class BadFileTests : StoreTestBase
     [Fact]
     public void Missing_folder_is_created()
     {
-        var path = Path.Combine(Folder, "data", "of the node?#%20", "flood.db");
+        // These characters have a meaning in SQLite's URIs. Windows allows no question mark in a name.
+        var name = OperatingSystem.IsWindows() ? "of the node#%20" : "of the node?#%20";
+        var path = Path.Combine(Folder, "data", name, "flood.db");
         using (var disk = SqliteStore.Open(Setup with { Path = path })) Write(disk, new SampleData(1).Message(0));
         using (var disk = SqliteStore.Open(Setup with { Path = path, ReadOnly = true })) Assert.Single(
             ReadAll(disk));

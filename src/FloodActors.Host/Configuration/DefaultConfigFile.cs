@@ -1,3 +1,5 @@
+using FloodActors.Hosting.Admin;
+
 namespace FloodActors.Host.Configuration;
 
 /// <summary>
@@ -10,8 +12,7 @@ internal static class DefaultConfigFile
 
     /// <summary>Returns the path, or null if neither file exists.</summary>
     public static string? Find() => Find(
-        Environment.GetFolderPath(
-            Environment.SpecialFolder.ApplicationData, Environment.SpecialFolderOption.DoNotVerify),
+        UserDataFolder.ResolveSpecialFolder(Environment.SpecialFolder.ApplicationData),
         OperatingSystem.IsWindows()
             ? Environment.GetFolderPath(Environment.SpecialFolder.CommonApplicationData)
             : "/etc");

@@ -3,11 +3,17 @@ namespace FloodActors.Hosting.Admin;
 /// <summary>Locates the per-user data folder, which holds the admin sockets and the input history.</summary>
 internal static class UserDataFolder
 {
+    /// <summary>
+    /// Returns one of the user's special folders, or an empty string without a home directory. Tests replace this
+    /// function on Windows and macOS, where no environment variable redirects those folders.
+    /// </summary>
+    public static Func<Environment.SpecialFolder, string> ResolveSpecialFolder { get; set; } =
+        folder => Environment.GetFolderPath(folder, Environment.SpecialFolderOption.DoNotVerify);
+
     /// <summary>Returns the path of an entry in the data folder, or null if the user has no home directory.</summary>
     public static string? PathOf(string name)
     {
-        var home = Environment.GetFolderPath(
-            Environment.SpecialFolder.LocalApplicationData, Environment.SpecialFolderOption.DoNotVerify);
+        var home = ResolveSpecialFolder(Environment.SpecialFolder.LocalApplicationData);
         return home.Length == 0 ? null : Path.Combine(home, "flood", name);
     }
 
