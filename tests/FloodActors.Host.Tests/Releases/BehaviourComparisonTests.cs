@@ -7,6 +7,7 @@ namespace FloodActors.Host.Tests.Releases;
 /// on the current build. Set <c>FLOOD_SHAPE_SEED</c> to generate other JSON types.
 /// </summary>
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class BehaviourComparisonTests : IDisposable
 {
     private static readonly string Seed = Environment.GetEnvironmentVariable("FLOOD_SHAPE_SEED") ?? "1";

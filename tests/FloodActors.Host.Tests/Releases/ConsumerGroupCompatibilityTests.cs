@@ -6,6 +6,7 @@ namespace FloodActors.Host.Tests;
 
 /// <summary>Tests consumer group members that are connected only through a node of an earlier release.</summary>
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class ConsumerGroupCompatibilityTests : IDisposable
 {
     /// <summary>The last release that applies the key quota and the validator to reserved topics.</summary>

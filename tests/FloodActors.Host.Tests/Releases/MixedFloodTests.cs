@@ -11,6 +11,7 @@ namespace FloodActors.Host.Tests;
 
 /// <summary>Tests one flood that has a node of every earlier release between nodes of the current build.</summary>
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class MixedFloodTests : IDisposable
 {
     /// <summary>An application that answers a query by asking all nodes for their names.</summary>

@@ -5,6 +5,7 @@ namespace FloodActors.Host.Tests;
 /// <summary>Upgrades a running flood one node at a time.</summary>
 [Collection(ExclusiveCollection.Name)]
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output)
 {
     private const int Count = 5;

@@ -4,6 +4,7 @@ namespace FloodActors.Host.Tests;
 
 /// <summary>Tests compatibility with the store files and durability acknowledgements of earlier releases.</summary>
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class StoreCompatibilityTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;

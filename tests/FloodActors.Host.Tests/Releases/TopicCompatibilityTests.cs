@@ -5,6 +5,7 @@ namespace FloodActors.Host.Tests;
 
 /// <summary>Tests newer topic features with a node of an earlier release between two current nodes.</summary>
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class TopicCompatibilityTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;

@@ -10,6 +10,7 @@ namespace FloodActors.Together.Tests;
 /// the current build.
 /// </summary>
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFixture earlier)
     : InFolder, IClassFixture<GroupUpgradeTests.EarlierReleaseConsumerFixture>
 {

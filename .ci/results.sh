@@ -1,0 +1,84 @@
+# Functions of .ci/run that run tests, and count and report their results.
+results=$PWD/artifacts/ci
+mkdir -p "$results"
+passed=0 retried=0
+failed=() # the names of failed tests and checks
+
+# check COMMAND...: counts a command as one test.
+check() {
+  if "$@"; then passed=$((passed + 1)); else failed+=("$*"); return 1; fi
+}
+
+# test_results RUN: prints the result element of each test of a run.
+test_results() { cat "$results/$1"/*.trx 2>/dev/null | grep -o '<UnitTestResult [^>]*'; }
+
+# outcomes RUN OUTCOME: lists the tests of a run with that outcome, including the arguments of theories.
+outcomes() { test_results "$1" | grep "outcome=\"$2\"" | grep -o 'testName="[^"]*' | cut -c11- | sort; }
+
+# aborted RUN: succeeds if a test process crashed or hung, so that results are missing. xUnit also records each failed
+# test as a run error, which does not count here.
+aborted() {
+  [ "$(ls "$results/$1"/*.trx 2>/dev/null | wc -l)" -ne "$(ls tests/*/*.Tests.csproj | wc -l)" ] \
+    || grep -h -A1 '<RunInfo [^>]*outcome="Error"' "$results/$1"/*.trx | grep '<Text>' | grep -v '\[FAIL\]</Text>'
+}
+
+# class_durations RUN: lists the summed seconds and the number of tests of each class, slowest first.
+class_durations() {
+  test_results "$1" \
+    | sed -nE 's/.*testName="([^"(]*)\.[^."(]*["(].*duration="([0-9]+):([0-9]+):([0-9.]+)".*/\1 \2 \3 \4/p' \
+    | awk '{ seconds[$1] += 3600 * $2 + 60 * $3 + $4; tests[$1]++ }
+           END { for (class in tests) printf "%7.1f s %4d tests  %s\n", seconds[class], tests[class], class }' \
+    | sort -rn
+}
+
+# run_tests RUN [OPTION...]: runs 'dotnet test' and counts its passed tests. A test that hangs is named and stopped.
+run_tests() {
+  local run=$1 status=0 count
+  shift
+  rm -rf "${results:?}/$run" "$results/$run-retry"
+  dotnet test --no-build --blame-hang-timeout 10m --blame-hang-dump-type none --logger trx \
+    --results-directory "$results/$run" "$@" || status=$?
+  count=$(outcomes "$run" Passed | wc -l)
+  passed=$((passed + count))
+  if aborted "$run" || [ "$count" -eq 0 ] || { [ "$status" -ne 0 ] && [ -z "$(outcomes "$run" Failed)" ]; }; then
+    failed+=("the $run tests did not complete")
+  fi
+  class_durations "$run" >"$results/$run.txt"
+  echo "The slowest classes of the $run stage:"
+  head -n 10 "$results/$run.txt"
+}
+
+# retry_failures RUN: integration tests start many processes on few cores, so one stall can fail several. Each failed
+# test is retried once, alone. A test that then passes is named and counted as retried, not as passed. More than 20
+# failures are not a stall.
+retry_failures() {
+  local count filter assembly test
+  count=$(outcomes "$1" Failed | wc -l)
+  [ "$count" -gt 0 ] && [ $((retried + count)) -le 20 ] || return 0
+  filter=$(outcomes "$1" Failed | sed 's/(.*//; s/^/FullyQualifiedName=/' | sort -u | paste -sd'|')
+  while read -r assembly; do
+    timeout -k 10 600 dotnet test "$assembly" --filter "$filter" --logger trx --results-directory "$results/$1-retry" \
+      -- xUnit.ParallelizeTestCollections=false </dev/null
+  done < <(grep -lZ 'outcome="Failed"' "$results/$1"/*.trx | xargs -0 grep -oh 'codeBase="[^"]*' | cut -c11- | sort -u)
+  while read -r test; do
+    echo "flaky, passed on retry: $test"
+    retried=$((retried + 1))
+  done < <(comm -12 <(outcomes "$1" Failed) <(outcomes "$1-retry" Passed))
+}
+
+# count_failures RUN
+count_failures() {
+  mapfile -t -O "${#failed[@]}" failed < <(comm -23 <(outcomes "$1" Failed) <(outcomes "$1-retry" Passed))
+}
+
+# print_total: repeats the failures at the end, where a truncated log still shows them, and fails if there are any.
+print_total() {
+  local name
+  for name in "${failed[@]}"; do
+    echo "failed: $name"
+    grep -shF -A8 "testName=\"$name\"" "$results"/*/*.trx | sed -n '/<Message>/,/<\/Message>/p' | cut -c1-400
+  done
+  echo "$retried retried"
+  echo "$passed passed, ${#failed[@]} failed"
+  [ "${#failed[@]}" -eq 0 ]
+}

@@ -1,0 +1,62 @@
+name: CI
+
+"on":
+  push:
+    branches: [main]
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: ${{ github.workflow }}-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  stage:
+    name: ${{ matrix.stage }}
+    runs-on: ubuntu-latest
+    timeout-minutes: 60
+    strategy:
+      fail-fast: false
+      matrix:
+        stage: [lint, build, default, integration, compatibility, deployment]
+    env:
+      XDG_CACHE_HOME: /tmp/cache
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          fetch-depth: 0  # Earlier releases are built from the history.
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - name: Cache the packages of earlier releases
+        if: matrix.stage == 'compatibility' || matrix.stage == 'integration'
+        uses: actions/cache@v4
+        with:
+          path: /tmp/cache/flood-actors/releases
+          key: releases-${{ matrix.stage }}-${{ hashFiles('tests/compatibility/[Rr]elease*') }}
+      # The stages install packages and create network namespaces, which needs root.
+      - run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ matrix.stage }}
+      - uses: actions/upload-artifact@v4
+        if: ${{ !cancelled() }}
+        with:
+          name: results-${{ matrix.stage }}
+          path: artifacts/ci
+
+  # The default stage above runs the same two commands on Linux.
+  default-tier:
+    name: default (${{ matrix.os }})
+    runs-on: ${{ matrix.os }}
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        os: [windows-latest, macos-latest]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: dotnet run --project src/FloodActors.Host -c Release -- demo
+      - run: dotnet test --blame-hang-timeout 10m --blame-hang-dump-type none
