@@ -1,6 +1,6 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
-using System.Text;
 using System.Text.Json;
 
 namespace FloodActors.Host.Tests;
@@ -8,18 +8,11 @@ namespace FloodActors.Host.Tests;
 /// <summary>Runs <c>flood run --json</c> as a process, writes lines to it, and collects its events.</summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
-    private readonly Process _process;
+    private readonly ChildProcess _process;
     private readonly List<NodeJsonOutputEvent> _events = [];
-    private readonly StringBuilder _errors = new();
-    private readonly Task _reading;
-    private readonly Task _readingErrors;
+    private readonly ConcurrentQueue<string> _errors = new();
 
-    private NodeProcess(Process process)
-    {
-        _process = process;
-        _reading = Read();
-        _readingErrors = ReadErrors();
-    }
+    private NodeProcess(ProcessStartInfo start) => _process = new(start, OnOutput, _errors.Enqueue);
 
     public string Name { get; private set; } = "";
 
@@ -38,13 +31,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         }
     }
 
-    public string Errors
-    {
-        get
-        {
-            lock (_errors) return _errors.ToString();
-        }
-    }
+    public string Errors => string.Concat(_errors.Select(line => $"{line}\n"));
 
     /// <summary>Texts received from peers, in order.</summary>
     public IReadOnlyList<string?> Received => Of("message").Select(e => e.Text).ToList();
@@ -74,7 +61,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         var start = CliProcessRunner.Command(["run", "--json", .. TestTimeouts.Add(arguments)], program);
         start.WorkingDirectory = directory;
         foreach (var (name, value) in environment) start.Environment[name] = value;
-        var node = new NodeProcess(Process.Start(start)!);
+        var node = new NodeProcess(start);
         started(node.Id);
         try
         {
@@ -104,19 +91,15 @@ internal sealed class NodeProcess : IAsyncDisposable
         lock (_events) return _events.Count(e => e.Name == name && e.Peer == peer);
     }
 
-    public async Task Type(string line)
-    {
-        await _process.StandardInput.WriteAsync(line + "\n");
-        await _process.StandardInput.FlushAsync();
-    }
+    public Task Type(string line) => _process.Input.WriteAsync(line + "\n");
 
     public async Task Type(ReadOnlyMemory<byte> bytes)
     {
-        await _process.StandardInput.BaseStream.WriteAsync(bytes);
-        await _process.StandardInput.BaseStream.FlushAsync();
+        await _process.Input.BaseStream.WriteAsync(bytes);
+        await _process.Input.BaseStream.FlushAsync();
     }
 
-    public void EndInput() => _process.StandardInput.Close();
+    public void EndInput() => _process.Input.Close();
 
     /// <summary>Types a command and waits for the event that answers it.</summary>
     public async Task<JsonElement> Ask(string command, string answer)
@@ -152,19 +135,13 @@ internal sealed class NodeProcess : IAsyncDisposable
     }
 
     /// <summary>Sends a signal: TERM, STOP, CONT, KILL.</summary>
-    public async Task Signal(string signal)
-    {
-        using var kill = Process.Start("kill", [$"-{signal}", Id.ToString(CultureInfo.InvariantCulture)]);
-        await kill.WaitForExitAsync();
-    }
+    public Task Signal(string signal) => _process.SignalAsync(signal);
 
     /// <summary>Waits for the process to exit and returns its exit code.</summary>
     public async Task<int> WaitForExit()
     {
         using var timeout = TestTimeouts.Limit();
-        await _process.WaitForExitAsync(timeout.Token);
-        await Task.WhenAll(_reading, _readingErrors);
-        return _process.ExitCode;
+        return await _process.WaitForExitAsync(timeout.Token);
     }
 
     /// <summary>Reads a field of /proc/PID/status in MiB: VmRSS for current memory, or VmHWM for the peak.</summary>
@@ -175,26 +152,11 @@ internal sealed class NodeProcess : IAsyncDisposable
             CultureInfo.InvariantCulture) / 1024;
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (!_process.HasExited) _process.Kill();
-        await _process.WaitForExitAsync();
-        await Task.WhenAll(_reading, _readingErrors);
-        _process.Dispose();
-    }
+    public ValueTask DisposeAsync() => _process.DisposeAsync();
 
-    private async Task Read()
+    private void OnOutput(string line)
     {
-        while (await _process.StandardOutput.ReadLineAsync() is { } line)
-        {
-            var parsed = NodeJsonOutputEvent.Parse(line);
-            lock (_events) _events.Add(parsed);
-        }
-    }
-
-    private async Task ReadErrors()
-    {
-        while (await _process.StandardError.ReadLineAsync() is { } line)
-            lock (_errors) _errors.AppendLine(line);
+        var parsed = NodeJsonOutputEvent.Parse(line);
+        lock (_events) _events.Add(parsed);
     }
 }

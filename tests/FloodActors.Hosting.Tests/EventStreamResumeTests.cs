@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using FloodActors.AspNetCore;
 using FloodActors.Tests;
+using FloodActors.Tests.Actors;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -24,7 +25,7 @@ public sealed class EventStreamResumeTests
         await topic.AppendAsync("1", key: "a");
         await topic.AppendAsync("2", key: "b");
         await topic.AppendAsync("3", key: "a");
-        SteppingScheduler.Step(app.Services.GetRequiredService<ActorSystem>(), TimeSpan.FromDays(-1));
+        SteadyScheduler.Of(app.Services.GetRequiredService<ActorSystem>()).StepWallClock(TimeSpan.FromDays(-1));
         await topic.AppendAsync("4", key: "c");
 
         string? id = null;
@@ -88,7 +89,7 @@ public sealed class EventStreamResumeTests
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddAkka("hosted", akka => akka
-            .AddHocon($"{TestHostHelpers.Remote}\n{SteppingScheduler.Hocon}", HoconAddMode.Prepend).WithFlood());
+            .AddHocon($"{TestHostHelpers.Remote}\n{SteadyScheduler.Hocon}", HoconAddMode.Prepend).WithFlood());
         builder.Services.AddFlood();
         var app = builder.Build();
         app.MapFlood("/flood");

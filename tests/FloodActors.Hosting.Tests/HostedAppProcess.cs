@@ -1,30 +1,18 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
-using System.Globalization;
-using System.Text;
 
 namespace Guides;
 
 /// <summary>Runs <see cref="GuideProgram"/> in a child process.</summary>
 internal sealed class HostedAppProcess : IAsyncDisposable
 {
-    private readonly Process _process;
-    private readonly StringBuilder _output = new();
-    private readonly Task _reading;
+    private readonly ChildProcess _process;
+    private readonly ConcurrentQueue<string> _output = new();
 
-    private HostedAppProcess(Process process)
-    {
-        _process = process;
-        _reading = Task.WhenAll(Read(process.StandardOutput), Read(process.StandardError));
-    }
+    private HostedAppProcess(ProcessStartInfo start) => _process = new(start, _output.Enqueue, _output.Enqueue);
 
     /// <summary>The combined stdout and stderr so far.</summary>
-    public string Output
-    {
-        get
-        {
-            lock (_output) return _output.ToString();
-        }
-    }
+    public string Output => string.Concat(_output.Select(line => $"{line}\n"));
 
     /// <summary>Starts the program on a free loopback port.</summary>
     public static HostedAppProcess Start(params string[] settings) =>
@@ -34,40 +22,17 @@ internal sealed class HostedAppProcess : IAsyncDisposable
     public static HostedAppProcess StartChat(string peer) => StartWith([ChatProgram.Name, "0", peer]);
 
     /// <summary>Starts the program that the first argument names.</summary>
-    public static HostedAppProcess StartWith(params string[] arguments)
-    {
-        var start = new ProcessStartInfo("dotnet")
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true, RedirectStandardError = true,
-        };
-        foreach (var argument in arguments.Prepend(typeof(GuideProgram).Assembly.Location))
-            start.ArgumentList.Add(argument);
-        return new HostedAppProcess(Process.Start(start)!);
-    }
+    public static HostedAppProcess StartWith(params string[] arguments) =>
+        new(new ProcessStartInfo("dotnet", [typeof(GuideProgram).Assembly.Location, .. arguments]));
 
     /// <summary>Sends SIGTERM, as a container runtime does, and waits for the process to exit.</summary>
     /// <returns>The exit code.</returns>
     public async Task<int> Terminate()
     {
-        using (var kill = Process.Start("kill", ["-TERM", _process.Id.ToString(CultureInfo.InvariantCulture)]))
-            await kill.WaitForExitAsync();
+        await _process.SignalAsync("TERM");
         using var limit = new CancellationTokenSource(TimeSpan.FromMinutes(2));
-        await _process.WaitForExitAsync(limit.Token);
-        await _reading;
-        return _process.ExitCode;
+        return await _process.WaitForExitAsync(limit.Token);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (!_process.HasExited) _process.Kill();
-        await _process.WaitForExitAsync();
-        await _reading;
-        _process.Dispose();
-    }
-
-    private async Task Read(StreamReader from)
-    {
-        while (await from.ReadLineAsync() is { } line)
-            lock (_output) _output.AppendLine(line);
-    }
+    public ValueTask DisposeAsync() => _process.DisposeAsync();
 }

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -11,7 +10,7 @@ public sealed class KeyQuotaTests
     [Fact]
     public async Task Overflowed_maps_log_the_first_refusal_and_converge_once_there_is_room()
     {
-        RefusalLog[] logs = [new(), new()];
+        WarningRecorder[] logs = [new(), new()];
         using IHost one = await StartAsync(logs[0]), other = await StartAsync(logs[1]);
         Flood[] floods = [one.Services.GetRequiredService<Flood>(), other.Services.GetRequiredService<Flood>()];
         var maps = await Task.WhenAll(floods.Select(flood => flood.MapAsync<int>("numbers")));
@@ -19,16 +18,18 @@ public sealed class KeyQuotaTests
 
         await floods[1].ConnectAsync(TestHostHelpers.AddressOf(one));
         await Eventually.Holds(
-            () => maps.All(map => map.Count == 100) && logs.All(log => !log.Lines.IsEmpty), "both tables are full");
+            () => maps.All(map => map.Count == 100) && logs.All(log => Refusals(log).Count > 0),
+            "both tables are full");
         for (var i = 0; i < 80; i++) await maps[i % 2].RemoveAsync($"{i}");
 
         await Eventually.Holds(
             () => maps.All(map => map.Values.Order().SequenceEqual(Enumerable.Range(80, 40))), "the maps converge");
-        Assert.All(logs, log => Assert.Contains("keys.max-count", Assert.Single(log.Lines), StringComparison.Ordinal));
+        Assert.All(
+            logs, log => Assert.Contains("keys.max-count", Assert.Single(Refusals(log)), StringComparison.Ordinal));
         await Task.WhenAll(one.StopAsync(), other.StopAsync());
     }
 
-    private static async Task<IHost> StartAsync(RefusalLog log)
+    private static async Task<IHost> StartAsync(WarningRecorder log)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Logging.AddProvider(log);
@@ -38,27 +39,5 @@ public sealed class KeyQuotaTests
         return host;
     }
 
-    private sealed class RefusalLog : ILoggerProvider, ILogger
-    {
-        public ConcurrentQueue<string> Lines { get; } = [];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter)
-        {
-            var line = formatter(state, exception);
-            if (line.Contains("Refused a keyed value", StringComparison.Ordinal)) Lines.Enqueue(line);
-        }
-
-        public void Dispose()
-        {
-        }
-    }
+    private static IReadOnlyList<string> Refusals(WarningRecorder log) => log.With("Refused a keyed value");
 }

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using FloodActors.Tests;
+using FloodActors.Tests.Actors;
 
 namespace FloodActors.Store.Tests;
 
@@ -22,8 +23,8 @@ public sealed class FutureDatedKeyTests : StoreTestBase
 
     private async Task RunNode(TimeSpan wallClockSkew, Func<FloodTopic<string>, Task> use)
     {
-        using var system = ActorSystem.Create("store", $"akka.loglevel = WARNING\n{SteppingScheduler.Hocon}");
-        SteppingScheduler.Step(system, wallClockSkew);
+        using var system = ActorSystem.Create("store", $"akka.loglevel = WARNING\n{SteadyScheduler.Hocon}");
+        SteadyScheduler.Of(system).StepWallClock(wallClockSkew);
         var flood = Flood.Start(system, configure: settings => settings with { NodeName = "a", StorePath = File });
         await use(flood.Topic("limits", FloodCodec.Text));
         await flood.LeaveAsync();

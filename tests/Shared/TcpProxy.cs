@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Net;
 using System.Net.Sockets;
@@ -9,6 +10,7 @@ internal sealed class TcpProxy : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly int _targetPort;
+    private readonly ConcurrentQueue<byte[]> _abandonedDials = [];
     private volatile CancellationTokenSource _cut = new();
     private volatile TaskCompletionSource? _resumed;
 
@@ -17,13 +19,21 @@ internal sealed class TcpProxy : IDisposable
         _targetPort = targetPort;
         _listener.Start();
         Port = ((IPEndPoint)_listener.LocalEndpoint).Port;
-        _ = AcceptAsync();
+        _ = Task.Run(AcceptAsync);
     }
 
     public int Port { get; }
 
     /// <summary>The limit for each direction of each connection; 0 for none.</summary>
     public int BytesPerSecond { get; set; }
+
+    /// <summary>True to end connections with a TCP reset instead of an orderly close.</summary>
+    public bool ClosesWithReset { get; init; }
+
+    private Task Resumed => _resumed?.Task ?? Task.CompletedTask;
+
+    /// <summary>Closes the current connections, and accepts new ones.</summary>
+    public void CloseConnections() => Interlocked.Exchange(ref _cut, new()).Cancel();
 
     /// <summary>Closes every connection, and closes new connections until <see cref="Heal"/> is called.</summary>
     public void Cut() => _cut.Cancel();
@@ -33,10 +43,24 @@ internal sealed class TcpProxy : IDisposable
         if (_cut.IsCancellationRequested) _cut = new();
     }
 
-    /// <summary>Holds back all bytes until <see cref="Resume"/> is called. The connections stay open.</summary>
+    /// <summary>Starts a silent partition: no data passes, and neither does the closing of a connection.</summary>
     public void Pause() => _resumed = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
+    /// <summary>
+    /// Ends a silent partition and delivers the delayed data, except on connections that a client opened and closed
+    /// during the partition.
+    /// </summary>
     public void Resume() => _resumed?.TrySetResult();
+
+    /// <summary>
+    /// Replays, and then closes, each connection that a client opened and closed during a silent partition.
+    /// </summary>
+    public Task ReplayAbandonedDialsAsync()
+    {
+        var replays = new List<Task>();
+        while (_abandonedDials.TryDequeue(out var data)) replays.Add(ReplayAsync(data));
+        return Task.WhenAll(replays);
+    }
 
     public void Dispose()
     {
@@ -48,7 +72,7 @@ internal sealed class TcpProxy : IDisposable
     {
         try
         {
-            while (true) _ = RelayAsync(await _listener.AcceptTcpClientAsync(), _cut.Token);
+            while (true) _ = RelayAsync(await _listener.AcceptSocketAsync(), _cut.Token);
         }
         catch (Exception e) when (e is SocketException or InvalidOperationException)
         {
@@ -56,20 +80,58 @@ internal sealed class TcpProxy : IDisposable
         }
     }
 
-    private async Task RelayAsync(TcpClient client, CancellationToken cut)
+    private async Task RelayAsync(Socket client, CancellationToken cut)
     {
-        using var source = client;
-        using var target = new TcpClient { NoDelay = true };
+        using Socket source = client, target = new(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         try
         {
-            source.NoDelay = true;
+            source.NoDelay = target.NoDelay = true;
+            if (ClosesWithReset) source.LingerState = target.LingerState = new LingerOption(true, 0);
+            // A stream that owns its socket shuts it down in order before closing it.
+            await using var from = new NetworkStream(source, ownsSocket: !ClosesWithReset);
+            if (await BufferUntilResumedAsync(from, cut) is not { } buffered) return;
             await target.ConnectAsync(IPAddress.Loopback, _targetPort, cut);
-            var (from, to) = (source.GetStream(), target.GetStream());
-            await await Task.WhenAny(CopyAsync(from, to, cut), CopyAsync(to, from, cut));
+            await using var to = new NetworkStream(target, ownsSocket: !ClosesWithReset);
+            await to.WriteAsync(buffered, cut);
+            var ended = await Task.WhenAny(CopyAsync(from, to, cut), CopyAsync(to, from, cut));
+            await Resumed.WaitAsync(cut);
+            await ended;
         }
         catch (Exception e) when (e is SocketException or IOException or OperationCanceledException)
         {
             // Disposing both sockets passes the failure on to both ends.
+        }
+    }
+
+    /// <summary>Returns what a new client sends during a partition, or null if the client gives up.</summary>
+    private async Task<byte[]?> BufferUntilResumedAsync(Stream client, CancellationToken cut)
+    {
+        if (Resumed.IsCompleted) return [];
+        using var data = new MemoryStream();
+        using var stop = CancellationTokenSource.CreateLinkedTokenSource(cut);
+        var reading = client.CopyToAsync(data, stop.Token);
+        var isAbandoned = await Task.WhenAny(reading, Resumed) == reading;
+        await stop.CancelAsync();
+        await reading.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!isAbandoned) return data.ToArray();
+        _abandonedDials.Enqueue(data.ToArray());
+        return null;
+    }
+
+    private async Task ReplayAsync(byte[] data)
+    {
+        using var client = new TcpClient();
+        await client.ConnectAsync(IPAddress.Loopback, _targetPort);
+        var stream = client.GetStream();
+        try
+        {
+            await stream.WriteAsync(data);
+            client.Client.Shutdown(SocketShutdown.Send);
+            await stream.CopyToAsync(Stream.Null);
+        }
+        catch (Exception e) when (e is SocketException or IOException)
+        {
+            // The target may reject the stale connection by resetting it.
         }
     }
 
@@ -79,7 +141,7 @@ internal sealed class TcpProxy : IDisposable
         var burst = TimeSpan.FromMilliseconds(20);
         while (await from.ReadAsync(buffer, cut) is > 0 and var count)
         {
-            if (_resumed is { } resumed) await resumed.Task.WaitAsync(cut);
+            await Resumed.WaitAsync(cut);
             await to.WriteAsync(buffer.AsMemory(0, count), cut);
             if (BytesPerSecond is not (> 0 and var rate)) continue;
             due = (due > clock.Elapsed ? due : clock.Elapsed) + TimeSpan.FromSeconds((double)count / rate);

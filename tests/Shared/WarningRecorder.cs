@@ -8,7 +8,10 @@ internal sealed class WarningRecorder : ILoggerProvider, ILogger
 {
     private readonly ConcurrentQueue<string> _warnings = new();
 
-    public bool Contains(string text) => _warnings.Any(warning => warning.Contains(text, StringComparison.Ordinal));
+    public bool Contains(string text) => With(text).Count > 0;
+
+    public IReadOnlyList<string> With(string text) =>
+        [.. _warnings.Where(warning => warning.Contains(text, StringComparison.Ordinal))];
 
     public ILogger CreateLogger(string categoryName) => this;
 

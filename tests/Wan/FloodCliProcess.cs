@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
 
@@ -11,16 +12,11 @@ internal sealed class FloodCliProcess : IAsyncDisposable
 {
     private const int Port = 4053;
 
-    private readonly Process _process;
+    private readonly ChildProcess _process;
     private readonly List<(TimeSpan At, JsonElement Event)> _events = [];
-    private readonly List<string> _errors = [];
-    private readonly Task _reading;
+    private readonly ConcurrentQueue<string> _errors = [];
 
-    private FloodCliProcess(Process process)
-    {
-        _process = process;
-        _reading = Task.WhenAll(Read(), ReadErrors());
-    }
+    private FloodCliProcess(ProcessStartInfo start) => _process = new(start, OnOutput, _errors.Enqueue);
 
     /// <summary>The current time on a monotonic clock.</summary>
     public static TimeSpan Now => Stopwatch.GetElapsedTime(0);
@@ -42,10 +38,8 @@ internal sealed class FloodCliProcess : IAsyncDisposable
                 "dotnet", Path.Combine(AppContext.BaseDirectory, "FloodActors.Host.dll"), "run", "--json",
                 "--config", file, "--name", $"{region}.{number}",
                 "--hostname", EmulatedWan.AddressOf(region, number), "--port", $"{Port}", .. arguments]);
-            (start.RedirectStandardInput, start.RedirectStandardOutput, start.RedirectStandardError) =
-                (true, true, true);
             start.Environment["XDG_DATA_HOME"] = "/dev/null/none";
-            var node = new FloodCliProcess(Process.Start(start)!);
+            var node = new FloodCliProcess(start);
             await node.Until("the node is listening", () => node.Count("listening") > 0 || node._process.HasExited);
             Assert.False(node._process.HasExited, string.Join('\n', node._errors));
             return node;
@@ -60,13 +54,7 @@ internal sealed class FloodCliProcess : IAsyncDisposable
     public static string AddressOf(int region, int number) => $"{EmulatedWan.AddressOf(region, number)}:{Port}";
 
     /// <summary>The lines that the node's process has written to standard error.</summary>
-    public IReadOnlyList<string> Errors
-    {
-        get
-        {
-            lock (_events) return [.. _errors];
-        }
-    }
+    public IReadOnlyList<string> Errors => [.. _errors];
 
     public int Count(string name, string? peer = null) => Of(name, peer).Count;
 
@@ -103,11 +91,7 @@ internal sealed class FloodCliProcess : IAsyncDisposable
         }
     }
 
-    public async Task Type(string line)
-    {
-        await _process.StandardInput.WriteAsync(line + "\n");
-        await _process.StandardInput.FlushAsync();
-    }
+    public Task Type(string line) => _process.Input.WriteAsync(line + "\n");
 
     public async Task Until(string what, Func<bool> condition)
     {
@@ -122,26 +106,11 @@ internal sealed class FloodCliProcess : IAsyncDisposable
         }
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (!_process.HasExited) _process.Kill();
-        await _process.WaitForExitAsync();
-        await _reading;
-        _process.Dispose();
-    }
+    public ValueTask DisposeAsync() => _process.DisposeAsync();
 
-    private async Task Read()
+    private void OnOutput(string line)
     {
-        while (await _process.StandardOutput.ReadLineAsync() is { } line)
-        {
-            using var document = JsonDocument.Parse(line);
-            lock (_events) _events.Add((Now, document.RootElement.Clone()));
-        }
-    }
-
-    private async Task ReadErrors()
-    {
-        while (await _process.StandardError.ReadLineAsync() is { } line)
-            lock (_events) _errors.Add(line);
+        var parsed = JsonElement.Parse(line);
+        lock (_events) _events.Add((Now, parsed));
     }
 }

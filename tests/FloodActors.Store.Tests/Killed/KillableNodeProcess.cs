@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests.Killed;
 
@@ -9,8 +10,7 @@ internal sealed class KillableNodeProcess(string name, string folder) : IDisposa
     /// <summary>The prefix of an output line that reports a durable message.</summary>
     public const string SavedPrefix = "saved ";
 
-    private Process? _process;
-    private Task _reading = Task.CompletedTask;
+    private ChildProcess? _process;
 
     public string Name => name;
 
@@ -29,47 +29,30 @@ internal sealed class KillableNodeProcess(string name, string folder) : IDisposa
     /// <param name="variables">Environment variables.</param>
     public void Start(string program, string[] arguments, params (string Name, string Value)[] variables)
     {
-        var start = new ProcessStartInfo("dotnet", [program, .. arguments])
-        {
-            RedirectStandardInput = true, RedirectStandardOutput = true,
-        };
+        var start = new ProcessStartInfo("dotnet", [program, .. arguments]);
         foreach (var (variable, value) in variables) start.Environment[variable] = value;
-        _process = Process.Start(start)!;
-        _reading = Read(_process.StandardOutput);
+        _process = new ChildProcess(start, OnOutput);
     }
 
     /// <summary>Kills the process, like <c>kill -9</c>.</summary>
     public async Task Kill()
     {
         _process!.Kill();
-        await Ended();
+        await _process.WaitForExitAsync();
     }
 
     /// <summary>Makes the node shut down gracefully and waits for its process to exit.</summary>
     public async Task Leave()
     {
-        _process!.StandardInput.Close();
-        await Ended();
+        _process!.Input.Close();
+        await _process.WaitForExitAsync();
     }
 
-    public void Dispose()
-    {
-        if (_process is { HasExited: false }) _process.Kill();
-        _process?.Dispose();
-    }
+    public void Dispose() => _process?.Kill();
 
-    private async Task Ended()
+    private void OnOutput(string line)
     {
-        await _process!.WaitForExitAsync();
-        await _reading;
-    }
-
-    private async Task Read(StreamReader output)
-    {
-        while (await output.ReadLineAsync() is { } line)
-        {
-            if (line.StartsWith(SavedPrefix, StringComparison.Ordinal)) Saved.Enqueue(line[SavedPrefix.Length..]);
-            else await File.AppendAllLinesAsync(Path.Combine(folder, $"{name}.log"), [line]);
-        }
+        if (line.StartsWith(SavedPrefix, StringComparison.Ordinal)) Saved.Enqueue(line[SavedPrefix.Length..]);
+        else File.AppendAllLines(Path.Combine(folder, $"{name}.log"), [line]);
     }
 }

@@ -8,22 +8,12 @@ namespace FloodActors.Streams.Tests.JavaScript;
 /// <summary>A JavaScript peer in a process of its own: <c>tests/javascript/flood-peer.js</c>.</summary>
 internal sealed class JsPeerProcess : IAsyncDisposable
 {
-    private readonly Process _process;
-    private readonly Task _reading;
+    private readonly ChildProcess _process;
     private int _received;
     private readonly ConcurrentQueue<string> _errors = new();
     private readonly TaskCompletionSource<int> _port = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    private JsPeerProcess(Process process)
-    {
-        _process = process;
-        process.ErrorDataReceived += (_, line) =>
-        {
-            if (line.Data is not null) _errors.Enqueue(line.Data);
-        };
-        process.BeginErrorReadLine();
-        _reading = ReadAsync();
-    }
+    private JsPeerProcess(ProcessStartInfo start) => _process = new(start, OnOutput, _errors.Enqueue);
 
     /// <summary>All events that the process has printed, in order.</summary>
     public ConcurrentQueue<JsonElement> Events { get; } = new();
@@ -46,19 +36,15 @@ internal sealed class JsPeerProcess : IAsyncDisposable
     public static async Task<JsPeerProcess> StartAsync(params string[] arguments)
     {
         var folder = await NodeJsTestSetup.FolderAsync();
-        return new JsPeerProcess(Process.Start(new ProcessStartInfo("node", ["flood-peer.js", .. arguments])
-        {
-            WorkingDirectory = folder,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        })!);
+        return new(new ProcessStartInfo("node", ["flood-peer.js", .. arguments]) { WorkingDirectory = folder });
     }
 
     public async Task<int> ListenAsync()
     {
         Send(new JsonObject { ["listen"] = true });
-        return await _port.Task.WaitAsync(Soon.Limit);
+        await Task.WhenAny(_port.Task, _process.OutputEnded).WaitAsync(Soon.Limit);
+        Assert.True(_port.Task.IsCompleted, $"The JavaScript peer ended:\n{Errors}");
+        return await _port.Task;
     }
 
     public void Connect(int port) => Send(new JsonObject { ["connect"] = port });
@@ -74,31 +60,17 @@ internal sealed class JsPeerProcess : IAsyncDisposable
     /// <summary>Kills the process without flushing or closing connections gracefully.</summary>
     public void Kill() => _process.Kill();
 
-    public async ValueTask DisposeAsync()
-    {
-        if (!_process.HasExited) _process.Kill();
-        await _process.WaitForExitAsync();
-        await _reading;
-        _process.Dispose();
-    }
+    public ValueTask DisposeAsync() => _process.DisposeAsync();
 
     private void Send(JsonObject command) => Write(command.ToJsonString());
 
-    private void Write(string line)
-    {
-        _process.StandardInput.WriteLine(line);
-        _process.StandardInput.Flush();
-    }
+    private void Write(string line) => _process.Input.WriteLine(line);
 
-    private async Task ReadAsync()
+    private void OnOutput(string line)
     {
-        while (await _process.StandardOutput.ReadLineAsync() is { } line)
-        {
-            var @event = JsonElement.Parse(line);
-            Events.Enqueue(@event);
-            if (Is(@event, "message")) Interlocked.Increment(ref _received);
-            if (Is(@event, "listening")) _port.TrySetResult(@event.GetProperty("port").GetInt32());
-        }
-        _port.TrySetException(new InvalidOperationException($"The JavaScript peer ended:\n{Errors}"));
+        var @event = JsonElement.Parse(line);
+        Events.Enqueue(@event);
+        if (Is(@event, "message")) Interlocked.Increment(ref _received);
+        if (Is(@event, "listening")) _port.TrySetResult(@event.GetProperty("port").GetInt32());
     }
 }

@@ -67,6 +67,12 @@ public sealed class SteadyScheduler(Config config, ILoggingAdapter log) : Schedu
         lock (_gate) (_monotonicOffset, _wallOffset) = (_monotonicOffset + by, _wallOffset + by);
     }
 
+    /// <summary>Sets the wall clock forward or back, and leaves the monotonic clock unchanged.</summary>
+    public void StepWallClock(TimeSpan by)
+    {
+        lock (_gate) _wallOffset += by;
+    }
+
     public void Dispose() => ((IDisposable)_timers).Dispose();
 
     protected override void InternalScheduleTellOnce(

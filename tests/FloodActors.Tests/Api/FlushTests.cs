@@ -103,7 +103,7 @@ public sealed class FlushTests
     [Fact]
     public async Task Leave_reports_the_number_of_unreplicated_messages()
     {
-        using var network = new FaultInjectingTcpProxy();
+        using var network = new ProxiedNetwork();
         await using var other = TestNode.Start("other", network.Connect(), WithShortTimeouts);
         await using var node = TestNode.Start("node", network.Connect(), WithShortTimeouts);
         await node.Flood.ConnectAsync(other.Address);

@@ -7,7 +7,7 @@ public sealed class ClosedConnectionTests
     public async Task Link_of_hardened_nodes_survives_a_reset_of_its_connection()
     {
         var hardened = FloodHardening.Config().ToString(includeFallback: true);
-        using var network = new FaultInjectingTcpProxy();
+        using var network = new ProxiedNetwork();
         await using var hub = TestNode.Start("hub", $"{network.Connect()}\n{hardened}");
         await using var leaf = TestNode.Start("leaf", $"{network.Connect()}\n{hardened}");
         await leaf.Flood.ConnectAsync(hub.Address);

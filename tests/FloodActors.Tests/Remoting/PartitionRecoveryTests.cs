@@ -35,7 +35,7 @@ public class PartitionRecoveryTests
     public async Task Every_transport_combination_reconnects_after_a_partition(bool tls, bool bothDial)
     {
         using var certificate = new TestCertificate();
-        using var network = new FaultInjectingTcpProxy();
+        using var network = new ProxiedNetwork();
         // Plain Akka terminates the actor system when a TLS handshake fails, so TLS uses this library's transport.
         var akka = tls ? $"{FloodRemoting.Config()}\n{NoFastPath}" : "";
         (string Name, string Hocon)[] kinds =

@@ -23,7 +23,7 @@ public sealed class QuarantinePreventionKeepAliveTests
     [Fact]
     public async Task Peer_that_reconnected_is_not_quarantined_while_its_link_is_up()
     {
-        using var network = new FaultInjectingTcpProxy();
+        using var network = new ProxiedNetwork();
         await using var hub = TestNode.Start("hub", $"{network.Connect()}\n{Settings}", WithShortTimeouts);
         await using var leaf = TestNode.Start("leaf", $"{network.Connect()}\n{Settings}", WithShortTimeouts);
         using var quarantined = Inbox.Create(hub.System);
@@ -52,7 +52,7 @@ public sealed class QuarantinePreventionKeepAliveTests
     {
         var quarantineTimeout = TimeSpan.FromSeconds(5);
         var settings = $"{Settings}\nakka.remote.quarantine-after-silence = {quarantineTimeout.TotalSeconds}s";
-        using var network = new FaultInjectingTcpProxy();
+        using var network = new ProxiedNetwork();
         await using var hub = TestNode.Start("hub", $"{network.Connect()}\n{settings}", WithShortTimeouts);
         await using var leaf = TestNode.Start("leaf", $"{network.Connect()}\n{settings}", WithShortTimeouts);
         using var quarantined = Inbox.Create(hub.System);
@@ -80,7 +80,7 @@ public sealed class QuarantinePreventionKeepAliveTests
     public async Task Hardened_node_does_not_quarantine_a_silent_system_that_never_linked()
     {
         var settings = $"{Settings}\n{FloodHardening.Config()}\nakka.remote.quarantine-after-silence = 8s";
-        using var network = new FaultInjectingTcpProxy();
+        using var network = new ProxiedNetwork();
         await using var hub = TestNode.Start("hub", $"{network.Connect()}\n{settings}");
         await using var leaf = TestNode.Start("leaf", $"{network.Connect()}\n{FloodRemoting.Config()}");
         using var events = Inbox.Create(hub.System);

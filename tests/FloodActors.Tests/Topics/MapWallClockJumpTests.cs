@@ -6,14 +6,14 @@ public sealed class MapWallClockJumpTests
     [Fact]
     public async Task Replicated_map_still_applies_updates_after_the_wall_clock_is_set_back()
     {
-        await using var node = TestNode.Start("node", SteppingScheduler.Hocon);
+        await using var node = TestNode.Start("node", SteadyScheduler.Hocon);
         var topic = node.Flood.Topic("limits", FloodCodec.Text);
         await topic.AppendAsync("100", key: "EUR");
         await topic.AppendAsync("100", key: "GBP");
         await topic.AppendAsync("100", key: "CHF");
         await using var map = await topic.LatestMapAsync();
 
-        SteppingScheduler.Step(node.System, TimeSpan.FromDays(-365));
+        SteadyScheduler.Of(node.System).StepWallClock(TimeSpan.FromDays(-365));
         await map.SetAsync("EUR", "0");
         await map.RemoveAsync("GBP");
         await map.SetAsync("USD", "5");

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using System.Runtime.InteropServices;
 
 namespace FloodActors.Together.Tests;
 
@@ -14,12 +13,10 @@ internal readonly record struct RecordedHandlerCall(string Node, int Order, long
 /// <param name="name">The node's name.</param>
 /// <param name="folder">The folder of the member's store and of the files in which it records its calls.</param>
 /// <param name="peers">The addresses of its peers, separated by spaces.</param>
-internal sealed partial class MemberProcess(string name, string folder, string peers) : IAsyncDisposable
+internal sealed class MemberProcess(string name, string folder, string peers) : IAsyncDisposable
 {
-    private const int SigCont = 18;
-    private const int SigStop = 19;
-
-    private Process? _process;
+    private ChildProcess? _process;
+    private Task<string>? _firstLine;
 
     public string Name => name;
 
@@ -50,17 +47,16 @@ internal sealed partial class MemberProcess(string name, string folder, string p
     public MemberProcess Start(ProcessStartInfo? start = null)
     {
         start ??= new ProcessStartInfo(Command[0], Command[1..]);
-        start.RedirectStandardInput = start.RedirectStandardOutput = true;
-        _process?.Dispose();
-        _process = Process.Start(start);
+        var firstLine = new TaskCompletionSource<string>(TaskCreationOptions.RunContinuationsAsynchronously);
+        (_process, _firstLine) = (new ChildProcess(start, line => firstLine.TrySetResult(line)), firstLine.Task);
         return this;
     }
 
     public async Task WhenJoinedAsync() =>
-        Assert.Equal("joined", await _process!.StandardOutput.ReadLineAsync().WaitAsync(Eventually.DefaultTimeout));
+        Assert.Equal("joined", await _firstLine!.WaitAsync(Eventually.DefaultTimeout));
 
     /// <summary>Sends one of the commands of <see cref="MemberProgram"/>.</summary>
-    public void Send(string command) => _process!.StandardInput.WriteLine(command);
+    public void Send(string command) => _process!.Input.WriteLine(command);
 
     public async Task StopAsync()
     {
@@ -70,27 +66,22 @@ internal sealed partial class MemberProcess(string name, string folder, string p
 
     public async Task KillAsync()
     {
-        _process!.Kill(entireProcessTree: true);
+        _process!.Kill();
         await _process.WaitForExitAsync();
     }
 
-    public void Pause() => Assert.Equal(0, Signal(_process!.Id, SigStop));
+    public void Pause() => Signal("STOP");
 
-    public void Resume() => Assert.Equal(0, Signal(_process!.Id, SigCont));
+    public void Resume() => Signal("CONT");
 
     public void DeleteStore()
     {
         foreach (var file in Directory.GetFiles(folder, $"{name}.db*")) File.Delete(file);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        if (_process is { HasExited: false }) await KillAsync();
-        _process?.Dispose();
-    }
+    public ValueTask DisposeAsync() => _process?.DisposeAsync() ?? default;
 
-    [LibraryImport("libc", EntryPoint = "kill")]
-    private static partial int Signal(int process, int signal);
+    private void Signal(string signal) => Assert.True(_process!.SignalAsync(signal).GetAwaiter().GetResult());
 
     private List<RecordedHandlerCall> Events(string kind, int lastBytes = int.MaxValue)
     {
