@@ -9,13 +9,18 @@ namespace FloodActors.AspNetCore;
 
 /// <summary>
 /// Parses the body of <c>POST /api/messages</c>: <c>{"text": "..."}</c> or <c>{"json": value}</c>, optionally with
-/// <c>topic</c> and <c>key</c>. The body <c>{"topic": "...", "key": "...", "removed": true}</c> removes a key.
+/// <c>topic</c>, <c>key</c> and <c>headers</c>. The body
+/// <c>{"topic": "...", "key": "...", "removed": true}</c> removes a key.
 /// </summary>
 internal static class PostedMessageParser
 {
     public const string Usage = "Send application/json: {\"text\": \"...\"} or {\"json\": value}, "
         + "with \"topic\" and \"key\" if it is for a topic.";
 
+    /// <summary>More headers than this cannot fit in a message, so the append is rejected without the rest.</summary>
+    private const int MaxHeaders = 8192;
+
+    // "headers" is not listed, because bodies with a similar field, such as "header", have always been accepted.
     private static readonly string[] Names = ["text", "json", "topic", "key", "removed"];
 
     /// <summary>
@@ -70,6 +75,7 @@ internal static class PostedMessageParser
                 ("topic", JsonTokenType.String) => message with { Topic = reader.GetString() },
                 ("key", JsonTokenType.String) => message with { Key = reader.GetString() },
                 ("removed", JsonTokenType.True) => message with { Removes = true },
+                ("headers", not JsonTokenType.Null) => message with { Headers = ReadHeaders(ref reader) },
                 ("topic" or "key", not JsonTokenType.Null) =>
                     throw new ArgumentException($"\"{name}\" must be a string."),
                 _ => message,
@@ -85,5 +91,24 @@ internal static class PostedMessageParser
         return hasOtherText && message is { Text: null, Json.IsEmpty: true, Removes: false }
             ? throw new ArgumentException("\"text\" must be a string. Send any other value as \"json\".")
             : message;
+    }
+
+    /// <summary>Reads an object of headers. A number or a Boolean becomes its text, and null omits a header.</summary>
+    private static Dictionary<string, string> ReadHeaders(ref Utf8JsonReader reader)
+    {
+        const string usage = "\"headers\" must be an object of strings, as in {\"tenant\": \"acme\"}.";
+        if (reader.TokenType != JsonTokenType.StartObject) throw new ArgumentException(usage);
+        var headers = new Dictionary<string, string>();
+        while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
+        {
+            var name = reader.GetString()!;
+            reader.Read();
+            if (reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
+                throw new ArgumentException(usage);
+            if (reader.TokenType == JsonTokenType.Null || headers.Count > MaxHeaders) continue;
+            headers[name] = reader.TokenType == JsonTokenType.String
+                ? reader.GetString()! : JsonElement.ParseValue(ref reader).GetRawText();
+        }
+        return headers;
     }
 }

@@ -14,6 +14,8 @@ internal sealed record OutgoingMessage
 
     public string? Key { get; init; }
 
+    public IReadOnlyDictionary<string, string>? Headers { get; init; }
+
     /// <summary>
     /// True to send the message even if an identical message was already sent. Otherwise a node that deduplicates by
     /// content hash would drop it.
@@ -46,17 +48,17 @@ internal sealed record OutgoingMessage
             ? "topics that start with $flood. are reserved for FloodActors; choose another name" : null;
 
     /// <summary>Appends the message. The payload is encoded before this method returns.</summary>
-    /// <exception cref="ArgumentException">The topic or the key is empty, too long or not printable.</exception>
+    /// <exception cref="ArgumentException">The topic, the key or a header is invalid.</exception>
     /// <exception cref="JsonException">The value is not JSON, or nested too deeply.</exception>
     public Task<AppendResult> AppendTo(Flood flood)
     {
+        var appendOptions = new AppendOptions { Key = Key, MayRepeat = MayRepeat, Headers = Headers };
         if (Topic is null)
         {
             var payload = Text is null ? FloodPayload.Json(Json) : FloodPayload.Text(Text);
-            return flood.AppendAsync(MayRepeat ? payload.MayRepeat() : payload);
+            return flood.AppendPayloadAsync(MayRepeat ? payload.MayRepeat() : payload, appendOptions);
         }
-        if (Removes) return flood.Topic(Topic, FloodCodec.Text).RemoveAsync(Key!);
-        var appendOptions = new AppendOptions { Key = Key, MayRepeat = MayRepeat };
+        if (Removes) return flood.Topic(Topic, FloodCodec.Text).RemoveWithHeadersAsync(Key!, Headers);
         if (Text is not null) return flood.Topic(Topic, FloodCodec.Text).AppendAsync(Text, appendOptions);
         var options = new JsonDocumentOptions { MaxDepth = flood.Settings.JsonMaxDepth };
         using var value = JsonDocument.Parse(Json, options);

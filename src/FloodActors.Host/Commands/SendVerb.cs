@@ -26,6 +26,7 @@ internal static class SendVerb
         var peer = command.AddPeer("The node to send the message to.");
         var topic = command.AddText("--topic", "TOPIC", "The topic to send to. Default: no topic.");
         var key = command.AddText("--key", "KEY", "Set the latest value of this key in the topic.");
+        var header = command.AddRepeatable("--header", "NAME=VALUE", "Add this header to each message.");
         var remove = command.AddFlag("--remove", "Remove the key. Takes no TEXT.");
         var json = command.AddFlag("--json", "TEXT, or each line of the file, is a JSON value.");
         var file = command.AddText("--file", "FILE", "Send each line of this file as a message; - is standard input.");
@@ -38,6 +39,7 @@ internal static class SendVerb
             "TEXT", ArgumentArity.ZeroOrOne, "The message, as one argument; - reads it from standard input.");
         command.SetAction(async parsed =>
         {
+            var headers = HeadersOf(parsed.GetValue(header) ?? []);
             var limit = TimeSpan.FromSeconds(parsed.GetValue(timeout) ?? 10);
             var (options, at) =
                 await VerbOptions.ResolveTransientNode(parsed, peer, config, hostname, messageId, limit);
@@ -46,6 +48,7 @@ internal static class SendVerb
             {
                 Topic = parsed.GetValue(topic),
                 Key = parsed.GetValue(key),
+                Headers = headers,
                 Removes = parsed.GetValue(remove),
             };
             var given = parsed.GetValue(text);
@@ -89,6 +92,18 @@ internal static class SendVerb
                     : subject with { Text = value };
         });
         return command;
+    }
+
+    private static Dictionary<string, string> HeadersOf(string[] arguments)
+    {
+        var headers = new Dictionary<string, string>();
+        foreach (var argument in arguments)
+        {
+            if (argument.Split('=', 2) is not [{ Length: > 0 } name, var value] || !headers.TryAdd(name, value))
+                throw HostException.Usage(
+                    $"--header '{HumanFormat.Truncate(argument, 60)}': write NAME=VALUE, and each name only once.");
+        }
+        return headers;
     }
 
     private static byte[] JsonOf(string value)

@@ -24,6 +24,12 @@ internal sealed class SharedNodeContext
 
     public NodeCounters Counters { get; } = new();
 
+    /// <summary>The number of messages that were sent to an earlier release with only part of their baggage.</summary>
+    public long BaggageShortened { get; set; }
+
+    /// <summary>The first peer that could not take a message because of its headers, or null.</summary>
+    public string? LargeHeadersRefusedBy { get; set; }
+
     public NodeEventRingBuffer Events { get; }
 
     /// <summary>For the simulator: called for each message that is left out of the log as surplus history.</summary>

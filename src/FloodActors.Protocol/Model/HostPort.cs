@@ -41,7 +41,8 @@ public readonly record struct HostPort(string Host, int Port)
         if (!int.TryParse(port, NumberStyles.None, CultureInfo.InvariantCulture, out var number)
             || number < leastPort || number > MaxPort)
         {
-            problem = $"'{port}' is not a valid port; write HOST:PORT with a port from {leastPort} to {MaxPort}";
+            problem = $"'{UntrustedTextSanitizer.Escape(port)}' is not a valid port; "
+                + $"write HOST:PORT with a port from {leastPort} to {MaxPort}";
             return false;
         }
 
@@ -50,7 +51,8 @@ public readonly record struct HostPort(string Host, int Port)
         if (kind == UriHostNameType.Unknown || isBracketed != (kind == UriHostNameType.IPv6))
         {
             problem =
-                $"'{host}' is not a valid {(isBracketed ? "IPv6 address" : "host name or IP address")}; write "
+                $"'{UntrustedTextSanitizer.Escape(host)}' is not a valid "
+                + $"{(isBracketed ? "IPv6 address" : "host name or IP address")}; write "
                     + $"HOST:PORT";
             return false;
         }

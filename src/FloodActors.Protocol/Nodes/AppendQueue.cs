@@ -88,7 +88,7 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
         {
             mustWake = false;
             if (_closed is not null) return _closed;
-            if (_count >= (long)maxCount * factor || (_count > 0 && _bytes + request.Body.Length > maxBytes * factor))
+            if (_count >= (long)maxCount * factor || (_count > 0 && _bytes + request.QueuedBytes > maxBytes * factor))
             {
                 return new FloodRejection(
                     RejectReason.Busy,
@@ -97,7 +97,7 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
             }
             _added.Add(by == request.By ? request : request with { By = by });
             _count++;
-            _bytes += request.Body.Length;
+            _bytes += request.QueuedBytes;
             (mustWake, _wakeRequested) = (!_wakeRequested, true);
             return null;
         }
@@ -243,7 +243,7 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
     {
         ref var request = ref CollectionsMarshal.AsSpan(_current)[index];
         if (request.IsAccepted) _doneAcceptedBytes += request.AccountedSize;
-        else (_done, _doneBytes) = (_done + 1, _doneBytes + request.Body.Length);
+        else (_done, _doneBytes) = (_done + 1, _doneBytes + request.QueuedBytes);
         request = new AppendRequest { IsProcessed = true };
         _processed++;
     }

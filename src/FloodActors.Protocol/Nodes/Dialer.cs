@@ -98,7 +98,7 @@ internal sealed class Dialer(NodeContext node)
         }
         if (!FloodAddress.TryResolve(text, node.Address, out var address, out var problem))
         {
-            Refuse(text, LinkEnd.Failure, $"cannot dial '{text}': {problem}", answer);
+            Refuse(text, LinkEnd.Failure, $"cannot dial '{UntrustedTextSanitizer.Escape(text)}': {problem}", answer);
             return;
         }
         var target = _targets.Find(t => t.Address.Equals(address));

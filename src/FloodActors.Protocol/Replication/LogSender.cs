@@ -210,7 +210,7 @@ internal sealed class LogSender(
 
     /// <summary>True if the peer accepts every message of this size.</summary>
     private static bool AcceptsAll(Peer peer, int size) =>
-        !peer.IsStream && peer.Kinds == PayloadKinds.All && size <= peer.MaxMessageSize;
+        !peer.IsStream && peer.Kinds == PayloadKinds.All && size <= peer.MaxMessageSize && !peer.LacksHeaderExtensions;
 
     private bool IsSentAsId(long position, Peer peer) =>
         !peer.IsStream && (position < peer.Cursor.OfferEnd || HasEarly(position, peer)

@@ -62,6 +62,7 @@ internal sealed class OutboundBatchBuilder(FloodLog log, SharedNodeContext call)
     /// <summary>Adds a log message, as opposed to a keyed value, to the batch and counts it as forwarded.</summary>
     public void AddMessage(FloodMessage message, RecordType type = RecordType.Message)
     {
+        if (Peer.LacksHeaderExtensions) message = WithoutLargeBaggage(message);
         Add(new LinkRecord(message, type) { AgeMs = call.AgeOf(message.PublishedAtMs) });
         call.Counters.Forwarded++;
         Peer.CountSent();
@@ -79,6 +80,15 @@ internal sealed class OutboundBatchBuilder(FloodLog log, SharedNodeContext call)
         return false;
     }
 
+    /// <summary>Removes the header's extension. The remaining fields have the baggage members that fit.</summary>
+    private FloodMessage WithoutLargeBaggage(FloodMessage message)
+    {
+        var length = MessageHeader.BaseLength(message.Header);
+        if (length == 0 || length == message.Header!.Length) return message;
+        call.BaggageShortened++;
+        return message.WithHeader(message.Header[..length]);
+    }
+
     private void ReportUnsendable(FloodMessage message)
     {
         var isWrongKind = !Peer.AcceptsKind(message);
@@ -86,7 +96,12 @@ internal sealed class OutboundBatchBuilder(FloodLog log, SharedNodeContext call)
         else call.Counters.TooLargeForPeer++;
         Peer.SkipCounts.CountUnsendable();
         Peer.Gaps.OnSkipped();
-        var reason = !isWrongKind
+        var hasLargeHeaders = !Peer.AcceptsSize(0, message.Header);
+        if (hasLargeHeaders) call.LargeHeadersRefusedBy ??= Peer.Id;
+        var reason = hasLargeHeaders
+            ? $"its topic name and headers exceed the {MessageHeader.MaxTopicAndHeadersBytes} bytes that the peer's "
+                + "release accepts: upgrade the peer"
+            : !isWrongKind
             ? $"its {message.Encoded.Length} bytes exceed the peer's flood.max-message-size of {Peer.MaxMessageSize}"
             : message.HasTopic
                 ? "it belongs to a topic, and the peer's stream carries only values without a topic"

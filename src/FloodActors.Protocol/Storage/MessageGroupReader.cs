@@ -18,6 +18,9 @@ internal ref struct MessageGroupReader
     private readonly List<long> _lastNumbers = []; // by origin
     private readonly ReadOnlySpan<byte> _numbers;
     private int _numbersOffset = sizeof(ulong);
+    private readonly ReadOnlySpan<byte> _extensions;
+    private int _extensionsOffset;
+    private ReadOnlySpan<byte> _extension; // the end of the current message's header
     private bool _isLate;
     private readonly HashSet<Origin>? _shared;
     private int _offset = MessageGroupWriter.RecordsOffset;
@@ -49,7 +52,15 @@ internal ref struct MessageGroupReader
                 != MessageGroupWriter.ChecksumOf(first, ids, records)) throw Damaged();
         if (BinaryPrimitives.TryReadUInt64BigEndian(numbers, out var check)
             && check == MessageGroupWriter.ChecksumOfNumbers(numbers, records)) _numbers = numbers;
+        var footer = numbers.Length < 2 * sizeof(ulong) ? 0 : BinaryPrimitives.ReadUInt64BigEndian(numbers[^8..]);
+        if ((uint)footer != MessageGroupWriter.ExtensionsMark) return;
+        // A message can be delivered without its number, but not without its headers.
+        if (_numbers.IsEmpty || footer >> 32 > (ulong)numbers.Length - 8) throw Damaged();
+        _extensions = numbers[(int)(footer >> 32)..^8];
     }
+
+    /// <inheritdoc cref="MessageGroupWriter.Length"/>
+    public readonly int Length => _records.Length + _extensions.Length;
 
     /// <summary>The current message's position.</summary>
     public readonly long Position => _first + _index;
@@ -64,7 +75,7 @@ internal ref struct MessageGroupReader
 
     public int Hops { get; private set; }
 
-    /// <summary>The current message's header; empty if it has none.</summary>
+    /// <summary>The current message's header, which may lack its extension; empty if it has none.</summary>
     public ReadOnlySpan<byte> Header { get; private set; }
 
     public ReadOnlySpan<byte> Body { get; private set; }
@@ -93,6 +104,7 @@ internal ref struct MessageGroupReader
         }
         Header = (type & MessageGroupWriter.WithHeader) != 0 ? Bytes() : [];
         Body = Bytes();
+        _extension = _extensionsOffset < _extensions.Length ? Bytes(_extensions, ref _extensionsOffset) : [];
         return ReceivedTicks >= 0 && ReceivedTicks <= DateTime.MaxValue.Ticks ? true : throw Damaged();
     }
 
@@ -107,7 +119,7 @@ internal ref struct MessageGroupReader
             Id, Kind, Body.ToArray(), origin, position ?? Position, ReceivedTicks, _peer < 0 ? null : _peers[_peer],
             Hops, decoder, bringsOrigin: isNew)
         {
-            Header = Header.IsEmpty ? null : Header.ToArray(),
+            Header = Header.IsEmpty ? null : [.. Header, .. _extension],
             Number = _first < 0 ? 0 : _lastNumbers[_origin], // keyed values and dead letters are not in the log
             IsLate = _isLate,
         };
@@ -131,12 +143,14 @@ internal ref struct MessageGroupReader
 
     private int Number(int max) => Number() is var number && number <= (ulong)max ? (int)number : throw Damaged();
 
-    private ReadOnlySpan<byte> Bytes()
+    private ReadOnlySpan<byte> Bytes() => Bytes(_records, ref _offset);
+
+    private readonly ReadOnlySpan<byte> Bytes(ReadOnlySpan<byte> blob, scoped ref int offset)
     {
-        var length = Number(_records.Length);
-        if (length > _records.Length - _offset) throw Damaged();
-        _offset += length;
-        return _records.Slice(_offset - length, length);
+        if (!Varint.TryRead(blob, ref offset, out var length) || length > (ulong)(blob.Length - offset))
+            throw Damaged();
+        offset += (int)length;
+        return blob[(offset - (int)length)..offset];
     }
 
     private readonly StoreIOException Damaged() => new($"The messages starting at position {_first} are damaged.");

@@ -31,7 +31,12 @@ namespace FloodActors.Storage;
 ///   check     8 bytes, big-endian: XXH3 of all that follows, with the records' check as its seed
 ///   each message:
 ///     number    varint: twice the zig-zag difference to the origin's last number in this group, plus 1 if it was late
+///   only if a header exceeds MessageHeader.MaxLength:
+///     extension  for each message up to the last such one: varint length and the end of its header
+///     footer     8 bytes, big-endian: the offset of the first extension (4), and ExtensionsMark (4)
 /// </code>
+/// After a rollback, an earlier release thus reads only headers that its links can carry. A dead letter, which has
+/// no such blob and is not forwarded, has its whole header in the record.
 /// </summary>
 internal sealed class MessageGroupWriter
 {
@@ -49,6 +54,9 @@ internal sealed class MessageGroupWriter
     internal const int ChecksumOffset = 1;
     internal const int RecordsOffset = ChecksumOffset + sizeof(ulong);
 
+    /// <summary>Ends a blob that has extensions. A varint cannot end with the last byte of this value.</summary>
+    internal const uint ExtensionsMark = 0x68_64_72_FF;
+
     private const int NumbersSize = 1 + (9 * Varint.MaxLength);
     private const int MaxRetainedBufferBytes = 1 << 20;
 
@@ -59,6 +67,8 @@ internal sealed class MessageGroupWriter
     private readonly List<byte[]> _topics = [];
     private readonly List<long> _lastNumbers = []; // by origin
     private readonly List<ulong> _numbers = [];
+    private readonly List<ReadOnlyMemory<byte>> _extensions = [];
+    private int _extensionBytes;
     private bool _needsNumbers;
     private byte[] _ids = new byte[64 * LinkRecord.AnnouncementSize];
     private byte[] _records = new byte[16 << 10];
@@ -78,7 +88,7 @@ internal sealed class MessageGroupWriter
     public long LastTicks { get; private set; }
 
     /// <summary>The size in bytes of the messages encoded so far, excluding their ids.</summary>
-    public int Length => _length;
+    public int Length => _length + _extensionBytes;
 
     public ReadOnlySpan<byte> Ids => _ids.AsSpan(0, Count * LinkRecord.AnnouncementSize);
 
@@ -99,7 +109,8 @@ internal sealed class MessageGroupWriter
         _topics.Clear();
         _lastNumbers.Clear();
         _numbers.Clear();
-        _needsNumbers = false;
+        _extensions.Clear();
+        (_needsNumbers, _extensionBytes) = (false, 0);
         (First, Count, FirstTicks, LastTicks, _length) = (first, 0, 0, 0, RecordsOffset);
         (_latestOrigin, _latestPeer) = (default, default);
     }
@@ -122,7 +133,7 @@ internal sealed class MessageGroupWriter
         if (header is not null)
         {
             RecordTopic(MessageHeader.TopicOf(header));
-            WriteBytes(header);
+            WriteBytes(header.AsSpan(..^AddExtension(header)));
         }
         WriteBytes(body);
         if (Count == 0) FirstTicks = message.ReceivedTicks;
@@ -140,13 +151,15 @@ internal sealed class MessageGroupWriter
     }
 
     /// <summary>
-    /// Returns the messages' numbers, or nothing if the ids imply them. Call after <see cref="Finish"/>.
+    /// Returns the optional blob, or nothing if it would add no information. Call after <see cref="Finish"/>.
     /// </summary>
     public ReadOnlySpan<byte> EncodeNumbers()
     {
         if (!_needsNumbers) return [];
-        var (bytes, length) = (new byte[sizeof(ulong) + (_numbers.Count * Varint.MaxLength)], sizeof(ulong));
+        var capacity = (2 * sizeof(ulong)) + ((Count + _extensions.Count) * Varint.MaxLength) + _extensionBytes;
+        var (bytes, length) = (new byte[capacity], sizeof(ulong));
         foreach (var number in _numbers) length += Varint.Write(bytes.AsSpan(length), number);
+        if (_extensions.Count > 0) length = WriteExtensions(bytes, length);
         BinaryPrimitives.WriteUInt64BigEndian(bytes, ChecksumOfNumbers(bytes.AsSpan(0, length), _records));
         return bytes.AsSpan(0, length);
     }
@@ -174,6 +187,30 @@ internal sealed class MessageGroupWriter
         _numbers.Add((Varint.ZigZag(message.Number - _lastNumbers[origin]) << 1) | (message.IsLate ? 1UL : 0));
         _lastNumbers[origin] = message.Number;
         _needsNumbers |= message.IsLate || message.Number != NumberIn(message.Id, message.Author);
+    }
+
+    /// <summary>Keeps the end of a long header for the optional blob, and returns its length.</summary>
+    private int AddExtension(byte[] header)
+    {
+        if (First < 0 || MessageHeader.OverflowOf(header) is not { IsEmpty: false } extension) return 0;
+        while (_extensions.Count < Count) _extensions.Add(default);
+        _extensions.Add(extension);
+        (_needsNumbers, _extensionBytes) = (true, _extensionBytes + extension.Length);
+        return extension.Length;
+    }
+
+    /// <summary>Writes the extensions and the footer, and returns the blob's length.</summary>
+    private int WriteExtensions(Span<byte> blob, int start)
+    {
+        var at = start;
+        foreach (var extension in _extensions)
+        {
+            at += Varint.Write(blob[at..], (ulong)extension.Length);
+            extension.Span.CopyTo(blob[at..]);
+            at += extension.Length;
+        }
+        BinaryPrimitives.WriteUInt64BigEndian(blob[at..], ((ulong)start << 32) | ExtensionsMark);
+        return at + sizeof(ulong);
     }
 
     private void RecordTopic(ReadOnlySpan<byte> topic)

@@ -134,6 +134,12 @@ internal enum RecordType : byte
     KeyDigest = 49,
 
     /// <summary>
+    /// The end of the next message's header; see <see cref="MessageHeader.OverflowOf"/>. As a record of its own, it can
+    /// span frames and does not count towards <c>max-message-size</c>. Only the record writer and reader see it.
+    /// </summary>
+    HeaderExtension = 50,
+
+    /// <summary>
     /// Sent by a leaving node: for each origin, the 16-byte id of the first message that its subscribers have not
     /// handled. The receiver sends the node's next run everything from there. A later record replaces an earlier one.
     /// An id of zero means that the next run must also get a loss notice.

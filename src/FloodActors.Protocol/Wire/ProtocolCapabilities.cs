@@ -56,6 +56,9 @@ internal enum LinkFeatures : ulong
 
     /// <summary>The node forwards and withdraws requests to pace publishers.</summary>
     PauseRequests = 1 << 22,
+
+    /// <summary>The node accepts message headers with an extension.</summary>
+    HeaderExtensions = 1 << 23,
 }
 
 /// <summary>
@@ -93,6 +96,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.Have => Has(LinkFeatures.KeyIds),
         RecordType.Addressed => Has(LinkFeatures.Addressed),
         RecordType.Pause => Has(LinkFeatures.PauseRequests),
+        RecordType.HeaderExtension => Has(LinkFeatures.HeaderExtensions),
         RecordType.ValueRoutes => Has(LinkFeatures.ValueRoutes),
         RecordType.KeyDigest => Has(LinkFeatures.KeyDigests),
         RecordType.Unhandled => Has(LinkFeatures.Unhandled),

@@ -20,6 +20,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
     private ReceivedRecord _partial;
     private byte[] _gathered = []; // grows with the received bytes, not the declared length
     private int _gatheredBytes;
+    private byte[]? _extension; // the end of the next message's header
     private int _ageMs; // age of the current message; reused if the next states none
     private (int Origin, long Step) _number; // origin index and number delta of the current message (content ids)
     private string? _headerError; // validation error of a well-formed header
@@ -48,7 +49,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
             (whole.Body, whole.OwnsBody) = (_gathered, true);
             Identify(ref whole, _gathered);
             if (Validate(whole) is { } damage) return damage;
-            into.HasControlRecords |= whole.Type != RecordType.Message;
+            if (whole.Type != RecordType.Message) OnControlRecord(whole.Type, into);
             (_partial, _gathered, _gatheredBytes, _length) = (default, [], 0, 0);
             frame = frame[part.Length..];
         }
@@ -58,7 +59,8 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
         while (offset < bytes.Length)
         {
             ref var entry = ref into.Add();
-            if (!ReadHeader(frame, bytes, ref offset, ref entry, out var length))
+            if (!ReadHeader(frame, bytes, ref offset, ref entry, out var length)
+                || (_extension is not null && !ExtendHeader(ref entry)))
                 return new RecordDecodeError(
                     LinkEnd.ProtocolError, _headerError ?? $"a record's header is damaged at byte {offset} of a frame");
             var limit = entry.IsMessage ? maxMessageSize : MaxControl;
@@ -81,7 +83,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
             entry.Body = frame.Slice(offset, (int)length);
             Identify(ref entry, bytes.Slice(offset, (int)length));
             if (Validate(entry) is { } problem) return problem;
-            into.HasControlRecords |= entry.Type != RecordType.Message;
+            if (entry.Type != RecordType.Message) OnControlRecord(entry.Type, into);
             offset += (int)length;
         }
         return null;
@@ -118,6 +120,21 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
             if (Capabilities.Has(LinkFeatures.Progress)) entry.SetAge(record.AgeMs);
         }
         return null;
+    }
+
+    private void OnControlRecord(RecordType type, ReceivedBatch into)
+    {
+        if (type == RecordType.HeaderExtension) _extension = into.RemoveLast().Body.ToArray();
+        else into.HasControlRecords = true;
+    }
+
+    /// <summary>Completes a header with the preceding extension. Returns false if the result is invalid.</summary>
+    private bool ExtendHeader(ref ReceivedRecord entry)
+    {
+        if (entry.Header.IsEmpty) return false;
+        byte[] header = [.. entry.Header.Span, .. _extension!];
+        (entry.Header, _extension) = (header, null);
+        return (_headerError = MessageHeader.Validate(header)) is null;
     }
 
     private void Gather(ReadOnlySpan<byte> part)
@@ -191,7 +208,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
                 RecordType.Prune or RecordType.Graft or RecordType.Sync or RecordType.Synced => sizeof(ulong),
                 RecordType.CaughtUp or RecordType.CatchUpRequest or RecordType.Progress => 1,
                 RecordType.Place => WireReplicationCheckpoint.Size,
-                RecordType.Addressed or RecordType.KeyDigest or RecordType.Pause => 1,
+                RecordType.Addressed or RecordType.KeyDigest or RecordType.Pause or RecordType.HeaderExtension => 1,
                 RecordType.ValueRoutes => LinkRecord.ValueRouteSize,
                 RecordType.Mark => WireReplicationCheckpoint.MarkSize,
                 _ => MessageId.Size,

@@ -17,7 +17,8 @@ namespace FloodActors.Wire;
 ///   age      varint            only with 8 added to the type: milliseconds since the append, at least;
 ///                              otherwise as for the previous message
 ///   number   varint, zig-zag   only with 8 added, and content ids: difference to the origin's last; otherwise 1
-///   header   varint length, at most 384, and the bytes; messages with a header only
+///   header   varint length, at most 384, and the bytes; messages with a header only. The rest of a longer header
+///                              precedes the message as a record of type 50
 ///   length   varint
 ///   body     length bytes      continues in the next frames when it is longer than a frame; nothing else is split
 /// </code>
@@ -59,6 +60,7 @@ internal sealed class RecordWriter(bool sequenceIds)
     private readonly PublisherCompressionTable _origins = new(isWriter: true);
     private byte[] _buffer = [];
     private int _limit;
+    private int _extensionBytes; // bytes of the current message's header that were written as a record of their own
     private int _ageMs; // of the previous message
     private int _offset = -1; // bytes of the current record's body already written; -1: its header comes next
 
@@ -89,6 +91,11 @@ internal sealed class RecordWriter(bool sequenceIds)
     /// </summary>
     public bool Write(in LinkRecord record)
     {
+        if (_extensionBytes == 0 && MessageHeader.OverflowOf(record.Message?.Header) is { IsEmpty: false } extension)
+        {
+            if (!Write(new LinkRecord(RecordType.HeaderExtension, null, extension))) return false;
+            _extensionBytes = extension.Length;
+        }
         var position = LinkCodec.FrameHeader + Length;
         var body = record.Message is { } message ? message.Encoded.Span : record.Control.Span;
         if (_offset < 0)
@@ -104,7 +111,7 @@ internal sealed class RecordWriter(bool sequenceIds)
         _offset += count;
         Length = position + count - LinkCodec.FrameHeader;
         if (_offset < body.Length) return false;
-        _offset = -1;
+        (_offset, _extensionBytes) = (-1, 0);
         return true;
     }
 
@@ -118,7 +125,7 @@ internal sealed class RecordWriter(bool sequenceIds)
     {
         available -= MaxHeader + body;
         if (record.Message is not { } message) return available >= 0;
-        if (message.Header is not null) available -= message.Header.Length;
+        if (message.Header is not null) available -= message.Header.Length - _extensionBytes;
         // The first message from a publishing node takes extra bytes for the node's identity. Check for that case only
         // if the frame is so full that it could matter.
         return available >= Origin.MaxWireSize
@@ -141,8 +148,9 @@ internal sealed class RecordWriter(bool sequenceIds)
                 destination[0] |= WithProgress;
                 at += written;
             }
-            if (message.Header is { } header)
+            if (message.Header is not null)
             {
+                var header = message.Header.AsSpan(..^_extensionBytes);
                 at += Varint.Write(destination[at..], (ulong)header.Length);
                 header.CopyTo(destination[at..]);
                 at += header.Length;

@@ -37,11 +37,15 @@ internal static class IntegrityCheck
                 if (page.Text(0) is not "ok" and var defect) defects.Add(defect);
         // Decode the stored messages, keys and dead letters. They have their own checksums, which SQLite's check does
         // not verify.
-        using var group = connection.PrepareOnce("SELECT first, count, ids, records FROM messages ORDER BY first");
+        using var group = connection.PrepareOnce(connection.HasTable("message_numbers")
+            ? "SELECT first, count, ids, records, numbers FROM messages LEFT JOIN message_numbers USING (first) "
+                + "ORDER BY first"
+            : "SELECT first, count, ids, records, NULL FROM messages ORDER BY first");
         while (defects.Count < MaxDefects && group.Step())
         {
             var (first, count) = (group.Number(0), group.Number(1));
-            if (DefectOf(first, count, group.Bytes(2), group.Bytes(3)) is { } defect) defects.Add(defect);
+            if (DefectOf(first, count, group.Bytes(2), group.Bytes(3), group.Bytes(4)) is { } defect)
+                defects.Add(defect);
         }
         using var key = connection.PrepareOnce("SELECT id, record FROM keys ORDER BY change");
         while (defects.Count < MaxDefects && key.Step())
@@ -68,11 +72,13 @@ internal static class IntegrityCheck
             + " is damaged and cannot be retried. Discard it (see 'flood help retry').";
     }
 
-    private static string? DefectOf(long first, long count, ReadOnlySpan<byte> ids, ReadOnlySpan<byte> records)
+    private static string? DefectOf(
+        long first, long count, ReadOnlySpan<byte> ids, ReadOnlySpan<byte> records,
+        ReadOnlySpan<byte> numbers = default)
     {
         try
         {
-            var reader = new MessageGroupReader(first, ids, records);
+            var reader = new MessageGroupReader(first, ids, records, numbers: numbers);
             while (reader.Next()) count--;
             return count == 0
                 ? null : $"The message group at position {first} does not contain the expected number of messages.";

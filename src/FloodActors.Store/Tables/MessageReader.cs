@@ -283,10 +283,10 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
     private MessageGroupReader Open(long first, long count, out int size)
     {
         _content.Set(1, first).Step();
-        var records = _content.Bytes(1);
-        size = records.Length;
         var ids = Checked(_content.Bytes(0), first, count);
-        return new MessageGroupReader(first, ids, records, numbers: _content.Bytes(2));
+        var reader = new MessageGroupReader(first, ids, _content.Bytes(1), numbers: _content.Bytes(2));
+        size = reader.Length;
+        return reader;
     }
 
     /// <summary>

@@ -34,6 +34,6 @@ internal sealed class MessageRowWriter(SqliteStoreConnection connection)
         if (group.EncodeNumbers() is { IsEmpty: false } numbers)
             connection.Cached("INSERT OR REPLACE INTO message_numbers VALUES (?, ?)").Set(1, group.First)
                 .Set(2, numbers).Run();
-        return records.Length;
+        return group.Length;
     }
 }

@@ -36,7 +36,8 @@ internal static class InvalidRecords
             "Skipped an invalid record from {Origin} in the reserved topic {Topic}. Only FloodActors may append to "
                 + "this topic. Further invalid records are counted in flood.records.invalid and not logged. "
                 + "Reason: {Reason}",
-            origin, topic, string.Concat(reason.Take(MaxReasonLength).Select(c => char.IsControl(c) ? '?' : c)));
+            UntrustedTextSanitizer.Escape(origin), topic,
+            string.Concat(reason.Take(MaxReasonLength).Select(c => char.IsControl(c) ? '?' : c)));
     }
 
     /// <summary>Reports the record of a subscription's <see cref="MessageUndecodable"/> event.</summary>

@@ -57,6 +57,8 @@ internal sealed record NodeAdvertisement(
         if (!ActorPath.TryParse(record.Address, out _)) throw new JsonException("'address' is not an actor path.");
         if (record.Links.Concat(record.Lost).Concat(record.Answers).Any(string.IsNullOrEmpty))
             throw new JsonException("'links', 'lost' or 'answers' contains null or an empty string.");
+        // Errors and logs quote the name. No node can be configured with control characters in its name.
+        if (record.Name.Any(char.IsControl)) record = record with { Name = UntrustedTextSanitizer.Escape(record.Name) };
         // Drop an invalid application-supplied node description but keep the rest of the advertisement, because earlier
         // releases publish descriptions without checking them.
         return record.About is { } about && NodeDescriptionLimits.FindProblem(about, int.MaxValue) is not null

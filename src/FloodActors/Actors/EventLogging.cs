@@ -1,10 +1,13 @@
 using Akka.Event;
+using static FloodActors.UntrustedTextSanitizer;
 
 namespace FloodActors.Actors;
 
 /// <summary>Decides which flood events are logged, and formats their log lines.</summary>
 internal static class EventLogging
 {
+    private const int MaxReasonLength = 2000;
+
     /// <summary>
     /// Warns that an address has never responded, although the node has been dialling it for a long time.
     /// </summary>
@@ -18,12 +21,16 @@ internal static class EventLogging
         switch (@event)
         {
             case PeerConnected connected:
-                log.Info("Connected with {Peer} at {Address}", connected.Peer, connected.Address);
+                log.Info("Connected with {Peer} at {Address}", Escape(connected.Peer), connected.Address);
                 break;
             case PeerDisconnected ended:
-                log.Info("Disconnected from {Peer}: {Reason}", ended.Peer, ended.Reason);
+                log.Info(
+                    "Disconnected from {Peer}: {Reason}", Escape(ended.Peer), Escape(ended.Reason, MaxReasonLength));
                 break;
-            case PeerRefused refused: log.Warning("No link with {Peer}: {Reason}", refused.Peer, refused.Reason); break;
+            case PeerRefused refused:
+                log.Warning(
+                    "No link with {Peer}: {Reason}", Escape(refused.Peer), Escape(refused.Reason, MaxReasonLength));
+                break;
             case PeerUnreachable { MayBeStarting: true } awaited:
                 log.Info(
                     "Waiting for {Address}, which does not answer yet{Hint}",
@@ -44,7 +51,8 @@ internal static class EventLogging
                 log.Warning(
                     "The subscriber '{Subscriber}'{OfTopic} moved {Message} to its dead-letter queue (see 'flood "
                         + "dead-letters'): {Reason}. Further occurrences are published as events and not logged",
-                    aside.Subscriber, TopicSuffix(aside.Topic), Name(aside.Message), aside.Reason.TrimEnd('.'));
+                    aside.Subscriber, TopicSuffix(aside.Topic), Name(aside.Message),
+                    Escape(aside.Reason.TrimEnd('.'), MaxReasonLength));
                 break;
             case SubscriberStuck stuck:
                 log.Warning(
@@ -52,7 +60,7 @@ internal static class EventLogging
                         + "blocks later messages: {Reason}",
                     stuck.Subscriber, TopicSuffix(stuck.Topic), stuck.Message is { } at
                         ? Name(at) : "the same messages",
-                    stuck.Reason ?? "its handler has not returned");
+                    Escape(stuck.Reason ?? "its handler has not returned", MaxReasonLength));
                 break;
             case MessagesMissed gap:
                 log.Warning(
@@ -71,7 +79,7 @@ internal static class EventLogging
                 log.Warning(
                     "Refused a keyed value from {Peer}, because {Reason}. The value is requested again when there is "
                         + "room. Further occurrences are published as events and not logged",
-                    refused.Peer, refused.Reason);
+                    Escape(refused.Peer), refused.Reason);
                 break;
             case KeysNearlyFull full: log.Warning("{Text}", full); break;
         }
@@ -81,7 +89,7 @@ internal static class EventLogging
 
     private static string Name(FloodMessage message) => message.Position >= 0
         ? $"the message {message.Id} at position {message.Position}"
-        : $"the value {message.Id} of the key {message.Key}";
+        : $"the value {message.Id} of the key {Escape(message.Key)}";
 
     private static string HintSuffix(string? hint) => hint is null ? "" : $" ({hint})";
 }

@@ -34,4 +34,11 @@ public readonly record struct AppendOptions
     /// This overrides the topic's <c>may-repeat</c> rule. Requires <c>message-id = content</c> and no key.
     /// </summary>
     public bool Idempotent { get; init; }
+
+    /// <summary>
+    /// Text that travels beside the value; see <see cref="PublishOptions.Headers"/>. Deduplication ignores headers, so
+    /// a repeated append keeps those of the first. With a <see cref="Key"/>, the topic's name, the key and the headers
+    /// may have 256 bytes of UTF-8 together, where each header counts 3 bytes more than its name and value.
+    /// </summary>
+    public IReadOnlyDictionary<string, string>? Headers { get; init; }
 }

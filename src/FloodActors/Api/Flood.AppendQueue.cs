@@ -1,5 +1,6 @@
 using Akka.Actor;
 using FloodActors.Actors;
+using FloodActors.Diagnostics;
 using FloodActors.Nodes;
 using FloodActors.Payloads;
 using FloodActors.Subscriptions;
@@ -11,7 +12,7 @@ public sealed partial class Flood
 {
     private readonly DurableAppendBatcher _durableAppends;
 
-    /// <summary>The gate at which <see cref="FlowController"/> paces every publish.</summary>
+    /// <summary>The gate at which <see cref="FlowController"/> paces every awaited message.</summary>
     internal PublisherGate PacedGate => _shared.PacedGate;
 
     /// <summary>
@@ -34,20 +35,60 @@ public sealed partial class Flood
         _shared.Codec.TryEncode(FloodPayload.Object(value), out var encoded, out var rejection)
             ? encoded : throw new FloodRejectedException(rejection);
 
-    /// <summary>Creates the request for a new message. The request has its own copy of the body.</summary>
-    /// <exception cref="FloodRejectedException">The body or the headers are too large.</exception>
-    internal AppendRequest CreatePublishRequest(
-        EncodedPayload encoded, TopicCodecAndKey subject, PublishOptions? options)
+    /// <summary>Appends a payload with the headers and the durability level of the options.</summary>
+    internal Task<AppendResult> AppendPayloadAsync(
+        FloodPayload payload, AppendOptions options, CancellationToken cancellation = default) =>
+        cancellation.IsCancellationRequested
+            ? Task.FromCanceled<AppendResult>(cancellation) : AppendAsync(Prepare(payload, options), cancellation);
+
+    /// <summary>Submits an append, and completes with the node's result.</summary>
+    /// <remarks>
+    /// Without a span or a pause, the caller gets the node's own task, which saves a continuation for each message. A
+    /// pause that begins meanwhile delays the caller's next append.
+    /// </remarks>
+    internal Task<AppendResult> AppendAsync(in PreparedAppend append, CancellationToken cancellation) =>
+        FloodDiagnostics.IsTraced || !PacedGate.Opened.IsCompleted
+            ? (Task<AppendResult>)SubmitAsync(append, mayAccept: false, cancellation)!
+            : EnqueueAsync(Traced(append)).WaitAsync(cancellation);
+
+    /// <summary>Traces an append, queues it, and paces its caller.</summary>
+    /// <param name="append">The append.</param>
+    /// <param name="mayAccept">Whether the message is certainly new, so that the queue may answer for the node.</param>
+    /// <param name="cancellation">Cancels the wait.</param>
+    /// <returns>The node's result, or null if the queue has accepted the message.</returns>
+    internal async Task<AppendResult?> SubmitAsync(
+        PreparedAppend append, bool mayAccept, CancellationToken cancellation)
     {
-        // Adding a nonce copies the body.
-        var addsNonce = Settings.MessageId == MessageIdMode.Content;
-        if (!addsNonce) encoded = encoded with { Body = encoded.Body.ToArray() };
-        return CreateRequest(encoded, subject, addsNonce, options?.Headers, out var request) is { } rejection
-            ? throw new FloodRejectedException(rejection) : request with { Until = options?.Durability };
+        var span = StartAppendSpan(append.Subject);
+        AppendResult? result = null;
+        try
+        {
+            append = Traced(append);
+            if (!mayAccept || append.Rejection is not null || !TryAccept(append.Request))
+                result = await EnqueueAsync(append).WaitAsync(cancellation).ConfigureAwait(false);
+            else if (span is not null) result = new Appended(append.Request.ContentId, true);
+            if (PacedGate.Opened.IsCompleted || result is Rejected || !append.IsPaced) return result;
+            // The message is published, so the call succeeds however its pause ends.
+            await PacedGate.WaitOnePauseAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            return result;
+        }
+        finally
+        {
+            EndSpan(span, result);
+        }
+    }
+
+    /// <summary>Traces an append and queues it, without waiting. Returns the rejection, or null.</summary>
+    internal FloodRejection? Submit(in PreparedAppend append)
+    {
+        var span = StartAppendSpan(append.Subject);
+        var rejection = append.Rejection ?? Enqueue(Traced(append).Request);
+        if (span is not null) EndSpan(span, rejection is null ? null : new Rejected(rejection));
+        return rejection;
     }
 
     /// <inheritdoc cref="AppendQueue.TryAccept"/>
-    internal bool TryAccept(in AppendRequest request)
+    private bool TryAccept(in AppendRequest request)
     {
         var isAccepted = _shared.Queue.TryAccept(request, out var mustWake);
         if (mustWake) WakeNode();
@@ -55,8 +96,10 @@ public sealed partial class Flood
     }
 
     /// <summary>Queues a request, and completes with the node's result.</summary>
-    internal Task<AppendResult> EnqueueAsync(in AppendRequest request)
+    private Task<AppendResult> EnqueueAsync(in PreparedAppend append)
     {
+        if (append.Rejection is { } rejection) return Task.FromResult<AppendResult>(new Rejected(rejection));
+        var request = append.Request;
         if (request.Until is null)
         {
             var completion = new TaskCompletion<AppendResult>(Name);
@@ -83,50 +126,44 @@ public sealed partial class Flood
         return rejection;
     }
 
-    private Task<AppendResult> AppendUntracedAsync(FloodPayload payload, Saved? until = null) =>
-        CreateRequest(payload, out var request) is { } rejection
-            ? Task.FromResult<AppendResult>(new Rejected(rejection)) : EnqueueAsync(request with { Until = until });
-
-    private FloodRejection? CreateRequest(FloodPayload payload, out AppendRequest request)
-    {
-        request = default;
-        var addsNonce = payload.MayBeRepeated && Settings.MessageId == MessageIdMode.Content
-            && payload.Subject is not { HasKey: true };
-        return _shared.Codec.TryEncode(payload, out var encoded, out var rejection)
-            ? CreateRequest(encoded, payload.Subject, addsNonce, headers: null, out request) : Reject(rejection);
-    }
-
     /// <summary>Creates the request for an encoded payload.</summary>
     /// <param name="encoded">The payload.</param>
     /// <param name="subject">The topic, codec and key, or null.</param>
-    /// <param name="addsNonce">Whether to make the content id unique.</param>
-    /// <param name="headers">The application's headers, which require a subject; or null.</param>
-    /// <param name="request">The request.</param>
-    /// <returns>Null on success; otherwise the rejection, which has been counted.</returns>
-    private FloodRejection? CreateRequest(
-        EncodedPayload encoded, TopicCodecAndKey? subject, bool addsNonce,
-        IReadOnlyDictionary<string, string>? headers, out AppendRequest request)
+    /// <param name="options">The headers, the durability level, and whether to make the content id unique.</param>
+    /// <param name="mustCopy">Whether the body is in a buffer that the caller will reuse.</param>
+    /// <exception cref="ArgumentException">A header has an empty name, or text that is not printable.</exception>
+    internal PreparedAppend Prepare(
+        EncodedPayload encoded, TopicCodecAndKey? subject, in AppendOptions options, bool mustCopy)
     {
-        (request, var padding) = (default, (byte)0);
         if (encoded.Body.Length > Settings.MaxMessageSize)
-            return Reject(PayloadCodec.TooLarge(encoded.Body.Length, Settings.MaxMessageSize));
+            return new(subject, default, Reject(PayloadCodec.TooLarge(encoded.Body.Length, Settings.MaxMessageSize)));
+        var (hasKey, padding) = (subject is { HasKey: true }, (byte)0);
+        var addsNonce = options.MayRepeat && !hasKey && Settings.MessageId == MessageIdMode.Content;
         if (addsNonce && !_shared.Codec.TryMakeUnique(
                 _shared.NextNonce(), ref encoded, ref subject, out padding, out var rejection))
-            return Reject(rejection);
+            return new(subject, default, Reject(rejection));
+        // Adding a nonce has copied the body.
+        var body = mustCopy && !addsNonce ? encoded.Body.ToArray() : encoded.Body;
         var header = subject?.Header(padding > 0)
             ?? (padding > 0 || Settings.Trace ? MessageHeader.Create(default, null, padding) : null);
-        if (headers is not null && (header = MessageHeader.WithHeaders(header!, headers)) is null)
+        if (options.Headers is { Count: > 0 } headers
+            && (header = MessageHeader.WithHeaders(header ?? MessageHeader.Create(default), headers)) is null)
         {
-            return Reject(new FloodRejection(
-                RejectReason.TooLarge,
-                $"The topic name '{subject!.Topic}' and the headers exceed {MessageHeader.MaxTopicAndHeadersBytes} "
-                + "bytes of UTF-8, counting 3 more for each header: move long values into the message."));
+            var tooLarge = new FloodRejection(RejectReason.TooLarge, MessageHeader.DescribeHeadersLimit(hasKey));
+            return new(subject, default, Reject(tooLarge));
         }
         var id = Settings.MessageId == MessageIdMode.Content
-            ? _shared.Codec.ContentId(encoded.Kind, encoded.Body.Span, header)
+            ? _shared.Codec.ContentId(encoded.Kind, body.Span, header)
             : default;
-        request = new AppendRequest(encoded.Kind, encoded.Body, id, null) { Header = WithTraceContext(header) };
-        return null;
+        return new(subject, new AppendRequest(encoded.Kind, body, id, null) { Header = header, Until = options.Until });
+    }
+
+    private PreparedAppend Prepare(FloodPayload payload, AppendOptions options)
+    {
+        ArgumentNullException.ThrowIfNull(payload);
+        return _shared.Codec.TryEncode(payload, out var encoded, out var rejection)
+            ? Prepare(encoded, payload.Subject, options with { MayRepeat = payload.MayBeRepeated }, mustCopy: false)
+            : new(payload.Subject, default, Reject(rejection));
     }
 
     private Task<AppendResult> EnqueueAsync(in AppendRequest request, Task<AppendResult> result)

@@ -47,7 +47,7 @@ public sealed partial class Flood
             var origin = new Origin(reader.ReadUInt64(), reader.ReadString(), reader.ReadString());
             var headerLength = reader.ReadUInt16();
             var header = reader.ReadBytes(headerLength);
-            if (!Enum.IsDefined(kind) || header.Length != headerLength || headerLength > MessageHeader.MaxLength
+            if (!Enum.IsDefined(kind) || header.Length != headerLength
                 || MessageHeader.Validate(header) is not null || origin.WireSize > Origin.MaxWireSize)
                 throw new InvalidDataException("the exported message is malformed");
             return new FloodMessage(

@@ -6,14 +6,6 @@ namespace FloodActors;
 /// <content>Traces appends and handler calls with <see cref="Activity"/>.</content>
 public sealed partial class Flood
 {
-    private async Task<AppendResult> AppendTracedAsync(FloodPayload payload, Saved? until = null)
-    {
-        var activity = StartAppendSpan(payload.Subject?.Topic);
-        var result = await AppendUntracedAsync(payload, until).ConfigureAwait(false);
-        EndSpan(activity, result);
-        return result;
-    }
-
     /// <summary>Starts the span of a handler call, if the message carries its publisher's trace.</summary>
     internal Activity? StartProcessSpan(FloodMessage message, int attempt) =>
         FloodDiagnostics.IsTraced && message.Trace is not null && !ReservedTopics.Has(message.Header)
@@ -21,8 +13,9 @@ public sealed partial class Flood
             : null;
 
     /// <summary>Starts the span of an append, unless its topic is one of the library's own.</summary>
-    internal Activity? StartAppendSpan(string? topic) =>
-        FloodDiagnostics.IsTraced && topic?.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal) != true
+    private Activity? StartAppendSpan(TopicCodecAndKey? subject) =>
+        FloodDiagnostics.IsTraced && subject?.Topic is var topic
+            && topic?.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal) != true
             ? StartSpan(MessagingSpans.StartAppend, topic)
             : null;
 
@@ -30,15 +23,18 @@ public sealed partial class Flood
     /// Adds the current activity's context and baggage to a header. As in <c>HttpClient</c>, they also travel when the
     /// activity is not sampled, so that receivers follow the sampling decision.
     /// </summary>
-    private byte[]? WithTraceContext(byte[]? header)
+    private PreparedAppend Traced(in PreparedAppend append) =>
+        (Settings.Trace || FloodDiagnostics.IsTraced) && Activity.Current is { } activity
+            && append.Rejection is null && !ReservedTopics.Has(append.Request.Header)
+            ? append with { Request = append.Request with { Header = WithContext(append.Request.Header, activity) } }
+            : append;
+
+    private byte[] WithContext(byte[]? header, Activity activity)
     {
-        if (!(Settings.Trace || FloodDiagnostics.IsTraced) || Activity.Current is not { } activity
-            || ReservedTopics.Has(header))
-            return header;
         header = MessageHeader.WithTrace(header ?? MessageHeader.Create(default), activity.Context);
-        if (MessagingSpans.BaggageOf(activity) is not { } baggage) return header;
-        if (MessageHeader.WithBaggage(header, baggage) is { } withBaggage) return withBaggage;
-        _shared.Diagnostics?.OnBaggageDropped(baggage.Length);
+        if (MessagingSpans.BaggageOf(activity) is not { Count: > 0 } baggage) return header;
+        header = MessageHeader.WithBaggage(header, baggage, out var isWhole);
+        if (!isWhole) _shared.Diagnostics?.OnBaggageDropped(baggage.Sum(member => member.Length + 1) - 1);
         return header;
     }
 

@@ -4,7 +4,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json.Serialization.Metadata;
 using Akka.Actor;
 using FloodActors.Actors;
-using FloodActors.Diagnostics;
 using FloodActors.Nodes;
 
 namespace FloodActors;
@@ -125,18 +124,14 @@ public sealed partial class Flood : EarlierFlood, IExtension
 
     /// <summary>
     /// Appends a message. Completes when the message is in this node's log, from where it is replicated to every
-    /// reachable node. With <c>on-lag = wait</c>, slow peers delay the task, which applies backpressure to a caller
-    /// that awaits each append.
+    /// reachable node. A caller that awaits each append is paced while a reader falls behind. With
+    /// <c>on-lag = wait</c>, slow peers delay the task until they have caught up.
     /// </summary>
     /// <returns>
     /// <see cref="Appended"/>, or <see cref="Rejected"/> with the reason. An invalid payload does not cause an
     /// exception.
     /// </returns>
-    public Task<AppendResult> AppendAsync(FloodPayload payload)
-    {
-        ArgumentNullException.ThrowIfNull(payload);
-        return FloodDiagnostics.IsTraced ? AppendTracedAsync(payload) : AppendUntracedAsync(payload);
-    }
+    public Task<AppendResult> AppendAsync(FloodPayload payload) => AppendPayloadAsync(payload, default);
 
     /// <summary>Appends a message and waits for a durability level: stored on this node, or on peers as well.</summary>
     /// <param name="payload">The payload.</param>
@@ -146,38 +141,26 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// payload does not cause an exception.
     /// </returns>
     [OverloadResolutionPriority(1)] // makes a call that passes `default` bind to this overload
-    public Task<AppendResult> AppendAsync(FloodPayload payload, Saved until)
-    {
-        ArgumentNullException.ThrowIfNull(payload);
-        return FloodDiagnostics.IsTraced ? AppendTracedAsync(payload, until) : AppendUntracedAsync(payload, until);
-    }
+    public Task<AppendResult> AppendAsync(FloodPayload payload, Saved until) =>
+        AppendPayloadAsync(payload, new AppendOptions { Until = until });
 
     /// <inheritdoc cref="AppendAsync(FloodPayload)"/>
     /// <param name="payload">The payload.</param>
     /// <param name="cancellation">Cancels the wait. The message may still be appended.</param>
     public Task<AppendResult> AppendAsync(FloodPayload payload, CancellationToken cancellation) =>
-        cancellation.IsCancellationRequested
-            ? Task.FromCanceled<AppendResult>(cancellation) : AppendAsync(payload).WaitAsync(cancellation);
+        AppendPayloadAsync(payload, default, cancellation);
 
     /// <inheritdoc cref="AppendAsync(FloodPayload, Saved)"/>
     /// <param name="payload">The payload.</param>
     /// <param name="until">The durability level.</param>
     /// <param name="cancellation">Cancels the wait. The message may still be appended.</param>
     public Task<AppendResult> AppendAsync(FloodPayload payload, Saved until, CancellationToken cancellation) =>
-        cancellation.IsCancellationRequested
-            ? Task.FromCanceled<AppendResult>(cancellation) : AppendAsync(payload, until).WaitAsync(cancellation);
+        AppendPayloadAsync(payload, new AppendOptions { Until = until }, cancellation);
 
     /// <summary>Appends a message without waiting (fire and forget).</summary>
     /// <returns>Null if the message was queued; otherwise the rejection.</returns>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public FloodRejection? Append(FloodPayload payload)
-    {
-        ArgumentNullException.ThrowIfNull(payload);
-        var activity = FloodDiagnostics.IsTraced ? StartAppendSpan(payload.Subject?.Topic) : null;
-        var rejection = CreateRequest(payload, out var request) ?? Enqueue(request);
-        if (activity is not null) EndSpan(activity, rejection is null ? null : new Rejected(rejection));
-        return rejection;
-    }
+    public FloodRejection? Append(FloodPayload payload) => Submit(Prepare(payload, default));
 
     /// <summary>
     /// Returns a snapshot of the recent messages in memory, at most <c>flood.capacity</c>. Each is keyed by the local

@@ -19,7 +19,8 @@ internal static class AddressChecks
         {
             if (FloodAddress.TryResolve(peer, self, out _, out var problem)) continue;
             var key = settings.Peers.Contains(peer) ? "peers" : "seeds";
-            throw new FloodConfigurationException($"flood.{key}: '{peer}' cannot be dialled: {problem}.");
+            throw new FloodConfigurationException(
+                $"flood.{key}: '{UntrustedTextSanitizer.Escape(peer)}' cannot be dialled: {problem}.");
         }
     }
 

@@ -12,7 +12,7 @@ internal static class FloodSettingsReader
         if (name != Flood.DefaultName && !IsName(name))
         {
             throw new FloodConfigurationException(
-                $"'{name}' cannot name a flood: use letters, digits, '-' and '_'.");
+                $"'{UntrustedTextSanitizer.Escape(name)}' cannot name a flood: use letters, digits, '-' and '_'.");
         }
         var reference = new HoconReference(
             "FloodActors", FloodExtension.DefaultConfig().GetValue("flood"), "FloodExtension.DefaultConfig()",

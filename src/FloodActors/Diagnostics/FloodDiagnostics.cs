@@ -127,7 +127,7 @@ public static class FloodDiagnostics
             "JSON messages delivered with default values, because their members do not fit the subscriber's type.");
         Meter.CreateObservableCounter(
             "flood.baggage.dropped", () => Each(node => node.BaggageDropped()), "{message}",
-            "Messages published without their trace baggage, because it did not fit in the message header.");
+            "Messages published or forwarded without the members of their trace baggage that did not fit.");
         Meter.CreateObservableCounter(
             "flood.appends.rejected", () => Each(node => node.RejectedAppends()), "{message}",
             "Appends not accepted, by reason.");

@@ -45,17 +45,28 @@ internal static class MessagingSpans
         return span;
     }
 
-    /// <summary>Returns the baggage that <c>HttpClient</c> would send for an activity, or null.</summary>
-    public static string? BaggageOf(Activity activity)
+    /// <summary>Returns the encoded baggage members that the application's propagator sends for an activity.</summary>
+    public static IReadOnlyList<string> BaggageOf(Activity activity)
     {
-        if (!activity.Baggage.Any()) return null;
-        string? baggage = null;
-        DistributedContextPropagator.Current.Inject(activity, carrier: null, (_, field, value) =>
+        if (!activity.Baggage.Any()) return [];
+        List<string> members = [];
+        var propagator = DistributedContextPropagator.Current;
+        propagator.Inject(activity, carrier: null, (_, field, value) =>
         {
             // The propagator that was the default before .NET 10 uses the second name.
-            if (field is BaggageField or "Correlation-Context") baggage = value;
+            if (field is BaggageField or "Correlation-Context")
+                members = [.. value.Replace(" = ", "=").Split(',', StringSplitOptions.TrimEntries)];
         });
-        return baggage;
+        if (propagator != DistributedContextPropagator.CreateW3CPropagator()) return members;
+        // The default propagator silently omits the member that reaches its limit, and all later ones. Add those, so
+        // that the message header decides what to drop. A key that would need escaping is not valid in baggage.
+        var keys = members.Select(member => member.Split('=')[0]).ToHashSet();
+        foreach (var (key, value) in activity.Baggage)
+        {
+            if (key is { Length: > 0 } && keys.Add(key) && Uri.EscapeDataString(key) == key)
+                members.Add($"{key}={Uri.EscapeDataString(value ?? "")}");
+        }
+        return members;
     }
 
     public static void SetRejected(Activity activity, FloodRejection rejection) => activity

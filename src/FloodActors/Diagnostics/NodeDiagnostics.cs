@@ -48,6 +48,8 @@ internal sealed class NodeDiagnostics(
     private int _loggedRejections; // one bit per RejectReason
     private bool _loggedSubscriberLag;
     private bool _loggedPeerLag;
+    private bool _loggedLargeHeaders;
+    private bool _loggedShortenedBaggage;
     private bool _loggedReservedViolation;
 
     /// <summary>
@@ -83,6 +85,7 @@ internal sealed class NodeDiagnostics(
     public void LogWarnings()
     {
         LogFirstLag();
+        LogFirstHeaderLimit();
         _mergeDetector.Check();
         if (_loggedReservedViolation || node.State.Validation.FirstReservedViolation is not { } violation) return;
         _loggedReservedViolation = true;
@@ -150,17 +153,36 @@ internal sealed class NodeDiagnostics(
 
     public IEnumerable<Measurement<long>> Mismatched() => [new(Volatile.Read(ref _mismatched), _tags)];
 
-    /// <summary>Counts a message that is sent without its baggage, and logs the first. Thread-safe.</summary>
+    /// <summary>Warns the first time that headers, or baggage, are too large for an earlier release.</summary>
+    private void LogFirstHeaderLimit()
+    {
+        if (!_loggedLargeHeaders && node.State.Call.LargeHeadersRefusedBy is { } peer)
+        {
+            _loggedLargeHeaders = true;
+            log.Warning(
+                "A message was not sent to {Peer}, whose release accepts only {Bytes} bytes of topic name and headers. "
+                    + "Upgrade that node. Further occurrences are published as events and not logged",
+                UntrustedTextSanitizer.Escape(peer), MessageHeader.MaxTopicAndHeadersBytes);
+        }
+        if (_loggedShortenedBaggage || node.State.Call.BaggageShortened == 0) return;
+        _loggedShortenedBaggage = true;
+        log.Warning(
+            "A node of an earlier release was sent a message without the longest members of its trace baggage. "
+                + "Upgrade all nodes. Further occurrences are counted in flood.baggage.dropped and not logged");
+    }
+
+    /// <summary>Counts a message that lacks members of its baggage, and logs the first. Thread-safe.</summary>
     public void OnBaggageDropped(int bytes)
     {
         if (Interlocked.Increment(ref _baggageDropped) > 1) return;
         log.Warning(
-            "A message was published without its trace baggage, because those {Bytes} bytes do not fit in the message "
-                + "header. Shorten the baggage or the headers. Further occurrences are counted in "
+            "A message was published without its trace baggage's longest members, because {Bytes} bytes do not fit in "
+                + "the message header. Shorten the baggage. Further occurrences are counted in "
                 + "flood.baggage.dropped and not logged", bytes);
     }
 
-    public IEnumerable<Measurement<long>> BaggageDropped() => [new(Volatile.Read(ref _baggageDropped), _tags)];
+    public IEnumerable<Measurement<long>> BaggageDropped() =>
+        [new(Volatile.Read(ref _baggageDropped) + node.State.Call.BaggageShortened, _tags)];
 
     // The counters are read without a lock. That is safe because only the node's actor writes them, and each write is
     // atomic.

@@ -28,8 +28,7 @@ public static class TestMessageContext
         MessageHeader.Stamp(header, now);
         if (headers is not null)
             header = MessageHeader.WithHeaders(header, headers) ?? throw new ArgumentException(
-                $"The topic name and the headers exceed {MessageHeader.MaxTopicAndHeadersBytes} bytes.",
-                nameof(headers));
+                MessageHeader.DescribeHeadersLimit(hasKey: false), nameof(headers));
         using var buffer = EncodeBuffer.Rent(int.MaxValue);
         var message = new FloodMessage(
             new MessageId(origin.Incarnation, 1), TopicValueEncoder.KindOf(codec.Name),

@@ -54,7 +54,8 @@ public sealed partial class FloodMap<T> : IReadOnlyDictionary<string, T>, IAsync
     /// <summary>Gets the value of a key.</summary>
     /// <exception cref="KeyNotFoundException">The key has no value.</exception>
     public T this[string key] => TryGetValue(key, out var value)
-        ? value : throw new KeyNotFoundException($"The key '{key}' has no value in the topic '{Topic.Name}'.");
+        ? value : throw new KeyNotFoundException(
+            $"The key '{UntrustedTextSanitizer.Escape(key)}' has no value in the topic '{Topic.Name}'.");
 
     /// <summary>Whether a key has a value.</summary>
     public bool ContainsKey(string key) => _sink.Values.ContainsKey(key);

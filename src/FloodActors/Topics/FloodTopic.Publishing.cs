@@ -34,34 +34,14 @@ public sealed partial class FloodTopic<T>
         ThrowIfPattern("publish to");
         if (value is null) throw new ArgumentNullException(nameof(value));
         cancellation.ThrowIfCancellationRequested();
-        var span = Flood.StartAppendSpan(Name);
-        AppendResult? result = null;
-        try
-        {
-            var request = CreateRequest(value, options);
-            var (id, durability) = (request.ContentId, request.Until);
-            if (!Flood.TryAccept(request))
-            {
-                result = await Flood.EnqueueAsync(request).WaitAsync(cancellation).ConfigureAwait(false);
-                var appended = result as Appended ?? throw new FloodRejectedException(((Rejected)result).Rejection);
-                FloodDurabilityException.ThrowIfNotReached(appended, durability, Name);
-                id = appended.Id;
-            }
-            if (span is not null) result ??= new Appended(id, true);
-            // The message is published, so the call succeeds however its pause ends.
-            await Flood.PacedGate.WaitOnePauseAsync(cancellation)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            return id;
-        }
-        catch (FloodRejectedException e)
-        {
-            result = new Rejected(e.Rejection);
-            throw;
-        }
-        finally
-        {
-            Flood.EndSpan(span, result);
-        }
+        var append = Prepare(
+            value, _subject, new() { MayRepeat = true, Headers = options?.Headers, Until = options?.Durability });
+        var id = append.Request.ContentId;
+        var result = await Flood.SubmitAsync(append, mayAccept: true, cancellation).ConfigureAwait(false);
+        if (result is null) return id;
+        var appended = result as Appended ?? throw new FloodRejectedException(((Rejected)result).Rejection);
+        FloodDurabilityException.ThrowIfNotReached(appended, options?.Durability, Name);
+        return appended.Id;
     }
 
     /// <summary>Appends a value, and throws unless it was accepted with the requested durability.</summary>
@@ -73,20 +53,21 @@ public sealed partial class FloodTopic<T>
         return appended.Id;
     }
 
-    private AppendRequest CreateRequest(T value, PublishOptions? options)
+    private PreparedAppend Prepare(T value, TopicCodecAndKey subject, in AppendOptions options)
     {
+        if (value is null) throw new ArgumentNullException(nameof(value));
         using var buffer = EncodeBuffer.Rent(Flood.Settings.MaxMessageSize);
         EncodedPayload encoded;
         try
         {
             encoded = Codec is HyperionMarkerCodec<T>
-                ? Flood.EncodeObject(value!) : new EncodedPayload(_kind, buffer.Encode(Codec, value));
+                ? Flood.EncodeObject(value) : new EncodedPayload(_kind, buffer.Encode(Codec, value));
         }
         // A codec is application code and may throw any exception.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw new FloodRejectedException(RejectUnencodable(e));
+            return new(subject, default, RejectUnencodable(e));
         }
-        return Flood.CreatePublishRequest(encoded, _subject, options);
+        return Flood.Prepare(encoded, subject, options, mustCopy: Codec is not HyperionMarkerCodec<T>);
     }
 }

@@ -71,9 +71,7 @@ public sealed partial class FloodTopic<T>
     /// </returns>
     [OverloadResolutionPriority(1)] // makes a call that passes `default` bind to this overload
     public Task<AppendResult> AppendAsync(T value, string? key = null) =>
-        TryEncode(value, SubjectOf(key), out var payload, out var rejection)
-            ? Flood.AppendAsync(payload!)
-            : Task.FromResult<AppendResult>(new Rejected(rejection!));
+        AppendAsync(value, new AppendOptions { Key = key });
 
     /// <inheritdoc cref="AppendAsync(T, string?)"/>
     /// <param name="value">The value.</param>
@@ -81,7 +79,7 @@ public sealed partial class FloodTopic<T>
     public Task<AppendResult> AppendAsync(T value, CancellationToken cancellation) =>
         AppendAsync(value, default(AppendOptions), cancellation);
 
-    /// <summary>Appends a value with options: a key, a TTL, a durability level, or no deduplication.</summary>
+    /// <summary>Appends a value with options: a key, a TTL, headers, a durability level, or no deduplication.</summary>
     /// <inheritdoc cref="AppendAsync(T, string?)"/>
     /// <param name="value">The value.</param>
     /// <param name="options">The append options.</param>
@@ -101,11 +99,9 @@ public sealed partial class FloodTopic<T>
                 "An idempotent append needs flood.message-id = content, and can have neither Key nor MayRepeat.",
                 nameof(options));
         }
-        if (!TryEncode(value, subject, out var payload, out var rejection, options.Idempotent))
-            return Task.FromResult<AppendResult>(new Rejected(rejection!));
-        if (options.MayRepeat) payload = payload!.MayRepeat();
-        return options.Until is { } until
-            ? Flood.AppendAsync(payload!, until, cancellation) : Flood.AppendAsync(payload!, cancellation);
+        if (cancellation.IsCancellationRequested) return Task.FromCanceled<AppendResult>(cancellation);
+        if (_mayRepeat && !options.Idempotent) options = options with { MayRepeat = true };
+        return Flood.AppendAsync(Prepare(value, subject, options), cancellation);
     }
 
     /// <summary>Appends a value and waits for a durability level.</summary>
@@ -115,16 +111,14 @@ public sealed partial class FloodTopic<T>
     /// <param name="key">The key whose value to set, at most 128 bytes of UTF-8; null for a message without a
     /// key.</param>
     public Task<AppendResult> AppendAsync(T value, Saved until, string? key = null) =>
-        TryEncode(value, SubjectOf(key), out var payload, out var rejection)
-            ? Flood.AppendAsync(payload!, until)
-            : Task.FromResult<AppendResult>(new Rejected(rejection!));
+        AppendAsync(value, new AppendOptions { Key = key, Until = until });
 
     /// <summary>Appends a value without waiting (fire and forget).</summary>
     /// <inheritdoc cref="AppendAsync(T, string?)"/>
     /// <returns>Null if the message was queued; otherwise the rejection.</returns>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public FloodRejection? Append(T value, string? key = null) =>
-        TryEncode(value, SubjectOf(key), out var payload, out var rejection) ? Flood.Append(payload!) : rejection;
+        Flood.Submit(Prepare(value, SubjectOf(key), new AppendOptions { MayRepeat = _mayRepeat }));
 
     /// <summary>
     /// Appends a tombstone that removes a key on every node. Subscribers receive the tombstone like a value; see
@@ -132,8 +126,10 @@ public sealed partial class FloodTopic<T>
     /// </summary>
     /// <param name="key">The key. It is not an error if the key has no value.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<AppendResult> RemoveAsync(string key) =>
-        Flood.AppendAsync(TopicValueEncoder.Removal(_subject, key));
+    public Task<AppendResult> RemoveAsync(string key) => RemoveWithHeadersAsync(key, null);
+
+    internal Task<AppendResult> RemoveWithHeadersAsync(string key, IReadOnlyDictionary<string, string>? headers) =>
+        Flood.AppendPayloadAsync(TopicValueEncoder.Removal(_subject, key), new AppendOptions { Headers = headers });
 
     /// <summary>
     /// Returns a view of this topic whose appends bypass deduplication, so that each creates a new message. See
@@ -146,26 +142,6 @@ public sealed partial class FloodTopic<T>
     public FloodTopic<T> MayRepeat() => new(Flood, Name, Codec, mayRepeat: true, Fallback);
 
     private TopicCodecAndKey SubjectOf(string? key) => key is null ? _subject : _subject.WithKey(key, removes: false);
-
-    private bool TryEncode(
-        T value, TopicCodecAndKey subject, out FloodPayload? payload, out FloodRejection? rejection,
-        bool isIdempotent = false)
-    {
-        ArgumentNullException.ThrowIfNull(value);
-        (payload, rejection) = (null, null);
-        try
-        {
-            payload = TopicValueEncoder.Write(Codec, value, subject, Flood.Settings.MaxMessageSize);
-            if (_mayRepeat && !isIdempotent) payload = payload.MayRepeat();
-            return true;
-        }
-        // A codec is application code and may throw any exception.
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            rejection = RejectUnencodable(e);
-            return false;
-        }
-    }
 
     /// <summary>Counts and returns the rejection of a value whose encoding threw.</summary>
     private FloodRejection RejectUnencodable(Exception e) => Flood.Reject(

@@ -11,9 +11,8 @@ public sealed record PublishOptions
     public Saved? Durability { get; init; }
 
     /// <summary>
-    /// Text that travels beside the value, such as a tenant or a correlation id. Names are case-sensitive. The topic's
-    /// name and the headers may have 256 bytes of UTF-8 together, where each header counts 3 bytes more than its name
-    /// and value. A publish above that limit is rejected.
+    /// Text that travels beside the value, such as a tenant or a correlation id. Names are case-sensitive. All names
+    /// and values together may have 8,192 bytes of UTF-8. A publish above that limit is rejected.
     /// </summary>
     public IReadOnlyDictionary<string, string>? Headers { get; init; }
 }

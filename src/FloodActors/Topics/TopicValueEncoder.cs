@@ -5,13 +5,11 @@ namespace FloodActors.Actors;
 /// <summary>Encodes the values of a topic.</summary>
 internal static class TopicValueEncoder
 {
-    /// <summary>Encodes a value as a payload that owns its bytes. The codec's exceptions propagate.</summary>
-    /// <exception cref="FloodRejectedException">The codec was stopped at the limit, in bytes.</exception>
-    public static FloodPayload Write<T>(
-        IFloodCodec<T> codec, T value, TopicCodecAndKey subject, int limit = int.MaxValue)
+    /// <summary>Encodes a value for the test kit's probe. The codec's exceptions propagate.</summary>
+    public static FloodPayload Write<T>(IFloodCodec<T> codec, T value, TopicCodecAndKey subject)
     {
         if (codec is HyperionMarkerCodec<T>) return FloodPayload.Object(value!).WithSubject(subject);
-        using var buffer = EncodeBuffer.Rent(limit);
+        using var buffer = EncodeBuffer.Rent(int.MaxValue);
         return FloodPayload.Encoded(KindOf(codec.Name), buffer.Encode(codec, value).ToArray(), subject);
     }
 

@@ -60,7 +60,7 @@ public sealed class TraceContextTests : IAsyncLifetime
     {
         using var log = Inbox.Create(_publisher.System);
         _publisher.System.EventStream.Subscribe(log.Receiver, typeof(Warning));
-        using var request = new Activity("request").AddBaggage("long", new string('x', 300)).Start();
+        using var request = new Activity("request").AddBaggage("long", new string('x', 9000)).Start();
         for (var i = 0; i < 3; i++) await Orders.PublishAsync(i);
         _publisher.System.Log.Warning("end of the log");
 

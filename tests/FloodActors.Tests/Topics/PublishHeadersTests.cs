@@ -35,12 +35,12 @@ public sealed class PublishHeadersTests
         Task Publish(string name, string value) =>
             topic.PublishAsync(1, new() { Headers = new Dictionary<string, string> { [name] = value } });
 
-        await Publish("n", new string('x', 251));
-        var large = await Assert.ThrowsAsync<FloodRejectedException>(() => Publish("n", new string('x', 252)));
-        Assert.Contains("exceed 256 bytes", large.Message);
+        await Publish("n", new string('x', 8191));
+        var large = await Assert.ThrowsAsync<FloodRejectedException>(() => Publish("n", new string('x', 8192)));
+        Assert.Contains("exceed 8192 bytes", large.Message);
         foreach (var (name, value) in new[] { ("", "v"), ("n", null!), ("n", "a\nb"), ("\ud800", "v") })
             await Assert.ThrowsAnyAsync<ArgumentException>(() => Publish(name, value));
-        Assert.Equal(251, (await topic.Flood.ReadAsync().SingleAsync()).Headers["n"].Length);
+        Assert.Equal(8191, (await topic.Flood.ReadAsync().SingleAsync()).Headers["n"].Length);
     }
 
     [Fact]

@@ -33,6 +33,9 @@ internal readonly record struct AppendRequest(
 
     public bool HasKey => Header is not null && !MessageHeader.KeyOf(Header).IsEmpty;
 
+    /// <summary>The bytes that count against <c>append-queue-bytes</c>.</summary>
+    public int QueuedBytes => Body.Length + MessageHeader.OverflowOf(Header).Length;
+
     /// <summary>The accounted size that the message will have in the log, in bytes.</summary>
     public long AccountedSize => Body.Length + FloodMessage.Overhead + (Header?.Length ?? 0);
 }

@@ -244,6 +244,11 @@ public sealed class FloodMessage
 
     internal FloodMessage AsLate() => WithSource(_source with { IsLate = true });
 
+    internal FloodMessage WithHeader(byte[]? header) => new(Id, Encoded, _source, Position, ReceivedTicks)
+    {
+        Header = header, Number = Number, PublishedAtMs = PublishedAtMs,
+    };
+
     private FloodMessage WithSource(SharedMessageMetadata source) => new(Id, Encoded, source, Position, ReceivedTicks)
     {
         Header = Header, Number = Number, PublishedAtMs = PublishedAtMs,

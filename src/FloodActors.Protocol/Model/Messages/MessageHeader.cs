@@ -7,7 +7,7 @@ namespace FloodActors;
 /// <summary>
 /// The optional header of a message: when it was appended, the trace it belongs to, the application's headers, and its
 /// <see cref="TopicCodecAndKey"/>. Relays change only the age and the original incarnation,
-/// and forward other fields whatever they contain. At most <see cref="MaxLength"/> bytes of fields:
+/// and forward other fields whatever they contain. At most <see cref="MaxLength"/> bytes of fields, and an extension:
 /// <code>
 ///   tag     1 byte: see below; others are ignored, and of two with the same tag the first counts
 ///   length  1 byte
@@ -26,14 +26,16 @@ namespace FloodActors;
 ///            11 original 8, only with a lifetime: big-endian incarnation that wrote a reissued value; see
 ///                        ValueReissues
 ///            12 header   one field for each of the application's headers: the name's length (1), name, value; UTF-8
-///            13 baggage  W3C baggage; left out when it does not fit
+///            13 baggage  the members of the W3C baggage that fit
+///            15 headers  extension, instead of 12: each name and each value in UTF-8, followed by a zero byte
+///            16 baggage  extension: the whole baggage, if 13 lacks members
 /// </code>
 /// Of these fields, only the subject is part of the message's identity.
 /// </summary>
 internal static partial class MessageHeader
 {
     /// <summary>
-    /// The maximum header size in bytes. A header of this size still fits in the smallest frame, together with the
+    /// The maximum header size in bytes, without the extension. This fits in the smallest frame, together with the
     /// publishing node's name, which is sent with that node's first message on a link.
     /// </summary>
     public const int MaxLength = 384;
@@ -168,6 +170,7 @@ internal static partial class MessageHeader
     /// </summary>
     public static string? Validate(ReadOnlySpan<byte> header)
     {
+        if (header.Length > MaxLength && !HasValidExtension(header)) return "a message's header is too long";
         var topic = TopicOf(header);
         var codec = CodecOf(header);
         var key = KeyOf(header);

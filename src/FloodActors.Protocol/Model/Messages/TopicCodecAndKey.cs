@@ -131,7 +131,8 @@ internal sealed class TopicCodecAndKey
             error = $"the {fieldName} contains a lone surrogate";
         }
         if (error.Length == 0) error = Validate(fieldName, utf8, maxBytes) ?? "";
-        return error.Length == 0 ? utf8 : throw new ArgumentException($"{error}: '{text}'.", fieldName);
+        return error.Length == 0
+            ? utf8 : throw new ArgumentException($"{error}: '{UntrustedTextSanitizer.Escape(text, 64)}'.", fieldName);
     }
 
     private static int Write(Span<byte> header, byte tag, ReadOnlySpan<byte> value)

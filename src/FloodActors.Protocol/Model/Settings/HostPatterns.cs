@@ -18,7 +18,8 @@ internal static class HostPatterns
         var host = pattern.StartsWith("*.", StringComparison.Ordinal) ? pattern[2..] : pattern;
         if (IPNetwork.TryParse(pattern, out _) || Uri.CheckHostName(host) != UriHostNameType.Unknown) return;
         throw new FloodConfigurationException(
-            $"flood.member-hosts: '{pattern}' is wrong: write a network such as 10.0.0.0/16, a domain such as "
+            $"flood.member-hosts: '{UntrustedTextSanitizer.Escape(pattern)}' is wrong: "
+            + "write a network such as 10.0.0.0/16, a domain such as "
                 + "*.example.com, or a host without a port.");
     }
 

@@ -133,5 +133,5 @@ internal sealed record TopicRule(string Line, string Pattern)
     }
 
     internal static FloodConfigurationException InvalidRule(string line, string reason) =>
-        new($"flood.topics has the line '{line}', which cannot be read: {reason}.");
+        new($"flood.topics has the line '{UntrustedTextSanitizer.Escape(line)}', which cannot be read: {reason}.");
 }

@@ -106,6 +106,10 @@ internal sealed record DeadLetterDto(
     [JsonPropertyName("sequence")]
     public IReadOnlyList<ulong>? Sequence { get; init; }
 
+    /// <summary>The end of the message's header if it holds only baggage, which earlier releases can ignore.</summary>
+    [JsonPropertyName("headerExtension"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public byte[]? HeaderExtension { get; init; }
+
     /// <inheritdoc cref="WorkDeadLettered.IsSuspected"/>
     [JsonPropertyName("isSuspected"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsSuspected { get; init; }

@@ -57,6 +57,8 @@ internal sealed class DeadLetterStore(
     {
         var message = flood.ImportMessage(
             value.Message, position ?? (SyntheticPositions | (long)(PartitionSet.KeyHashOf(value.Id) >> 3)));
+        if (value.HeaderExtension is { } end) message = message.WithHeader([.. message.Header ?? [], .. end]);
+        GroupMessageCodec.Require(MessageHeader.Validate(message.Header) is null, "the header is malformed");
         GroupMessageCodec.Require(
             message.Id == value.Id && message is { Key: null, Topic: not null }, "the payload is another message");
         return message;
@@ -185,13 +187,16 @@ internal sealed class DeadLetterStore(
         if (await FindCopyAsync(id).ConfigureAwait(false) is not { Message.Body.Length: <= MaxMessageBytes } copy)
             return;
         var reason = Volatile.Read(ref _valueBytes) < MaxValueBytesWithExceptions ? copy.StoredReason : copy.Reason;
-        var value = new DeadLetterDto(
-            id.High, id.Low, reason, copy.Attempts, copy.Since, Flood.ExportMessage(copy.Message))
+        var header = copy.Message.Header;
+        var baggage = MessageHeader.HasLargeHeaders(header) ? default : MessageHeader.OverflowOf(header);
+        var exported = Flood.ExportMessage(copy.Message.WithHeader(header?[..^baggage.Length]));
+        var value = new DeadLetterDto(id.High, id.Low, reason, copy.Attempts, copy.Since, exported)
         {
+            HeaderExtension = baggage.IsEmpty ? null : baggage.ToArray(),
             Sequence = sequenceId == id ? null : [sequenceId.High, sequenceId.Low], IsSuspected = letter.IsSuspected,
         };
         var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
-        var size = (value.Message.Length * 4 / 3) + reason.Length + ValueOverhead;
+        var size = ((exported.Length + baggage.Length) * 4 / 3) + reason.Length + ValueOverhead;
         lock (_valueSizes)
             if (!_valueSizes.ContainsKey(key) && (_valueSizes.Count >= MaxValues || _valueBytes + size > MaxValueBytes))
                 return;

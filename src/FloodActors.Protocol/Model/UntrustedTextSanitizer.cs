@@ -1,11 +1,11 @@
 using System.Globalization;
 using System.Text;
 
-namespace FloodActors.Payloads;
+namespace FloodActors;
 
 /// <summary>
-/// Sanitizes text from a peer for logs and error messages: bounded length, a single line and no terminal control
-/// characters.
+/// Sanitizes text from a user or a peer for logs and error messages: bounded length, a single line and no terminal
+/// control characters.
 /// </summary>
 internal static class UntrustedTextSanitizer
 {
@@ -20,6 +20,23 @@ internal static class UntrustedTextSanitizer
         foreach (var character in text[..Math.Min(text.Length, maxLength)])
             sanitized.Append(IsPrintable(character) ? character : Replacement);
         return text.Length > maxLength ? sanitized.Append("...").ToString() : sanitized.ToString();
+    }
+
+    /// <summary>
+    /// Writes unprintable characters as <c>\uXXXX</c>, so that the user can find them, and truncates the result after
+    /// about <paramref name="maxLength"/> characters. The default keeps any valid name whole.
+    /// </summary>
+    public static string Escape(ReadOnlySpan<char> text, int maxLength = 256)
+    {
+        var escaped = new StringBuilder();
+        while (!text.IsEmpty && escaped.Length < maxLength)
+        {
+            Rune.DecodeFromUtf16(text, out _, out var length);
+            if (length == 2 || IsPrintable(text[0])) escaped.Append(text[..length]);
+            else escaped.Append(CultureInfo.InvariantCulture, $"\\u{(int)text[0]:X4}");
+            text = text[length..];
+        }
+        return escaped.Append(text.IsEmpty ? "" : "...").ToString();
     }
 
     private static bool IsPrintable(char character) => char.GetUnicodeCategory(character) is not (
