@@ -12,6 +12,9 @@ namespace FloodActors;
 /// <content>Subscriptions to all topics, and the path that starts every subscription.</content>
 public sealed partial class Flood
 {
+    /// <summary>Fires when the node's host begins to stop.</summary>
+    internal CancellationToken HostStopping { get; set; }
+
     /// <inheritdoc cref="FloodSharedState.LinkObserver"/>
     internal void ObserveLinks(Action observer) => _shared.LinkObserver += observer;
 
@@ -141,7 +144,7 @@ public sealed partial class Flood
         do result = await Ask<SubscribeResult>(to => new FloodCommand.AddSubscription(sink, to)).ConfigureAwait(false);
         while (result.Holder is { } holder && await ActorStopDetector.IsStoppingAsync(holder).ConfigureAwait(false));
         if (result.Rejection is { } why) throw new InvalidOperationException(why);
-        return new SubscriptionDisposer(Actor, result.Sink, sink);
+        return new SubscriptionDisposer(this, result.Sink, sink);
     }
 
     /// <summary>
@@ -159,7 +162,7 @@ public sealed partial class Flood
         return subscription;
     }
 
-    private sealed class SubscriptionDisposer(IActorRef flood, SubscriberDeliverySink sink, SubscriberDeliverySink own)
+    private sealed class SubscriptionDisposer(Flood flood, SubscriberDeliverySink sink, SubscriberDeliverySink own)
         : IAsyncDisposable
     {
         public async ValueTask DisposeAsync()
@@ -168,7 +171,10 @@ public sealed partial class Flood
             var closed = sink.Close();
             // Wait for the message in progress, so that the committed offset includes it.
             if (sink.Name is not null) await closed.ConfigureAwait(false);
-            flood.Tell(new FloodCommand.RemoveSubscription(sink), ActorRefs.NoSender);
+            // The application's callbacks on this token can run before the one that announces the shutdown.
+            if (flood.HostStopping.IsCancellationRequested)
+                flood.Tell((node, _) => node.State.Subscribers.BeginShutdown(hasStartFailed: false));
+            flood.Actor.Tell(new FloodCommand.RemoveSubscription(sink), ActorRefs.NoSender);
             await closed.ConfigureAwait(false);
         }
     }

@@ -77,6 +77,15 @@ internal abstract class SubscriberDeliverySink
     /// <summary>The number of messages that have been handled, have failed or were filtered out.</summary>
     public long FinishedMessages { get; private set; }
 
+    /// <summary>
+    /// True if the application may not have finished messages that were acknowledged. The node reads this when the
+    /// subscriber stops, and gives the subscriber a loss notice in the next run.
+    /// </summary>
+    public virtual bool MayHaveUnfinishedMessages => false;
+
+    /// <summary>The start of the acknowledged messages that are known to be unfinished, or null.</summary>
+    public virtual (long Position, long KeyChange)? UnfinishedFrom => null;
+
     /// <summary>True if the subscriber commits its offset manually.</summary>
     public virtual bool CommitsManually => false;
 
