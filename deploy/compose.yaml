@@ -1,4 +1,4 @@
-# Three nodes that list each other as peers. Each serves its dashboard on a port of this machine.
+# Three nodes of the flood CLI. Each serves its dashboard on a port of this machine.
 #   docker compose -f deploy/compose.yaml up --build
 #   http://127.0.0.1:8081 (and 8082, 8083): a message sent from one dashboard appears on the others
 #   docker compose -f deploy/compose.yaml kill node-2
@@ -11,13 +11,18 @@ x-node: &node
   pull_policy: never
   restart: on-failure
   # Longer than flood.leave-timeout (4s), so that the node can flush pending messages to its peers.
-  stop_grace_period: 15s
+  stop_grace_period: 45s
   read_only: true
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   environment: &environment
     # .NET writes its diagnostics socket to /tmp, which is read-only here.
     DOTNET_EnableDiagnostics: "0"
+    # Give each environment its own label.
+    FLOOD_LABEL: production
+    FLOOD_SEED_1: node-1:4053
+    FLOOD_SEED_2: node-2:4053
+    FLOOD_SEED_3: node-3:4053
     FLOOD_PORT: "4053"
     FLOOD_CAPACITY: "1000"
     # A restarted node resumes from its store. `down --volumes` deletes the stores.
@@ -46,8 +51,6 @@ services:
     environment:
       <<: *environment
       FLOOD_HOST: node-1
-      FLOOD_PEER_1: node-2:4053
-      FLOOD_PEER_2: node-3:4053
 
   node-2:
     <<: *node
@@ -56,8 +59,6 @@ services:
     environment:
       <<: *environment
       FLOOD_HOST: node-2
-      FLOOD_PEER_1: node-1:4053
-      FLOOD_PEER_2: node-3:4053
 
   node-3:
     <<: *node
@@ -66,8 +67,6 @@ services:
     environment:
       <<: *environment
       FLOOD_HOST: node-3
-      FLOOD_PEER_1: node-1:4053
-      FLOOD_PEER_2: node-2:4053
 
 volumes:
   data-1:

@@ -1,6 +1,5 @@
-# Three flood nodes. Nodes need stable names that the others can dial, so this is a StatefulSet:
-# flood-0.flood, flood-1.flood, flood-2.flood. All pods have the same list of peers. A node that finds itself in the
-# list logs that once and ignores it.
+# Three nodes of the flood CLI, each with a volume: flood-0.flood, flood-1.flood and flood-2.flood. Further replicas
+# join through these seeds. For your own service, start from ../service/deployment.yaml.
 #   docker build -f deploy/Dockerfile -t REGISTRY/flood . && docker push REGISTRY/flood    (then set `image` below)
 #   kubectl apply -f deploy/kubernetes/flood.yaml
 #   kubectl port-forward flood-0 8080    then http://127.0.0.1:8080 shows its dashboard
@@ -49,7 +48,7 @@ spec:
         prometheus.io/port: "8080"
     spec:
       # Longer than flood.leave-timeout (4s), so that the node can flush pending messages to its peers.
-      terminationGracePeriodSeconds: 15
+      terminationGracePeriodSeconds: 45
       automountServiceAccountToken: false
       # The node does not use the environment variables of other services.
       enableServiceLinks: false
@@ -83,11 +82,14 @@ spec:
               value: $(POD_NAME).flood
             - name: FLOOD_PORT
               value: "4053"
-            - name: FLOOD_PEER_1
+            # Give each environment its own label.
+            - name: FLOOD_LABEL
+              value: production
+            - name: FLOOD_SEED_1
               value: flood-0.flood:4053
-            - name: FLOOD_PEER_2
+            - name: FLOOD_SEED_2
               value: flood-1.flood:4053
-            - name: FLOOD_PEER_3
+            - name: FLOOD_SEED_3
               value: flood-2.flood:4053
             - name: FLOOD_CAPACITY
               value: "1000"

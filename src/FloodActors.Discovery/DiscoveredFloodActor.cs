@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
-using FloodActors.Overlays;
+using FloodActors.Actors;
+using FloodActors.Nodes;
 
 namespace FloodActors.Discovery;
 
@@ -16,7 +17,9 @@ internal sealed class DiscoveredFloodActor : UntypedActor, IWithTimers
     private readonly ServiceLookup _lookup;
     private readonly DiscoveredPeerSelector _peers;
     private readonly ILoggingAdapter _log = Context.GetLogger(SemanticLogMessageFormatter.Instance);
-    private readonly PendingDials _dials;
+    private readonly Address _own = ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
+    private HashSet<string> _listed = [];
+    private bool _isNewLookup;
     private bool _isLookingUp;
     private bool _isPeerQueryPending;
     private bool _isListed;
@@ -27,10 +30,11 @@ internal sealed class DiscoveredFloodActor : UntypedActor, IWithTimers
     {
         (_flood, _settings, _lookup) = (flood, settings, lookup);
         _peers = new DiscoveredPeerSelector(lookup.Self, settings);
-        _dials = new PendingDials(flood, Self);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
+
+    private string PathPrefix => $"{_own.Protocol}://{_own.System}@";
 
     private long Now => (long)Context.System.Scheduler.MonotonicClock.TotalMilliseconds;
 
@@ -46,8 +50,6 @@ internal sealed class DiscoveredFloodActor : UntypedActor, IWithTimers
         Timers.StartPeriodicTimer(CheckPeers.Instance, CheckPeers.Instance, CheckInterval);
     }
 
-    protected override void PostStop() => _dials.CancelAll();
-
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -56,9 +58,7 @@ internal sealed class DiscoveredFloodActor : UntypedActor, IWithTimers
             case LookupResult lookupResult: OnFound(lookupResult); break;
             case LookupFailed failed: OnLookupFailed(failed.Reason); break;
             case CheckPeers: QueryPeers(); break;
-            case PeerListResponse { Peers: { } peers }: OnLinks(peers); break;
-            case PeerListResponse: break; // The flood has stopped, and this actor will stop next.
-            case DialCompleted answer: _dials.OnCompleted(answer); break;
+            case PeerListResponse peers: OnLinks(peers); break;
             case GetDiscoveryView: Sender.Tell(View()); break;
             case Terminated: Context.Stop(Self); break;
             default: Unhandled(message); break;
@@ -97,6 +97,7 @@ internal sealed class DiscoveredFloodActor : UntypedActor, IWithTimers
                     + "akka.remote.dot-netty.tcp.public-hostname, or flood.discovery.dial",
                 _flood.Name, _settings.ServiceName, name, _lookup.Self);
         }
+        (_listed, _isNewLookup) = (PathsOf(lookupResult.Addresses), true);
         _peers.OnFound(lookupResult.Addresses, Now);
         QueryPeers();
     }
@@ -118,25 +119,41 @@ internal sealed class DiscoveredFloodActor : UntypedActor, IWithTimers
     {
         if (_isPeerQueryPending) return;
         _isPeerQueryPending = true;
-        _flood.PeersAsync().PipeTo(
-            Self, success: peers => new PeerListResponse(peers), failure: _ => new PeerListResponse(null));
+        var self = Self;
+        TellNode((node, _) => self.Tell(new PeerListResponse(
+            node.Peers(), [.. node.Expected.Directory?.Addresses ?? []], node.Expected.NeedsLookup)));
     }
 
-    private void OnLinks(IReadOnlyList<PeerInfo> peers)
+    private void OnLinks(PeerListResponse response)
     {
         _isPeerQueryPending = false;
-        var linked = peers.Where(peer => peer.Connected).Select(AddressOf).OfType<string>().ToHashSet();
-        _flood.ExpectPeers(_peers.Others.Count > 0 || !_isListed || _failure is not null);
-        var (dial, disconnect) = _peers.Reconcile(linked, Now);
-        foreach (var address in dial) _dials.Dial(address);
-        foreach (var address in disconnect) _dials.Disconnect(address, "no longer neighbours");
+        var linked = response.Peers.Where(peer => peer.Connected).Select(peer => AddressOf(peer.Address));
+        // Discovery dials HOST:PORT, which cannot reach a member whose actor system has another name.
+        var members = response.Members.Where(path => path.StartsWith(PathPrefix, StringComparison.Ordinal));
+        _peers.OnMembers(members.Select(AddressOf).OfType<string>().ToHashSet(), Now);
+        var (dial, disconnect) = _peers.Reconcile(linked.OfType<string>().ToHashSet(), Now);
+        var isOnly = _isListed && _listed.Count == 1 && !_peers.Others.Except(_peers.Suspects(Now)).Any();
+        var view = new MemberView(PathsOf(_peers.Others), _listed, isOnly) { IsFailing = _failure is not null };
+        var (isNewLookup, paths) = (_isNewLookup, PathsOf(dial));
+        _isNewLookup = false;
+        TellNode((node, now) => node.OnDiscovered(view, isNewLookup, paths, now));
+        // The next periodic check sees which links remain, so the results are not awaited.
+        foreach (var address in disconnect) _ = _flood.DisconnectAsync(address, "no longer neighbours");
+        if (response.NeedsLookup && !isNewLookup && _failure is null) OnLookUp();
     }
+
+    private void TellNode(Action<Node, MonotonicAndWallTime> call) => _flood.Actor.Tell(new FloodCommand.Call(call));
+
+    /// <summary>Converts <c>HOST:PORT</c> addresses to the normalized actor paths that the node uses.</summary>
+    private HashSet<string> PathsOf(IEnumerable<string> addresses) => [.. addresses.Select(address =>
+        FloodAddress.TryParse(PathPrefix + address, _flood.Actor.Path.ToStringWithoutAddress(), out var path)
+            ? path.Text : address)];
 
     private DiscoveryView View() =>
         new([.. _peers.Others], [.. _peers.Wanted], [.. _peers.Suspects(Now)], _isListed, _failure);
 
-    private static string? AddressOf(PeerInfo peer) =>
-        ActorPath.TryParse(peer.Address, out var path) && path.Address is { Host: { } host, Port: { } port }
+    private static string? AddressOf(string actorPath) =>
+        ActorPath.TryParse(actorPath, out var path) && path.Address is { Host: { } host, Port: { } port }
             ? ServiceLookup.Normalize(host, port)
             : null;
 
@@ -153,7 +170,7 @@ internal sealed class DiscoveredFloodActor : UntypedActor, IWithTimers
         public static CheckPeers Instance { get; } = new();
     }
 
-    private sealed record PeerListResponse(IReadOnlyList<PeerInfo>? Peers)
+    private sealed record PeerListResponse(IReadOnlyList<PeerInfo> Peers, string[] Members, bool NeedsLookup)
         : INoSerializationVerificationNeeded, IDeadLetterSuppression;
 
     internal sealed record GetDiscoveryView : INoSerializationVerificationNeeded

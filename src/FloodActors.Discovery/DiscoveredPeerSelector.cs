@@ -15,9 +15,11 @@ internal sealed class DiscoveredPeerSelector(string self, DiscoverySettings sett
             IsKnown = false
         };
 
+    private IReadOnlySet<string> _members = new HashSet<string>();
+
     /// <summary>
-    /// The addresses of the other nodes that are connected to this node, or that a service lookup has returned within
-    /// <c>flood.discovery.grace</c>.
+    /// The addresses of the other nodes that are connected to this node, or that a lookup or a member has reported
+    /// within <c>flood.discovery.grace</c>.
     /// </summary>
     public IReadOnlyCollection<string> Others => _absentSince.Keys;
 
@@ -41,6 +43,14 @@ internal sealed class DiscoveredPeerSelector(string self, DiscoverySettings sett
             if (now - (since ?? now) >= settings.Grace.TotalMilliseconds) _absentSince.Remove(address);
             else _absentSince[address] ??= now;
         }
+    }
+
+    /// <summary>Adds the addresses that members have begun to advertise, which a cached lookup may omit.</summary>
+    public void OnMembers(IReadOnlySet<string> members, long now)
+    {
+        foreach (var address in members.Except(_members))
+            if (address != self) _absentSince.TryAdd(address, now);
+        _members = members;
     }
 
     /// <summary>

@@ -1,6 +1,6 @@
 using System.Net;
-using System.Net.NetworkInformation;
 using System.Net.Sockets;
+using FloodActors.Remoting;
 
 namespace FloodActors.Host;
 
@@ -37,16 +37,7 @@ internal static class AdvertisedAddressSelector
         var family = host.Contains(':', StringComparison.Ordinal)
             ? AddressFamily.InterNetworkV6
             : AddressFamily.InterNetwork;
-        var addresses =
-            from network in NetworkInterface.GetAllNetworkInterfaces()
-            where network.OperationalStatus == OperationalStatus.Up
-                && network.NetworkInterfaceType != NetworkInterfaceType.Loopback
-            let properties = network.GetIPProperties()
-            orderby properties.GatewayAddresses.Count > 0 ? 0 : 1
-            from unicast in properties.UnicastAddresses
-            where unicast.Address.AddressFamily == family && !unicast.Address.IsIPv6LinkLocal
-            select unicast.Address;
         var loopback = family == AddressFamily.InterNetwork ? IPAddress.Loopback : IPAddress.IPv6Loopback;
-        return (addresses.FirstOrDefault() ?? loopback).ToString();
+        return (LocalAddresses.All().FirstOrDefault(address => address.AddressFamily == family) ?? loopback).ToString();
     }
 }

@@ -77,7 +77,7 @@ internal sealed class NodeActorSystem
         if (NodeOptions.IsDiscovered(config))
         {
             var view = await DiscoveredFlood.Get(_system).ViewAsync(cancellation);
-            return view is { Failure: null, Addresses.Count: 0, IsListed: true } ? null
+            return stats.IsCaughtUp ? null
                 : view.Failure is { } failure ? $"the node has no links, and peer discovery is failing: {failure}"
                 : "the node has no links";
         }

@@ -68,7 +68,7 @@ internal static class FloodHealthChecks
             return HealthCheckResult.Degraded(
                 $"appends are rejected, because store writes are failing: {full}", data: Data(stats));
         }
-        // Of the nodes with seeds, only the first seed catches up without a peer.
+        // A node with seeds or discovery has caught up without a peer only if it expects no other member.
         if ((settings.AloneAfter > TimeSpan.Zero || (settings.Seeds.Count > 0 && stats.Peers == 0)) && stats.IsCaughtUp)
             return HealthCheckResult.Healthy(
                 $"{Plural.Count(stats.Peers, "peer")}; no peers are required", Data(stats));
@@ -97,6 +97,8 @@ internal static class FloodHealthChecks
                         data: Data(stats));
                 if (view is { Addresses.Count: 0, IsListed: true })
                     return HealthCheckResult.Healthy("the lookup finds only this node", Data(stats));
+                if (stats is { Peers: 0, IsCaughtUp: true })
+                    return HealthCheckResult.Healthy("no other member is expected", Data(stats));
                 break;
         }
         return HealthCheckResult.Degraded(

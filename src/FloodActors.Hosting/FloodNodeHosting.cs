@@ -26,7 +26,8 @@ public static class FloodNodeHosting
     /// <param name="services">The services.</param>
     /// <param name="configuration">
     /// A section with the flood's settings, such as <c>Seeds</c> and <c>Store:Path</c>, and with these keys:
-    /// <c>Hostname</c> (the address to listen on, by default 127.0.0.1), <c>Port</c> (by default a free port),
+    /// <c>Hostname</c> (the address to listen on, by default 127.0.0.1; <c>*</c> listens on all addresses and
+    /// advertises the machine's IP address), <c>Port</c> (by default a free port),
     /// <c>PublicHostname</c> and <c>PublicPort</c> (what other nodes dial, if that differs), and <c>Hardened</c> (by
     /// default true). With <c>Discovery:ServiceName</c>, the node finds its peers through Akka.Discovery. Each
     /// section <c>Instances:NAME</c> adds a named flood, which is injected as <c>[FromKeyedServices("NAME")] Flood</c>.
@@ -71,6 +72,7 @@ public static class FloodNodeHosting
                     + $"flood, add Instances:{options.Name} to the configuration section.");
             NodeLogger.AddTo(akka, provider.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
             akka.AddHocon(node.ToHocon(), HoconAddMode.Prepend).Add<FloodKey>(options);
+            if (node.IsReplica) akka.AddSetup(new ReplicaSetup());
             configureAkka?.Invoke(akka);
             // The loopback address of an isolated node also overrides an address that configureAkka has set.
             if (node.IsIsolated) akka.AddSetup(new IsolationSetup()).AddHocon(node.ToHocon(), HoconAddMode.Prepend);

@@ -1,4 +1,8 @@
+using System.Net;
+using System.Net.Sockets;
 using Akka.Configuration;
+using FloodActors.Remoting;
+using FloodActors.Remoting.Sockets;
 using FloodActors.Sections;
 using Microsoft.Extensions.Configuration;
 
@@ -26,6 +30,9 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
         .DistinctBy(instance => instance.Key).ToDictionary();
 
     public bool ListensOnDefaultAddress => Find(Hostname) is null;
+
+    /// <summary>True if the node listens on all addresses, and by default advertises its IP address.</summary>
+    public bool IsReplica => !IsIsolated && Find(Hostname)?.Value!.Trim().Trim('"', '\'') == "*";
 
     public bool IsHardened => SwitchOf(Hardened) ?? true;
 
@@ -60,11 +67,14 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
     /// <exception cref="FloodConfigurationException">A host or port is invalid, or no peer could dial it.</exception>
     public Config ToHocon()
     {
-        var (host, publicHost) = (HostOf(Hostname) ?? "127.0.0.1", HostOf(PublicHostname));
+        var (host, publicHost) = IsReplica
+            ? (Socket.OSSupportsIPv6 ? "::" : "0.0.0.0", HostOf(PublicHostname) ?? $"{OwnAddress()}")
+            : (HostOf(Hostname) ?? "127.0.0.1", HostOf(PublicHostname));
         if (publicHost is null && host.Trim('[', ']') is "0.0.0.0" or "::")
             throw Invalid(
                 Find(Hostname)!,
-                "listens on all addresses, so the node needs the name by which other nodes dial it. Add this line "
+                "listens on all addresses, so the node needs the name by which other nodes dial it. Write * "
+                + "instead to advertise this machine's IP address, or add this line "
                 + $"next to it:\n\"{PublicHostname}\": \"{Environment.MachineName}\"");
         return ConfigurationFactory.ParseString(
             $$"""
@@ -83,6 +93,12 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
             }
             """);
     }
+
+    /// <summary>Prefers IPv4, but not the link-local address that a pod on an IPv6 network may have.</summary>
+    private IPAddress OwnAddress() =>
+        LocalAddresses.All().MinBy(address => (EndpointResolver.IsLinkLocal(address), address.AddressFamily))
+        ?? throw Invalid(
+            Find(Hostname)!, $"needs a network address, and this machine has only loopback. Set {PublicHostname}.");
 
     private static FloodConfigurationException Invalid(IConfigurationSection setting, string problem) =>
         new($"{setting.Path} = {setting.Value} {problem}");

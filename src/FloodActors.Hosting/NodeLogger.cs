@@ -65,6 +65,9 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
             AkkaLevel.DebugLevel => LogLevel.Debug,
             AkkaLevel.InfoLevel => LogLevel.Information,
             AkkaLevel.WarningLevel => LogLevel.Warning,
+            // Two nodes that dialled each other have two connections. If one node is killed, Akka warns about the first
+            // connection, and logs the end of the second as an actor's failure. The exception's type is internal.
+            _ when entry.Cause?.GetType().Name == "EndpointDisassociatedException" => LogLevel.Debug,
             _ => LogLevel.Error,
         };
         if (!logger.IsEnabled(level)) return;

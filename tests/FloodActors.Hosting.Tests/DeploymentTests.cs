@@ -61,8 +61,8 @@ public sealed partial class DeploymentTests
             Assert.Equal(name, environment["FLOOD_HOST"]);
             Assert.Equal(LinkPort, environment["FLOOD_PORT"]);
             AssertVariables(environment.Keys);
-            Assert.Equal(services.Keys.Where(other => other != name).Select(other => $"{other}:{LinkPort}"),
-                environment.Where(p => p.Key.StartsWith("FLOOD_PEER", StringComparison.Ordinal)).Select(p => p.Value));
+            Assert.Equal(services.Keys.Select(other => $"{other}:{LinkPort}"),
+                environment.Where(p => p.Key.StartsWith("FLOOD_SEED", StringComparison.Ordinal)).Select(p => p.Value));
             // Each service keeps its store on its own volume.
             Assert.Equal(Data, Path.GetDirectoryName(environment["FLOOD_STORE"]));
             Assert.True(volumes.Remove(Assert.Single(List(service["volumes"])).Replace($":{Data}", "")));
@@ -116,7 +116,7 @@ public sealed partial class DeploymentTests
         Assert.Equal(Data, Path.GetDirectoryName(variables["FLOOD_STORE"]));
         Assert.Equal(("$(POD_NAME).flood", LinkPort), (variables["FLOOD_HOST"], variables["FLOOD_PORT"]));
         Assert.Equal(s_pods.Select(name => $"{name}.flood:{LinkPort}"),
-            variables.Where(p => p.Key.StartsWith("FLOOD_PEER", StringComparison.Ordinal)).Select(p => p.Value));
+            variables.Where(p => p.Key.StartsWith("FLOOD_SEED", StringComparison.Ordinal)).Select(p => p.Value));
 
         // Every selector must use the pods' label.
         var label = Map(Map(Map(set["template"])["metadata"])["labels"])["app.kubernetes.io/name"];

@@ -8,6 +8,9 @@ namespace FloodActors.AspNetCore;
 /// <summary>The HTTP endpoints of one node: the dashboard, <c>/metrics</c> and the API.</summary>
 internal sealed class NodeHttpEndpoints : IAsyncDisposable
 {
+    private static readonly TimeSpan GaugeTimeout = TimeSpan.FromSeconds(1);
+
+    private readonly Flood _flood;
     private readonly Lazy<PrometheusExporter> _metrics;
     private readonly ThroughputHistorySampler _history;
     private readonly HttpApiHandlers _api;
@@ -20,6 +23,7 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
     public NodeHttpEndpoints(
         LocalNodeDescription node, FloodPageOptions options, HostHeaderAllowList names, CancellationToken stopping)
     {
+        _flood = node.Flood;
         _metrics = new Lazy<PrometheusExporter>(() => new PrometheusExporter(FloodMetricTags.Of(node.Flood)));
         _history = new ThroughputHistorySampler(node.Flood);
         _html = DashboardHtml.Html.Replace("{hostname-setting}", options.Names.Hostname, StringComparison.Ordinal);
@@ -39,8 +43,7 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
     {
         var allowed = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         MapRead("/", (here, context) => here.ShowAsync(context));
-        MapRead("/metrics", (here, context) =>
-            HttpResponses.Text(context, "text/plain; version=0.0.4; charset=utf-8", here.Metrics.Collect()));
+        MapRead("/metrics", (here, context) => here.ScrapeAsync(context));
         MapRead("/api/node", (here, context) => here._api.Node(context));
         MapRead("/api/peers", (here, context) => here._api.Peers(context));
         MapRead("/api/data", (here, context) => here._api.Data(context));
@@ -101,6 +104,16 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         return HttpResponses.Error(
             context, StatusCodes.Status405MethodNotAllowed,
             $"{path} does not support {context.Request.Method}. Allowed methods: {methods}.");
+    }
+
+    /// <summary>Serves the metrics. A node that is blocked or has stopped is served with its last gauges.</summary>
+    private async Task ScrapeAsync(HttpContext context)
+    {
+        var peers = _flood.PrepareScrapeAsync().WaitAsync(GaugeTimeout);
+        await ((Task)peers).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (peers.IsCompletedSuccessfully) Metrics.RetainPeers(await peers.ConfigureAwait(false));
+        await HttpResponses.Text(context, "text/plain; version=0.0.4; charset=utf-8", Metrics.Collect())
+            .ConfigureAwait(false);
     }
 
     /// <summary>Serves the dashboard. Its script uses relative URLs, so the path must end with a slash.</summary>

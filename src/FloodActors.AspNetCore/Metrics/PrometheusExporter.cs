@@ -54,6 +54,15 @@ internal sealed class PrometheusExporter : IDisposable
         }
     }
 
+    /// <summary>Removes the series of every peer except the given ones.</summary>
+    public void RetainPeers(IReadOnlySet<string> peers)
+    {
+        lock (_gate)
+            foreach (var family in _families.Values)
+                foreach (var (labels, values) in family.Series.ToList())
+                    if (values.Peer is { } peer && !peers.Contains(peer)) family.Series.Remove(labels);
+    }
+
     public void Dispose() => _listener.Dispose();
 
     private PrometheusMetricFamily FamilyOf(Instrument instrument)
@@ -76,7 +85,8 @@ internal sealed class PrometheusExporter : IDisposable
     {
         if (!_flood.Match(tags)) return;
         var labels = Labels(tags);
-        lock (_gate) family.Record(labels, value);
+        var peer = tags is [.., { Key: FloodDiagnostics.PeerTag, Value: string name }] ? name : null;
+        lock (_gate) family.Record(labels, peer, value);
     }
 
     private static string Labels(ReadOnlySpan<KeyValuePair<string, object?>> tags)
@@ -103,13 +113,13 @@ internal sealed class PrometheusExporter : IDisposable
 
         public SortedDictionary<string, TimeSeriesValues> Series { get; } = new(StringComparer.Ordinal);
 
-        public void Record(string labels, double value)
+        public void Record(string labels, string? peer, double value)
         {
             if (!Series.TryGetValue(labels, out var values))
             {
                 if (Bounds is not null && Series.Count == MaxSeries)
                     Series.Remove(Series.MinBy(series => series.Value.Touched).Key);
-                Series.Add(labels, values = new TimeSeriesValues(Bounds?.Length ?? 0));
+                Series.Add(labels, values = new TimeSeriesValues(Bounds?.Length ?? 0) { Peer = peer });
             }
             values.Touched = ++_clock;
             if (Bounds is null)
@@ -149,6 +159,8 @@ internal sealed class PrometheusExporter : IDisposable
     private sealed class TimeSeriesValues(int buckets)
     {
         public long[] Buckets { get; } = new long[buckets];
+
+        public string? Peer { get; init; }
 
         public long Count { get; set; }
 

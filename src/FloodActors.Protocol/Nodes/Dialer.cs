@@ -15,57 +15,14 @@ internal sealed class Dialer(NodeContext node)
     internal const long StartupGraceMs = 3 * 60_000;
 
     private readonly List<DialledAddress> _targets = [];
-    private long _triedSince; // since when all addresses have been dialled without any link
-    private bool _isReadyAlone;
-    private bool _hasDiscovery;
     private bool _isStopped;
 
     public List<DialledAddress> Targets => _targets;
 
-    /// <summary>True if peer discovery knows that other nodes exist.</summary>
-    public bool ExpectsPeers
-    {
-        get;
-        set
-        {
-            if (value && !field) _triedSince = node.At.Now;
-            field = value;
-            _hasDiscovery = true;
-        }
-    }
+    public ExpectedMembers Expected => field ??= new ExpectedMembers(node, _targets);
 
-    /// <summary>True if the <see cref="SeedOverlay"/> knows other nodes, or still waits for them to dial.</summary>
-    public bool ExpectsMembers
-    {
-        get;
-        set
-        {
-            if (value && !field) _triedSince = node.At.Now;
-            field = value;
-            _hasDiscovery = true;
-        }
-    }
-
-    /// <summary>The value of <c>alone-after</c>, for which the first seed has its own default.</summary>
-    public TimeSpan AloneAfter { get; set; } = node.Settings.AloneAfter;
-
-    /// <summary>True if the node dials an address or has peer discovery, even one that has found nothing.</summary>
-    public bool HasPeerSource => _targets.Count > 0 || _hasDiscovery;
-
-    /// <summary>True if other nodes are configured or expected.</summary>
-    public bool HasOtherNodes => _targets.Count > 0 || ExpectsPeers || ExpectsMembers;
-
-    /// <summary>
-    /// True if this node cannot report itself ready until it has a link to another node. If the <c>alone-after</c>
-    /// setting is used, the node stops waiting once it has dialled every address for that long, and a node that was
-    /// ready stays ready when it loses its peers.
-    /// </summary>
-    public bool MustWaitForOthers()
-    {
-        if (AloneAfter == TimeSpan.Zero || !HasOtherNodes) return HasOtherNodes;
-        _isReadyAlone |= node.At.Now - _triedSince >= AloneAfter.TotalMilliseconds;
-        return !_isReadyAlone;
-    }
+    /// <inheritdoc cref="ExpectedMembers.HasOtherNodes"/>
+    public bool HasOtherNodes => Expected.HasOtherNodes;
 
     /// <summary>The number of callers that wait for a connect result.</summary>
     public int CallerCount => _targets.Sum(target => target.Callers.Count);
@@ -124,7 +81,7 @@ internal sealed class Dialer(NodeContext node)
                 return;
             }
             _targets.Add(target = new DialledAddress(address, peerId));
-            _triedSince = node.At.Now;
+            Expected.RestartWait();
         }
         else if (peerId is not null && target.Id != peerId)
         {
@@ -132,7 +89,7 @@ internal sealed class Dialer(NodeContext node)
             Refuse(text, LinkEnd.IdTaken, $"{address} is already a peer {known}: disconnect it first", answer);
             return;
         }
-        target.IsForOverlay = false;
+        target.IsForOverlay = target.IsLearned = false;
         if (LinkTo(target) is { } link)
         {
             target.LastConnectRequest = (link, link.Probes.Request());
@@ -142,18 +99,15 @@ internal sealed class Dialer(NodeContext node)
         if (answer is not null) target.Callers.Add(answer);
     }
 
-    /// <summary>Dials a new address for the <see cref="SeedOverlay"/>. Returns null, or why it cannot.</summary>
-    public string? AddNeighbour(string text)
+    /// <summary>Dials a new address for seeds or discovery. Returns null, or why it cannot.</summary>
+    public string? AddNeighbour(string text, bool isForOverlay, bool isLearned)
     {
         if (!FloodAddress.TryResolve(text, node.Address, out var address, out var problem)) return problem;
         if (_targets.Count >= node.Settings.MaxPeers) return "this node dials too many addresses (flood.max-peers)";
-        _targets.Add(new DialledAddress(address, null) { IsForOverlay = true });
+        _targets.Add(new DialledAddress(address, null) { IsForOverlay = isForOverlay, IsLearned = isLearned });
         Dial(_targets[^1]);
         return null;
     }
-
-    /// <summary>Records that the node has a link to another node.</summary>
-    public void OnLinked(bool hasCaughtUp) => (_triedSince, _isReadyAlone) = (node.At.Now, hasCaughtUp);
 
     /// <summary>Handles a dial that has gone unanswered for a while. Returns true if an event was raised.</summary>
     public bool OnDialUnanswered(Link link)
@@ -207,12 +161,13 @@ internal sealed class Dialer(NodeContext node)
 
     /// <summary>
     /// Suppresses "unreachable" warnings for a while about a peer that shut down gracefully, whichever node opened the
-    /// link.
+    /// link. A learned address may stay in a DNS cache, although its peer will not return.
     /// </summary>
     public void OnLeft(Link link)
     {
-        foreach (var target in _targets)
-            if (target.IsReachedBy(link)) target.SuppressWarningUntil = node.At.Now + node.Settings.PeerGraceMs;
+        foreach (var target in _targets.Where(target => target.IsReachedBy(link)))
+            target.SuppressWarningUntil =
+                node.At.Now + Math.Max(node.Settings.PeerGraceMs, target.IsLearned ? StartupGraceMs : 0);
     }
 
     /// <summary>

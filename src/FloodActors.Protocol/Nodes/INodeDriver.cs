@@ -10,6 +10,16 @@ namespace FloodActors.Nodes;
 /// </summary>
 internal interface INodeDriver
 {
+    /// <summary>True if the node shares its configuration with replicas that all advertise IP addresses.</summary>
+    bool IsReplica => false;
+
+    /// <summary>
+    /// Starts a DNS lookup, whose result is passed to <see cref="Node.OnResolved"/>. A driver without DNS does nothing.
+    /// </summary>
+    void Resolve(string host)
+    {
+    }
+
     /// <summary>Returns an unpredictable number, used for link session ids and backoff jitter.</summary>
     ulong Random();
 

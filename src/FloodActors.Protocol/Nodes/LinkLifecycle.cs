@@ -105,7 +105,8 @@ internal sealed class LinkLifecycle(
     {
         if (link.IsDialled) link.HeardAt = node.At.Now;
         link.Node = peer;
-        TryOpen(link);
+        if (dialer.Expected.CheckIdentity(link) is { } refusal) LinkTable.End(link, refusal.Cause, refusal.Reason);
+        else TryOpen(link);
     }
 
     /// <summary>
@@ -156,6 +157,7 @@ internal sealed class LinkLifecycle(
         if (link.HasEnded) return;
         var wasUp = link.IsUp;
         link.MarkEnding(end with { WasNotified = true });
+        if (wasUp && link.HasPeerLeft) dialer.Expected.OnPeer(link);
         // Stop dialling a peer that asked to disconnect, unless Connect has been called again since. The request is
         // trusted on an outbound link, or on an inbound link that was up, because the peer's address is then verified.
         if (end.Cause == LinkEnd.Disconnected && (wasUp || link.IsDialled))
@@ -271,6 +273,7 @@ internal sealed class LinkLifecycle(
                 && (ending.Peer?.Id == peerId || state.Peers.Count >= settings.MaxPeers)) DisconnectPeer(ending);
         var peer = ConnectPeer(link, peerId);
         link.Up(peer, at);
+        dialer.Expected.OnPeer(link);
         peer.ApplyHandshake(node.Self.Capabilities.SharedWith(info.Capabilities), info.MaxMessageSize);
         state.Routes.OnLinkUp(peer);
         state.CatchUpRequests.Begin(peer);

@@ -5,12 +5,10 @@ using FloodActors.Keys;
 namespace FloodActors.Nodes;
 
 /// <summary>
-/// Knows the addresses of the members, which are the nodes that have <c>flood.seeds</c>. Each member keeps its address
-/// in a keyed value of <see cref="Topic"/>. It removes the value when it leaves, and the TTL removes it after a crash.
+/// Knows the addresses of the members, which are the nodes with seeds or discovery. Each member keeps its address in a
+/// keyed value of <see cref="Topic"/>. It removes the value when it leaves, and the TTL removes it after a crash.
 /// </summary>
-/// <param name="node">The node.</param>
-/// <param name="seeds">The addresses of the seeds, without this node's.</param>
-internal sealed class MemberDirectory(NodeContext node, IReadOnlySet<string> seeds)
+internal sealed class MemberDirectory
 {
     public const string Topic = "$flood.members";
 
@@ -29,10 +27,21 @@ internal sealed class MemberDirectory(NodeContext node, IReadOnlySet<string> see
 
     private static readonly TopicCodecAndKey Subject = TopicCodecAndKey.Of(Topic, "text");
 
-    private readonly Dictionary<string, (KeyEntry Entry, long SeenAt)> _members = [];
+    private readonly NodeContext _node;
+    private readonly IReadOnlySet<string> _seeds;
+    private readonly Dictionary<string, (KeyEntry Entry, long SeenAt, ulong Incarnation)> _members = [];
     private readonly HashSet<string> _reportedProblems = [];
-    private readonly string _ownKey = KeyOf(node.Address.Text);
+    private readonly string _ownKey;
     private long _renewAt;
+
+    /// <param name="node">The node.</param>
+    /// <param name="seeds">The current addresses of the seeds, without this node's.</param>
+    public MemberDirectory(NodeContext node, IReadOnlySet<string> seeds)
+    {
+        (_node, _seeds, _ownKey) = (node, seeds, KeyOf(node.Address.Text));
+        foreach (var restored in node.State.Keys.Latest(Topic)) OnValue(restored);
+        node.State.KeyReplicator.Received += OnValue;
+    }
 
     /// <summary>The addresses of the other members that this node may dial, as of <see cref="Refresh"/>.</summary>
     public IEnumerable<string> Addresses => _members.Keys;
@@ -41,17 +50,21 @@ internal sealed class MemberDirectory(NodeContext node, IReadOnlySet<string> see
     public static string KeyOf(string address) =>
         Convert.ToHexStringLower(XxHash128.Hash(Encoding.UTF8.GetBytes(address)));
 
+    /// <summary>Returns the incarnation of the member that advertised an address, or 0.</summary>
+    public ulong IncarnationAt(string address) => _members.GetValueOrDefault(address).Incarnation;
+
     /// <summary>Learns an address from a received or restored keyed value. Other topics are ignored.</summary>
     public void OnValue(FloodMessage value)
     {
         if (!Ascii.Equals(MessageHeader.TopicOf(value.Header), Topic) || value.IsRemoval || value.Key == _ownKey)
             return;
         var text = Encoding.UTF8.GetString(value.Encoded.Span);
-        if (!FloodAddress.TryResolve(text, node.Address, out var address, out _) || address.Path != node.Address.Path
+        if (!FloodAddress.TryResolve(text, _node.Address, out var address, out _) || address.Path != _node.Address.Path
             || text.Any(char.IsControl) || value.Key != KeyOf(address.Text) || value.Lifetime is null)
             ReportOnce(value.Origin, $"its record in {Topic} is invalid, or names another flood");
         else if (FindProblem(address) is { } problem) ReportOnce(address.Text, problem);
-        else if (node.State.Keys.EntryOf(value.Header) is { } entry) _members[address.Text] = (entry, node.At.Now);
+        else if (_node.State.Keys.EntryOf(value.Header) is { } entry)
+            _members[address.Text] = (entry, _node.At.Now, value.Author.Incarnation);
     }
 
     /// <summary>Forgets the members that are gone, and writes this node's record if it is missing or due.</summary>
@@ -59,18 +72,18 @@ internal sealed class MemberDirectory(NodeContext node, IReadOnlySet<string> see
     public void Refresh(bool hasSeed)
     {
         // An expired member may be running behind a partition. Without a seed, only its address can merge the sides.
-        hasSeed |= seeds.Any(seed => _members.TryGetValue(seed, out var member)
-            && node.At.Now - member.SeenAt < SeedTimeoutMs);
+        hasSeed |= _seeds.Any(seed => _members.TryGetValue(seed, out var member)
+            && _node.At.Now - member.SeenAt < SeedTimeoutMs);
         var room = hasSeed ? 0 : MaxExpired;
-        foreach (var (address, (entry, _)) in _members.Where(member => member.Value.Entry.IsRemoved)
+        foreach (var (address, (entry, _, _)) in _members.Where(member => member.Value.Entry.IsRemoved)
             .OrderByDescending(member => member.Value.SeenAt).ToList())
         {
             if (room > 0 && ExpiryTombstones.IsExpiry(entry.Message.Header)) room--;
             else _members.Remove(address);
         }
-        if (node.At.Now < _renewAt && node.State.Keys.LatestOf(Topic, _ownKey) is not null) return;
-        _renewAt = node.At.Now + RenewIntervalMs;
-        Write(Subject.WithKey(_ownKey, Ttl), PayloadKind.Text, Encoding.UTF8.GetBytes(node.Address.Text));
+        if (_node.At.Now < _renewAt && _node.State.Keys.LatestOf(Topic, _ownKey) is not null) return;
+        _renewAt = _node.At.Now + RenewIntervalMs;
+        Write(Subject.WithKey(_ownKey, Ttl), PayloadKind.Text, Encoding.UTF8.GetBytes(_node.Address.Text));
     }
 
     /// <summary>Removes this node's record, so that its neighbours replace it while it is still draining.</summary>
@@ -80,15 +93,15 @@ internal sealed class MemberDirectory(NodeContext node, IReadOnlySet<string> see
     public void ReportOnce(string member, string problem)
     {
         if (_reportedProblems.Add(problem))
-            node.Raise(new PeerRefused(member, $"{problem}. Further occurrences are not reported", LinkEnd.Failure));
+            _node.Raise(new PeerRefused(member, $"{problem}. Further occurrences are not reported", LinkEnd.Failure));
     }
 
     private string? FindProblem(FloodAddress address)
     {
-        if (seeds.Contains(address.Text)) return null;
-        if (!HostPatterns.Allow(node.Settings.MemberHosts, address.Host))
+        if (_seeds.Contains(address.Text)) return null;
+        if (!HostPatterns.Allow(_node.Settings.MemberHosts, address.Host))
             return "the member is not dialled, because its host is not in flood.member-hosts";
-        if (HostPatterns.IsLoopback(address.Host) && !HostPatterns.IsLoopback(node.Address.Host))
+        if (HostPatterns.IsLoopback(address.Host) && !HostPatterns.IsLoopback(_node.Address.Host))
             return "the member is not dialled, because it has a loopback address; give it a public host name";
         return _members.Count >= MaxMembers && !_members.ContainsKey(address.Text)
             ? $"the member is not dialled, because {MaxMembers} are known; use service discovery for a larger flood"
@@ -98,7 +111,7 @@ internal sealed class MemberDirectory(NodeContext node, IReadOnlySet<string> see
     private void Write(TopicCodecAndKey subject, PayloadKind kind, byte[] body)
     {
         var request = new AppendRequest(kind, body, default, null) { Header = MessageHeader.Create(default, subject) };
-        if (node.State.SetKey(request, node.At, out _) is { } rejection)
+        if (_node.State.SetKey(request, _node.At, out _) is { } rejection)
             ReportOnce("other members", $"this node cannot write its address to {Topic} ({rejection.Reason})");
     }
 }

@@ -40,7 +40,7 @@ internal sealed partial class Node
     public void ExpectPeers(bool areExpected, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return;
-        Dialer.ExpectsPeers = areExpected;
+        Expected.ExpectsPeers = areExpected;
         PendingCalls.CheckCaughtUp();
         RunPendingWork();
     }
@@ -75,7 +75,7 @@ internal sealed partial class Node
     public void Leave(ICompletion<FlushResult> answer, MonotonicAndWallTime at)
     {
         if (!Begin(at, answer) || !GracefulLeave.Begin(answer)) return;
-        _overlay?.Members.Leave();
+        Expected.Directory?.Leave();
         RunPendingWork();
         _context.Links.RequestAcks();
         ContinueLeaving();

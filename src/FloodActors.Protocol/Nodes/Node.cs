@@ -51,6 +51,7 @@ internal sealed partial class Node
         Flow = new FlowController(_context);
         AppendProcessor = new AppendProcessor(_context, setup.Queue, setup.RejectedAppends, WriteScheduler, Flow);
         Dialer = new Dialer(_context);
+        Expected.HasStoredPeers = setup.Stored is { Checkpoints.Count: > 0 };
         State.Retention.Window.ExpectsPeers = () => Dialer.HasOtherNodes;
         PendingCalls = new PendingApiCalls(_context, Dialer);
         GracefulLeave = new GracefulLeave(_context, AppendProcessor, WriteScheduler, Dialer, PendingCalls);
@@ -102,6 +103,7 @@ internal sealed partial class Node
     internal FlowController Flow { get; }
     internal AppendProcessor AppendProcessor { get; }
     internal Dialer Dialer { get; }
+    internal ExpectedMembers Expected => Dialer.Expected;
     internal PendingApiCalls PendingCalls { get; }
     internal GracefulLeave GracefulLeave { get; }
     internal LinkLifecycle LinkLifecycle { get; }

@@ -1,3 +1,5 @@
+using System.IO.Hashing;
+using System.Text;
 using FloodActors.Deduplication;
 using FloodActors.Storage;
 using FloodActors.Wire;
@@ -42,6 +44,8 @@ internal sealed record NodeCreationParameters(
         PeerTimeoutMs = (int)Settings.PeerTimeoutMs,
         Capabilities = Capabilities,
         Label = Settings.Label,
+        SeedsHash = Settings.Seeds.Count == 0 ? 0 : XxHash64.HashToUInt64(
+            Encoding.UTF8.GetBytes(string.Join(',', Settings.Seeds.Order(StringComparer.Ordinal)))),
         Log = Stored?.Log ?? 0,
     };
 }

@@ -42,9 +42,7 @@ internal sealed class PendingApiCalls(NodeContext node, Dialer dialer)
     /// </summary>
     public void CheckCaughtUp()
     {
-        node.State.CatchUp.Check(dialer.MustWaitForOthers());
-        if (node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false }))
-            dialer.OnLinked(node.State.CatchUp.HasCaughtUp);
+        dialer.Expected.CheckCaughtUp();
         CompleteConditions();
     }
 

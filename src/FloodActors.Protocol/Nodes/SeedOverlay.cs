@@ -1,3 +1,4 @@
+using System.Net;
 using FloodActors.Overlays;
 using FloodActors.Peers;
 
@@ -11,6 +12,7 @@ namespace FloodActors.Nodes;
 /// </para>
 /// <para>A seed keeps its place on the rings even while it is down, so its neighbours keep dialling it. They find a
 /// seed that returns knowing nobody, and they merge a partition that has outlasted the members' TTL.</para>
+/// <para>A <see cref="SeedName"/> may stand for several addresses, each of which counts as a seed.</para>
 /// </remarks>
 internal sealed class SeedOverlay
 {
@@ -35,11 +37,12 @@ internal sealed class SeedOverlay
     private readonly NodeContext _node;
     private readonly Dialer _dialer;
     private readonly NeighbourSelector _neighbours;
+    private readonly List<string> _configured = [];
+    private readonly List<SeedName> _names = [];
     private readonly HashSet<string> _seeds;
-    private readonly bool _isSeed;
+    private readonly long _startsAloneAt;
     private readonly Dictionary<string, long> _dialledAt = [];
     private (long EndsAt, int Count) _dialWindow;
-    private long _awaitsMembersUntil;
     private long _nextCheckAt;
     private bool _isSettled;
 
@@ -49,27 +52,37 @@ internal sealed class SeedOverlay
         (_node, _dialer) = (node, dialer);
         // Either neighbour dials at once, because a seed that has just returned knows no address.
         _neighbours = new NeighbourSelector(node.Address.Text, Shape) { IsKnown = false };
-        _seeds = [.. node.Settings.Seeds.Select(Resolve)];
-        _isSeed = _seeds.Remove(node.Address.Text);
-        Members = new MemberDirectory(node, _seeds);
-        if (Resolve(node.Settings.Seeds[0]) == node.Address.Text && node.Settings.Peers.Count == 0)
+        foreach (var seed in node.Settings.Seeds)
         {
-            // The first seed may start a flood alone, as in Akka.Cluster. Before that, the members of a running flood
-            // need time to notice that their link to its previous process is dead, and to dial again.
-            if (dialer.AloneAfter == TimeSpan.Zero)
-                dialer.AloneAfter = node.Settings.PeerTimeout + node.Settings.RedialMax;
-            _awaitsMembersUntil = node.At.Now + (long)dialer.AloneAfter.TotalMilliseconds;
+            _configured.Add(FloodAddress.TryResolve(seed, node.Address, out var address, out _) ? address.Text : seed);
+            if (Uri.CheckHostName(address?.Host) == UriHostNameType.Dns && !HostPatterns.IsLoopback(address!.Host))
+                _names.Add(new SeedName(node, address));
         }
-        foreach (var restored in node.State.Keys.Latest(MemberDirectory.Topic)) Members.OnValue(restored);
-        node.State.KeyReplicator.Received += Members.OnValue;
+        _seeds = [.. _configured];
+        dialer.Expected.Directory = Members = new MemberDirectory(node, _seeds);
+        _startsAloneAt = node.At.Now + (long)FirstSeedWait.TotalMilliseconds;
         node.State.Deadlines.TickWhile(() => !_isSettled);
         Tick();
-
-        string Resolve(string seed) =>
-            FloodAddress.TryResolve(seed, node.Address, out var address, out _) ? address.Text : seed;
     }
 
     public MemberDirectory Members { get; }
+
+    /// <summary>
+    /// The first seed may start a flood alone, as in Akka.Cluster. Before that, the members of a running flood need
+    /// time to notice that their link to its previous process is dead, and to dial again.
+    /// </summary>
+    private TimeSpan FirstSeedWait => _node.Settings.AloneAfter > TimeSpan.Zero
+        ? _node.Settings.AloneAfter : _node.Settings.PeerTimeout + _node.Settings.RedialMax;
+
+    /// <summary>Passes the result of a lookup to the seeds with that host name, and dials the new addresses.</summary>
+    public void OnResolved(string host, IReadOnlyList<IPAddress> addresses, IReadOnlyList<IPAddress> local)
+    {
+        var names = _names.FindAll(name => name.Seed.Host == host);
+        foreach (var name in names) name.OnResolved(addresses, local);
+        _dialer.Expected.OnLookup(names.SelectMany(name => name.Listed).ToHashSet());
+        _nextCheckAt = 0;
+        Tick();
+    }
 
     /// <summary>Dials the missing neighbours, and releases the addresses that are no longer neighbours.</summary>
     public void Tick()
@@ -79,11 +92,12 @@ internal sealed class SeedOverlay
         if (now < _nextCheckAt || _node.IsLeaving) return;
         _nextCheckAt = now + MinCheckIntervalMs;
         var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where).ToHashSet();
-        Members.Refresh(hasSeed: _isSeed || linked.Overlaps(_seeds));
+        RefreshSeeds(linked);
+        var isSeed = _seeds.Remove(_node.Address.Text);
+        Members.Refresh(hasSeed: isSeed || linked.Overlaps(_seeds));
         HashSet<string> known = [.. _seeds, .. Members.Addresses];
         var isLinked = linked.Overlaps(known);
-        if (isLinked) _awaitsMembersUntil = 0;
-        _dialer.ExpectsMembers = known.Count > 0 || now < _awaitsMembersUntil;
+        ReportMembers(known);
         var missing = _neighbours.Evaluate(known, linked, now, isLinked ? null : _seeds).Dial;
         // An old link stays until its replacements are up or bypassed, so that dead members cannot split the flood.
         var areReplaced = _node.State.CatchUp.HasCaughtUp && !missing.Except(_neighbours.Suspects(now)).Any();
@@ -99,6 +113,35 @@ internal sealed class SeedOverlay
         _isSettled = areReplaced && missing.Count <= MaxDials && now >= _dialWindow.EndsAt;
     }
 
+    private void RefreshSeeds(HashSet<string> linked)
+    {
+        _seeds.Clear();
+        _seeds.UnionWith(_configured.Except(_names.Select(name => name.Seed.Text)));
+        foreach (var name in _names)
+        {
+            HashSet<string> members = [_node.Address.Text, .. linked, .. Members.Addresses];
+            name.Tick(members, isJoining: !_node.State.CatchUp.HasCaughtUp || _dialer.Expected.NeedsLookup);
+            _seeds.UnionWith(name.Addresses);
+            if (name.Problem is { } problem) Members.ReportOnce(name.Seed.Text, problem);
+        }
+    }
+
+    /// <summary>Tells <see cref="ExpectedMembers"/> who may be running, and whether this node may be first.</summary>
+    private void ReportMembers(HashSet<string> known)
+    {
+        var firstName = _names.Find(name => name.Seed.Text == _configured[0]);
+        var isFirst = _configured[0] == _node.Address.Text && _node.Settings.Peers.Count == 0
+            && firstName is not { IsShared: true };
+        _dialer.Expected.AloneAfter = isFirst ? FirstSeedWait : _node.Settings.AloneAfter;
+        // An answer without this node is older than this node, and may therefore omit running replicas too.
+        var isOnly = (isFirst && known.Count == 0) || firstName is { ListsOnlySelf: true };
+        var listed = _names.SelectMany(name => name.Listed).ToHashSet();
+        _dialer.Expected.Update(this, new MemberView(known, listed, isOnly && _node.At.Now >= _startsAloneAt)
+        {
+            ListsReplicas = firstName is { HasListedSelf: true },
+        });
+    }
+
     private void Dial(IReadOnlyList<string> missing, long now)
     {
         foreach (var address in _dialledAt.Keys.Except(missing).ToList()) _dialledAt.Remove(address);
@@ -109,7 +152,8 @@ internal sealed class SeedOverlay
             if (_dialWindow.Count == MaxDials) return;
             _dialWindow.Count++;
             _dialledAt[address] = now;
-            if (_dialer.AddNeighbour(address) is { } problem) Members.ReportOnce(address, problem);
+            if (_dialer.AddNeighbour(address, isForOverlay: true, !_configured.Contains(address)) is { } problem)
+                Members.ReportOnce(address, problem);
         }
     }
 

@@ -29,6 +29,9 @@ internal sealed class DialledAddress(FloodAddress address, string? id)
     /// <summary>True if only the overlay of <c>flood.seeds</c> needs the address, and may therefore drop it.</summary>
     public bool IsForOverlay { get; set; }
 
+    /// <summary>True if the address comes from a lookup or from another member, and not from the user.</summary>
+    public bool IsLearned { get; set; }
+
     /// <summary>The peer's id on the last link, or null if there has been none.</summary>
     public string? LinkedAs { get; private set; }
 

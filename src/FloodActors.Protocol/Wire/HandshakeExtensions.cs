@@ -6,7 +6,7 @@ namespace FloodActors.Wire;
 /// <summary>Optional tag-length-value fields at the end of a handshake. Version 4 nodes skip them, and later versions
 /// may add more:
 /// <code>
-///   field     tag      1 byte: 1 highest version, 2 features, 3 label, 4 log, 5 deleted, 6 removals
+///   field     tag      1 byte: 1 highest version, 2 features, 3 label, 4 log, 5 deleted, 6 removals, 7 seeds
 ///             length   1 byte
 ///             value    length bytes
 ///   version   1 byte
@@ -15,6 +15,7 @@ namespace FloodActors.Wire;
 ///   log       8 bytes, big-endian: the identity of the node's stored log
 ///   deleted   8 bytes, big-endian: the number of messages deleted from that log
 ///   removals  8 bytes, big-endian: the highest version of a tombstone that the node has dropped
+///   seeds     8 bytes, big-endian: the XxHash64 of flood.seeds, in ordinal order and joined by commas
 /// </code>
 /// Fields with their version 4 default are omitted. A reader skips unknown fields and extra bytes at the end of a
 /// value. Truncated fields are errors, because both ends must derive the same
@@ -30,6 +31,7 @@ internal static class HandshakeExtensions
     private const byte LogTag = 4;
     private const byte DeletedTag = 5;
     private const byte RemovalsTag = 6;
+    private const byte SeedsTag = 7;
 
     /// <summary>Writes the fields and returns their size in bytes.</summary>
     public static int Write(Span<byte> destination, NodeHandshakeInfo node)
@@ -48,6 +50,7 @@ internal static class HandshakeExtensions
         if (node.Deleted != 0) at += WriteNumber(destination[at..], DeletedTag, (ulong)node.Deleted);
         if (node.DroppedTombstoneVersion != 0)
             at += WriteNumber(destination[at..], RemovalsTag, (ulong)node.DroppedTombstoneVersion);
+        if (node.SeedsHash != 0) at += WriteNumber(destination[at..], SeedsTag, node.SeedsHash);
         return at;
     }
 
@@ -84,6 +87,10 @@ internal static class HandshakeExtensions
                     break;
                 case RemovalsTag:
                     if (!BinaryPrimitives.TryReadUInt64BigEndian(value, out removals)) return null;
+                    break;
+                case SeedsTag:
+                    if (!BinaryPrimitives.TryReadUInt64BigEndian(value, out var seeds)) return null;
+                    node = node with { SeedsHash = seeds };
                     break;
             }
             bytes = bytes[(2 + value.Length)..];

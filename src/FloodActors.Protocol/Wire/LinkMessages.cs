@@ -62,6 +62,9 @@ internal sealed record NodeHandshakeInfo(string NodeName, string Address, ulong 
     /// <summary>The node's <c>flood.label</c>, or empty.</summary>
     public string Label { get; init; } = "";
 
+    /// <summary>A hash of the node's <c>flood.seeds</c>, or 0 if it has none or is an earlier release.</summary>
+    public ulong SeedsHash { get; init; }
+
     /// <summary>The identity of the node's stored log, or 0 if it has no store.</summary>
     public ulong Log { get; init; }
 

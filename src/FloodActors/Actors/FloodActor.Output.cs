@@ -1,8 +1,11 @@
+using System.Net;
 using Akka.Actor;
+using Akka.Event;
 using FloodActors.Actors;
 using FloodActors.Links;
 using FloodActors.Nodes;
 using FloodActors.Peers;
+using FloodActors.Remoting;
 using FloodActors.Storage;
 using FloodActors.Wire;
 
@@ -13,6 +16,10 @@ namespace FloodActors;
 /// </content>
 public sealed partial class FloodActor
 {
+    bool INodeDriver.IsReplica => Context.System.Settings.Setup.Get<ReplicaSetup>().HasValue;
+
+    void INodeDriver.Resolve(string host) => ResolveAsync(host).PipeTo(Self);
+
     ulong INodeDriver.Random() => RandomId.Next();
 
     ILinkDriver INodeDriver.Dial(Link link, LinkSetup setup, string address)
@@ -59,6 +66,22 @@ public sealed partial class FloodActor
     {
         _shared.End(new FloodEnd(FloodEndCause.Left, "This node has left the flood."));
         Context.Stop(Self);
+    }
+
+    private async Task<FloodCommand> ResolveAsync(string host)
+    {
+        IPAddress[] addresses = [], local = [];
+        try
+        {
+            addresses = await Dns.GetHostAddressesAsync(host).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            if (addresses.Length > 1) local = [.. LocalAddresses.All()];
+        }
+        // The node repeats the lookup, and reports a seed that stays unreachable.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            _log.Debug("The lookup of the seed name {Host} failed: {Reason}", host, e.Message);
+        }
+        return new FloodCommand.Call((node, now) => node.OnResolved(host, addresses, local, now));
     }
 
     private sealed class ConnectingPeerRef(IActorRef actor, ActorSystem system) : IHandshakeInitiator

@@ -78,6 +78,13 @@ internal sealed class NodeDiagnostics(
         _subscribers.Publish(node);
     }
 
+    /// <summary>Updates the gauges, and returns the values of the peer tag that are still in use.</summary>
+    public HashSet<string> PrepareScrape()
+    {
+        Publish();
+        return [TransientPeerTag, .. node.State.Peers.Select(peer => peer.Link?.Node?.NodeName ?? peer.Id)];
+    }
+
     /// <summary>
     /// Logs warnings about slow consumers, accidentally merged networks and dropped records, which might otherwise go
     /// unnoticed. The node's actor calls this method periodically.

@@ -1,3 +1,4 @@
+using System.Net;
 using FloodActors.Links;
 using FloodActors.Nodes;
 using FloodActors.Peers;
@@ -7,11 +8,14 @@ using FloodActors.Wire;
 namespace FloodActors.Tests;
 
 /// <summary>
-/// Complete nodes that choose their own links, on a manual clock and without sockets. A node is identified by its port.
+/// Complete nodes that choose their own links, on a manual clock and without sockets. A node is identified by its port,
+/// and a replica by the last byte of its IP address.
 /// Links lose nothing, and end as soon as a node is killed or cut off.
 /// </summary>
 internal sealed class InMemoryNodeNetwork(int seed)
 {
+    public const int ReplicaPort = 4053;
+
     private readonly Queue<Action> _events = [];
     private readonly Random _random = new(seed);
     private long _now = 10_000;
@@ -20,6 +24,12 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
     /// <summary>The nodes on one side of a partition.</summary>
     public HashSet<int> CutOff { get; } = [];
+
+    /// <summary>Returns the replicas to which a host name resolves for a node.</summary>
+    public Func<Instance, string, int[]> Dns { get; set; } = (_, _) => [];
+
+    /// <summary>The replica to which a load balancer forwards, by the last byte of the balancer's address.</summary>
+    public Dictionary<int, int> Balancers { get; } = [];
 
     public TimeSpan WallClockOffset { get; set; }
 
@@ -35,6 +45,15 @@ internal sealed class InMemoryNodeNetwork(int seed)
         Running.Add(port, new Instance(this, AddressOf(port, host), settings));
         Running[port].Node.Start(At);
         return Running[port];
+    }
+
+    /// <summary>Starts a node that advertises the given host, or else its IP address.</summary>
+    public Instance StartReplica(int id, FloodSettings settings, string? host = null)
+    {
+        var address = AddressOf(ReplicaPort, host ?? $"{IpOf(id)}");
+        Running.Add(id, new Instance(this, address, settings, id) { IsReplica = host is null });
+        Running[id].Node.Start(At);
+        return Running[id];
     }
 
     public void Kill(int port)
@@ -72,16 +91,18 @@ internal sealed class InMemoryNodeNetwork(int seed)
         return reached.Count;
     }
 
+    private static IPAddress IpOf(int id) => new([192, 0, 2, (byte)id]);
+
     internal sealed class Instance : INodeDriver
     {
         private readonly InMemoryNodeNetwork _network;
 
-        public Instance(InMemoryNodeNetwork network, FloodAddress address, FloodSettings settings)
+        public Instance(InMemoryNodeNetwork network, FloodAddress address, FloodSettings settings, int? id = null)
         {
-            (_network, Address) = (network, address);
+            (_network, Address, Id) = (network, address, id ?? address.Port);
             var queue = new AppendQueue(settings.AppendQueue, settings.AppendQueueBytes);
             var setup = new NodeCreationParameters(
-                settings, $"n{address.Port}", address, queue, new RejectedAppendCounters())
+                settings, $"n{Id}", address, queue, new RejectedAppendCounters())
             {
                 Incarnation = Random(), Salt = Random(),
             };
@@ -89,6 +110,10 @@ internal sealed class InMemoryNodeNetwork(int seed)
         }
 
         public Node Node { get; }
+
+        public int Id { get; }
+
+        public bool IsReplica { get; init; }
 
         public FloodAddress Address { get; }
 
@@ -99,16 +124,16 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         public int RecordsSent { get; set; }
 
-        public int[] Linked => [.. Node.Links.Where(link => link.IsUp).Select(link => link.Address!.Port).Order()];
+        public int[] Linked => [.. Node.Links.Where(link => link.IsUp).Select(link => IdOf(link.Address!)).Order()];
 
         /// <summary>The ports that the node is dialling without an answer.</summary>
-        public int[] Awaited => [.. Node.Dialer.Targets.Select(target => target.Address.Port).Except(Linked)];
+        public int[] Awaited => [.. Node.Dialer.Targets.Select(target => IdOf(target.Address)).Except(Linked)];
 
         public ulong Random() => (ulong)_network._random.NextInt64();
 
         public ILinkDriver Dial(Link link, LinkSetup setup, string address)
         {
-            Dials.Add(link.Address!.Port);
+            Dials.Add(IdOf(link.Address!));
             return new Endpoint(_network, this, link, setup);
         }
 
@@ -117,7 +142,23 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         public void Raised(FloodEvent @event) => Events.Add(@event);
 
-        public (string? Hint, bool IsFault) DiagnoseUnreachable(Link link) => default;
+        public (string? Hint, bool IsFault) DiagnoseUnreachable(Link link) => (null, IsMisaddressed(link.Address!));
+
+        public void Resolve(string host) => _network._events.Enqueue(
+            () => Node.OnResolved(host, [.. _network.Dns(this, host).Select(IpOf)], [IpOf(Id)], _network.At));
+
+        /// <summary>Returns the node that a connection to an address reaches.</summary>
+        public int IdOf(FloodAddress address)
+        {
+            if (address.Port != ReplicaPort) return address.Port;
+            var id = IPAddress.TryParse(address.Host, out var ip)
+                ? ip.GetAddressBytes()[^1] : _network.Dns(this, address.Host).FirstOrDefault();
+            return _network.Balancers.GetValueOrDefault(id, id);
+        }
+
+        /// <summary>True if the replica there advertises another address, and therefore drops the hello.</summary>
+        public bool IsMisaddressed(FloodAddress address) => address.Port == ReplicaPort
+            && _network.Running.TryGetValue(IdOf(address), out var remote) && !remote.Address.Equals(address);
 
         public void OnStillUnreachable(FloodAddress address, string? hint)
         {
@@ -143,7 +184,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         public void Read(PendingRangeRead range) => throw new NotSupportedException("The node has no store.");
 
-        public void Left() => _network.Running.Remove(Address.Port);
+        public void Left() => _network.Running.Remove(Id);
     }
 
     /// <summary>One end of a link.</summary>
@@ -161,9 +202,9 @@ internal sealed class InMemoryNodeNetwork(int seed)
         /// <summary>Repeats an unanswered hello, or ends a link whose other end is unreachable.</summary>
         public void Poll()
         {
-            if (link.HasEnded) return;
-            var port = link.Address!.Port;
-            var isCut = network.CutOff.Contains(port) != network.CutOff.Contains(owner.Address.Port);
+            if (link.HasEnded || (_other is null && owner.IsMisaddressed(link.Address!))) return;
+            var port = owner.IdOf(link.Address!);
+            var isCut = network.CutOff.Contains(port) != network.CutOff.Contains(owner.Id);
             if (_other is null && !isCut && network.Running.TryGetValue(port, out var remote))
                 remote.Node.OnHello(new Hello(setup.Session, LinkMessage.Version, setup.Self), this, network.At);
             else if (_other is not null && (isCut || _other.Node.HasEnded)) Close(LinkEnd.Timeout, "unreachable");

@@ -190,7 +190,10 @@ internal sealed partial class GroupRunner
             _syncedLinks = [.. peers.Where(peer => peer.IsCaughtUp).Select(peer => (peer.Id, peer.Since))];
             _readSignal.Set();
         }
-        return new PeerSyncSnapshot(isCaughtUp, [.. isSynced[true]], [.. isSynced[false]]);
+        return new PeerSyncSnapshot(isCaughtUp, [.. isSynced[true]], [.. isSynced[false]])
+        {
+            IsNewcomer = !isCaughtUp && await _flood.Read(node => node.Expected.IsNewcomer).ConfigureAwait(false),
+        };
     }
 
     private LogEntry EntryOf(FloodMessage message)

@@ -104,6 +104,8 @@ internal sealed partial class GroupMemberStateMachine
         if (HasJoined || _coordinator.HasLeft) return;
         var (now, patience) = (_context.Now, _context.Timeouts.AbsentPeerMs);
         if (links.Synced.Count + links.Syncing.Count > 0) _lastLinkedAt = now;
+        // A new node has nothing to resume, and would only start a second group beside the running one.
+        if (links.IsNewcomer && View is null) return;
         // Join when the node has caught up. Keep waiting while a peer is connected and sending history, but give up on
         // unreachable peers after a timeout.
         var isReady = links.IsCaughtUp

@@ -32,7 +32,11 @@ internal readonly record struct LogEntry(
 /// <param name="Synced">The linked peers whose initial sync had completed, with their keyed values loaded.</param>
 /// <param name="Syncing">All other linked peers.</param>
 internal sealed record PeerSyncSnapshot(
-    bool IsCaughtUp, IReadOnlyCollection<string> Synced, IReadOnlyCollection<string> Syncing);
+    bool IsCaughtUp, IReadOnlyCollection<string> Synced, IReadOnlyCollection<string> Syncing)
+{
+    /// <inheritdoc cref="Nodes.ExpectedMembers.IsNewcomer"/>
+    public bool IsNewcomer { get; init; }
+}
 
 /// <summary>
 /// Loads unfinished messages from the log into a bounded in-memory window. It reads with two cursors. The head cursor

@@ -25,7 +25,7 @@ internal static class EndpointResolver
     {
         IReadOnlyList<IPAddress> all = IPAddress.TryParse(host, out var address)
             ? [address]
-            : await Dns.GetHostAddressesAsync(host, settings.Family, cancel).ConfigureAwait(false);
+            : await LookUp(host, settings, cancel).ConfigureAwait(false);
         if (all.Count == 0)
             throw new InvalidDataException(
                 $"{host} has no {Name(settings.Family)} address ({SocketSettings.Section}.dns-use-ipv6)");
@@ -54,9 +54,25 @@ internal static class EndpointResolver
         return address.AddressFamily == AddressFamily.InterNetworkV6 ? $"[{address}]" : address.ToString();
     }
 
-    private static bool IsLinkLocal(IPAddress address) =>
+    public static bool IsLinkLocal(IPAddress address) =>
         address.IsIPv6LinkLocal
             || (address.AddressFamily == AddressFamily.InterNetwork && address.GetAddressBytes() is [169, 254, _, _]);
+
+    /// <summary>Looks up a name. Unless a setting selects the family, IPv6 is used if there is no IPv4.</summary>
+    private static async Task<IPAddress[]> LookUp(string host, SocketSettings settings, CancellationToken cancel)
+    {
+        var isSelected = settings.IsFamilyEnforced || settings.Family == AddressFamily.InterNetworkV6;
+        try
+        {
+            var preferred = await Dns.GetHostAddressesAsync(host, settings.Family, cancel).ConfigureAwait(false);
+            if (preferred.Length > 0 || isSelected) return preferred;
+        }
+        catch (SocketException e) when (!isSelected && e.SocketErrorCode != SocketError.TryAgain)
+        {
+            // The second lookup throws too if the name is unknown.
+        }
+        return await Dns.GetHostAddressesAsync(host, cancel).ConfigureAwait(false);
+    }
 
     private static string Name(AddressFamily family) => family == AddressFamily.InterNetworkV6 ? "IPv6" : "IPv4";
 }

@@ -1,0 +1,77 @@
+# Any number of replicas of your own service, which calls AddFloodNode. See docs/guides/containers.md.
+#   kubectl apply -f deploy/service/deployment.yaml
+# The replicas find each other through this Service. Send HTTP requests through another, ordinary Service.
+apiVersion: v1
+kind: Service
+metadata:
+  name: shop
+spec:
+  # The name must resolve to the address of every pod, ready or not.
+  clusterIP: None
+  publishNotReadyAddresses: true
+  ipFamilyPolicy: PreferDualStack
+  selector:
+    app.kubernetes.io/name: shop
+  ports:
+    - name: flood
+      port: 4053
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  name: shop
+spec:
+  replicas: 3
+  strategy:
+    # An old pod stops only after its replacement has the data.
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 0
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: shop
+  template:
+    metadata:
+      labels:
+        app.kubernetes.io/name: shop
+    spec:
+      # Handlers get up to 30 s (HostOptions.ShutdownTimeout), and the node then leaves within 4 s.
+      terminationGracePeriodSeconds: 45
+      containers:
+        - name: shop
+          image: shop
+          env:
+            - name: Flood__Seeds
+              value: shop:4053
+            # Give each environment its own label.
+            - name: Flood__Label
+              value: shop-production
+            - name: Flood__Hostname
+              value: "*"
+            - name: Flood__Port
+              value: "4053"
+            # Only for consumer groups, singleton tasks and durable subscriptions.
+            - name: Flood__Store__Path
+              value: /data/flood.db
+          readinessProbe:
+            httpGet:
+              path: /ready
+              port: 8080
+            periodSeconds: 2
+            timeoutSeconds: 4
+          volumeMounts:
+            - name: data
+              mountPath: /data
+      volumes:
+        - name: data
+          emptyDir: {}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  name: shop
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      app.kubernetes.io/name: shop

@@ -1,0 +1,136 @@
+using FloodActors.Peers;
+
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// Decides which other nodes this node expects, and at which addresses. The initial sync waits for them, and readiness
+/// and consumer groups wait for the initial sync.
+/// </summary>
+/// <remarks>
+/// Configured peers are always expected. A node with seeds or discovery expects a running flood until it has joined
+/// one, or may start one. From then on it expects only the members that it has met and that have not left gracefully,
+/// because a lookup also returns nodes that have stopped or are still starting.
+/// </remarks>
+/// <param name="node">The node.</param>
+/// <param name="targets">The addresses that the node dials.</param>
+internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> targets)
+{
+    private readonly Dictionary<object, MemberView> _views = [];
+    private readonly Dictionary<string, (ulong Incarnation, bool HasLeft)> _met = [];
+    private readonly Dictionary<string, ulong> _unconfirmed = []; // new incarnations at the addresses in _met
+    private long _waitingSince;
+    private bool _wasWaiting;
+    private bool _isReadyAlone;
+    private bool _hasJoined;
+    private bool _knowsMembers;
+
+    /// <summary>The members' own records of their addresses. Null without seeds and discovery.</summary>
+    public MemberDirectory? Directory { get; set; }
+
+    /// <summary>Whether a cluster or the application knows of other nodes; null if neither has reported.</summary>
+    public bool? ExpectsPeers { get; set; }
+
+    /// <summary>The value of <c>alone-after</c>, for which the first seed has its own default.</summary>
+    public TimeSpan AloneAfter { get; set; } = node.Settings.AloneAfter;
+
+    /// <summary>True if the store shows that an earlier run has replicated with a peer.</summary>
+    public bool HasStoredPeers { get; set; }
+
+    /// <summary>True if the node has seeds or discovery, and has never been part of a flood.</summary>
+    public bool IsNewcomer => _views.Count > 0 && !_hasJoined && !HasStoredPeers;
+
+    /// <summary>True if the node dials an address or has peer discovery, even one that has found nothing.</summary>
+    public bool HasPeerSource => targets.Count > 0 || _views.Count > 0 || ExpectsPeers is not null;
+
+    /// <summary>True if other nodes may need this node's messages. A seed that has left is expected back.</summary>
+    public bool HasOtherNodes => _knowsMembers || ExpectsPeers == true || targets.Exists(target => !target.IsLearned);
+
+    /// <summary>True if a link waits for a new lookup; see <see cref="CheckIdentity"/>.</summary>
+    public bool NeedsLookup => _unconfirmed.Count > 0;
+
+    /// <summary>Replaces the view of one source of addresses.</summary>
+    public void Update(object source, MemberView view)
+    {
+        _views[source] = view;
+        var known = _views.Values.SelectMany(each => each.Known).ToHashSet();
+        foreach (var address in _met.Keys.Except(known).ToList()) _met.Remove(address);
+        foreach (var link in node.Links.All.Where(link => link.IsUp)) OnPeer(link);
+        _knowsMembers = _views.Values.Any(ExpectsOthers) || known.Overlaps(Directory!.Addresses) || known.Any(IsMet);
+    }
+
+    /// <summary>Accepts the new processes that answered before a lookup, at the addresses that it returned.</summary>
+    public void OnLookup(IReadOnlySet<string> listed)
+    {
+        foreach (var (address, incarnation) in _unconfirmed)
+            if (listed.Contains(address) && _met.TryGetValue(address, out var met))
+                _met[address] = (incarnation, met.HasLeft);
+        _unconfirmed.Clear();
+    }
+
+    /// <summary>Records that a link has come up, or that its peer has left gracefully.</summary>
+    public void OnPeer(Link link)
+    {
+        if (link.Address is not null && _views.Count > 0) _met[link.Where] = (link.Node!.Incarnation, link.HasPeerLeft);
+    }
+
+    /// <summary>
+    /// Returns the reason to close a dialled link before it carries data, or null. A node of another flood may have
+    /// been given a learned address, so the address alone does not identify a member.
+    /// </summary>
+    public LinkCloseReason? CheckIdentity(Link link)
+    {
+        if (link is not { Target.IsLearned: true, Node: { } peer, Where: var address }) return null;
+        // Two labels decide by themselves; LinkAdmissionPolicy compares them.
+        if (peer.Label.Length > 0 && node.Self.Label.Length > 0) return null;
+        var wasMet = _met.TryGetValue(address, out var met);
+        if (peer.Incarnation == met.Incarnation || peer.Incarnation == Directory!.IncarnationAt(address)) return null;
+        // Equal seeds identify a member that has restarted, except that a service name may exist in every environment.
+        if (peer.SeedsHash != 0 && peer.SeedsHash == node.Self.SeedsHash
+            && _views.Values.All(view => view.Listed.Count == 0)) return null;
+        if (!_views.Values.Any(view => view.Listed.Contains(address)))
+            return new LinkCloseReason(
+                LinkEnd.OtherFlood,
+                $"{peer.NodeName} is not the member that {node.Name} remembers at this address. If both belong to "
+                    + "one flood, give them the same flood.label");
+        if (!wasMet) return null;
+        // The latest lookup may be older than this process.
+        _unconfirmed[address] = peer.Incarnation;
+        return new LinkCloseReason(LinkEnd.Restarted, $"{node.Name} must look up this address again");
+    }
+
+    /// <summary>Gives a new peer address the whole of <c>alone-after</c> to answer.</summary>
+    public void RestartWait() => _waitingSince = node.At.Now;
+
+    /// <summary>
+    /// Re-evaluates the initial sync, which is incomplete while the node expects others and has no link. With
+    /// <c>alone-after</c>, the node waits only that long, and a node that was ready stays ready without its peers.
+    /// </summary>
+    public void CheckCaughtUp()
+    {
+        var isWaiting = ExpectsPeers == true || targets.Exists(target => !target.IsForOverlay && !target.IsLearned)
+            || (_views.Count > 0 && _views.Values.Any(ExpectsOthers));
+        if (!_wasWaiting) RestartWait();
+        _wasWaiting = isWaiting;
+        if (isWaiting && AloneAfter > TimeSpan.Zero)
+        {
+            _isReadyAlone |= node.At.Now - _waitingSince >= AloneAfter.TotalMilliseconds;
+            isWaiting = !_isReadyAlone;
+        }
+        var sync = node.State.CatchUp;
+        sync.Check(isWaiting);
+        _hasJoined |= _views.Count > 0 && sync.HasCaughtUp;
+        if (node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false }))
+            (_waitingSince, _isReadyAlone) = (node.At.Now, sync.HasCaughtUp);
+    }
+
+    private bool ExpectsOthers(MemberView view)
+    {
+        if (view.IsFailing) return true;
+        if (!_hasJoined) return !view.MayStartAlone;
+        // One of two replicas cannot be a minority, and the other's crash must not take the whole service down.
+        return view.ListsReplicas ? view.Listed.Count(IsMet) > 1 : view.Known.Any(IsMet);
+    }
+
+    /// <summary>True if the node has been linked with the member at an address, and that member has not left.</summary>
+    private bool IsMet(string address) => _met.TryGetValue(address, out var met) && !met.HasLeft;
+}

@@ -1,0 +1,19 @@
+using System.Net;
+using System.Net.NetworkInformation;
+
+namespace FloodActors.Remoting;
+
+/// <summary>Finds the IP addresses at which other machines may reach this one.</summary>
+internal static class LocalAddresses
+{
+    /// <summary>Returns the addresses, starting with those of interfaces that have a gateway.</summary>
+    public static IEnumerable<IPAddress> All() =>
+        from network in NetworkInterface.GetAllNetworkInterfaces()
+        where network.OperationalStatus == OperationalStatus.Up
+            && network.NetworkInterfaceType != NetworkInterfaceType.Loopback
+        let properties = network.GetIPProperties()
+        orderby properties.GatewayAddresses.Count > 0 ? 0 : 1
+        from unicast in properties.UnicastAddresses
+        where !unicast.Address.IsIPv6LinkLocal
+        select unicast.Address;
+}

@@ -1,0 +1,81 @@
+using Akka.Actor;
+
+namespace FloodActors.Discovery.Tests;
+
+/// <summary>Nodes that are replaced while the results of their lookups are out of date.</summary>
+public sealed class ReplacementTests : IAsyncLifetime
+{
+    private static readonly TimeSpan Limit = TimeSpan.FromMinutes(1);
+
+    private readonly ScriptedDiscovery.FakeServiceRegistry _registry = ScriptedDiscovery.New();
+    private readonly List<ActorSystem> _systems = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public Task DisposeAsync() => Task.WhenAll(_systems.Select(system => system.Terminate()));
+
+    [Fact]
+    public async Task Node_stays_caught_up_when_the_only_listed_peer_leaves()
+    {
+        var old = Start(CreateSystem(isListed: true));
+        var disconnected = new TaskCompletionSource();
+        var replacement = Start(CreateSystem(isListed: false), e =>
+        {
+            if (e is PeerDisconnected { HasLeft: true }) disconnected.TrySetResult();
+        });
+        await replacement.WhenCaughtUpAsync().WaitAsync(Limit);
+        await old.LeaveAsync();
+        await disconnected.Task.WaitAsync(Limit);
+        Assert.True((await replacement.StatsAsync()).IsCaughtUp);
+    }
+
+    [Fact]
+    public async Task Nodes_that_the_lookup_omits_learn_each_other_from_their_peer()
+    {
+        Start(CreateSystem(isListed: true));
+        Start(CreateSystem(isListed: false));
+        await Start(CreateSystem(isListed: false)).WhenConnectedAsync(2).WaitAsync(Limit);
+    }
+
+    [Fact]
+    [Trait("Tier", "Integration")]
+    public async Task Stranger_that_takes_an_address_between_two_lookups_is_not_linked()
+    {
+        var reused = CreateSystem(isListed: true);
+        var member = Start(reused);
+        var survivor = Start(CreateSystem(isListed: true));
+        await survivor.WhenCaughtUpAsync().WaitAsync(Limit);
+        await member.LeaveAsync();
+        _registry.Deregister(AddressOf(reused));
+
+        var outcome = new TaskCompletionSource<FloodEvent>();
+        Flood.Start(reused, new FloodCallbacks
+        {
+            OnEvent = e =>
+            {
+                if (e is PeerConnected or PeerRefused) outcome.TrySetResult(e);
+            },
+        });
+        Assert.Equal(LinkEnd.OtherFlood, Assert.IsType<PeerRefused>(await outcome.Task.WaitAsync(Limit)).Cause);
+    }
+
+    private static string AddressOf(ActorSystem system) =>
+        $"127.0.0.1:{((ExtendedActorSystem)system).Provider.DefaultAddress.Port}";
+
+    private ActorSystem CreateSystem(bool isListed)
+    {
+        var system = ActorSystem.Create("shop", $$"""
+            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
+            akka.discovery.scripted.class = "{{typeof(ScriptedDiscovery).AssemblyQualifiedName}}"
+            flood { peer-timeout = 2 m, leave-timeout = 2 m }
+            flood.discovery { method = scripted, service-name = "{{_registry.Name}}", interval = 1h, patience = 200ms }
+            """);
+        _systems.Add(system);
+        if (isListed) _registry.Register(AddressOf(system));
+        return system;
+    }
+
+    private static Flood Start(ActorSystem system, Action<FloodEvent>? onEvent = null) =>
+        DiscoveredFlood.Start(system, new FloodCallbacks { OnEvent = onEvent }).Flood;
+}

@@ -1,0 +1,215 @@
+namespace FloodActors.Tests.Nodes;
+
+/// <summary>Replicas that share one configuration, and get a new IP address whenever they are replaced.</summary>
+public sealed class ReplicaTests
+{
+    private static readonly FloodSettings Shop = new() { Seeds = ["shop.invalid:4053"], Label = "production" };
+    private static readonly FloodSettings Unlabelled = Shop with { Label = "" };
+
+    private readonly InMemoryNodeNetwork _network = new(seed: 1);
+
+    public ReplicaTests() => _network.Dns = (_, _) => [.. _network.Running.Keys];
+
+    [Theory]
+    [InlineData(3, true), InlineData(3, false), InlineData(30, true)]
+    public void Replicas_that_start_together_form_one_flood(int count, bool hasWildcardHost)
+    {
+        for (var id = 1; id <= count; id++)
+            _network.StartReplica(id, Unlabelled, hasWildcardHost ? null : $"192.0.2.{id}");
+        _network.Advance(10);
+        Assert.Equal(count, _network.CountReachable(1));
+        Assert.All(_network.Running.Values, node => Assert.True(node.Node.HasCaughtUp));
+        Assert.All(_network.Running.Values, node => Assert.InRange(node.Linked.Length, 2, 6));
+        Assert.Empty(_network.Running.Values.SelectMany(Refusals));
+    }
+
+    [Theory]
+    [InlineData(1, 1), InlineData(1, 2), InlineData(1, 3), InlineData(2, 4), InlineData(2, 5), InlineData(5, 6)]
+    public void Rollouts_behind_DNS_caches_keep_every_ready_replica_ready_and_in_one_flood(int count, int seed)
+    {
+        var random = new Random(seed);
+        var caches = new (long Until, int[] Answer)[2];
+        _network.Dns = (_, _) =>
+        {
+            ref var cache = ref caches[random.Next(caches.Length)];
+            if (_network.At.Now >= cache.Until) cache = (_network.At.Now + 30_000, [.. _network.Running.Keys]);
+            return cache.Answer;
+        };
+        Start(count);
+        var ready = _network.Running.Keys.ToList();
+        for (var round = 0; round < 20; round++)
+        {
+            // The pool is small, so that addresses are reused while the caches still have them.
+            var id = Enumerable.Range(1, count + 4).Except(ready).ElementAt(random.Next(4));
+            var replica = _network.StartReplica(id, Shop);
+            for (var ticks = 0; !replica.Node.HasCaughtUp; ticks++)
+            {
+                Assert.True(ticks < 4 * 35, "the replica becomes ready when the cache expires");
+                Step();
+            }
+            ready.Add(id);
+            Step();
+            _network.Leave(ready[0]);
+            ready.RemoveAt(0);
+            for (var ticks = random.Next(40); ticks >= 0; ticks--) Step();
+        }
+
+        void Step()
+        {
+            _network.Advance(0.25);
+            Assert.All(ready, id => Assert.True(_network.Running[id].Node.HasCaughtUp));
+            Assert.All(ready, id => Assert.True(_network.CountReachable(id) >= ready.Count));
+            Assert.Empty(_network.Running.Values.SelectMany(Refusals));
+        }
+    }
+
+    [Theory]
+    [InlineData(true, 1), InlineData(false), InlineData(false, 2), InlineData(false, 1, 2)]
+    public void Replica_starts_alone_only_if_the_name_lists_it_and_no_other(bool startsAlone, params int[] answer)
+    {
+        List(answer);
+        var node = _network.StartReplica(1, Shop).Node;
+        _network.Advance(6.5);
+        Assert.False(node.HasCaughtUp);
+        _network.Advance(60);
+        Assert.Equal(startsAlone, node.HasCaughtUp);
+    }
+
+    [Fact]
+    public void Replica_that_finds_only_its_reused_address_in_an_old_answer_is_found_by_the_others()
+    {
+        Start(2);
+        _network.Leave(1);
+        _network.Advance(20);
+        _network.Dns = (node, _) => [node.Id];
+        var replica = _network.StartReplica(1, Shop);
+        _network.Advance(5);
+        Assert.Equal([2], replica.Linked);
+    }
+
+    [Theory]
+    [InlineData(2, true), InlineData(3, false)]
+    public void Isolated_replica_is_ready_unless_it_is_a_minority_and_merges_after_a_long_partition(
+        int count, bool isReady)
+    {
+        Start(count);
+        _network.CutOff.Add(1);
+        _network.Advance(400, tickMs: 2000);
+        Assert.Equal(isReady, _network.Running[1].Node.HasCaughtUp);
+        _network.CutOff.Clear();
+        _network.Advance(5);
+        Assert.Equal(count, _network.CountReachable(1));
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Member_expects_a_seed_that_was_killed_but_not_one_that_left(bool hasLeft)
+    {
+        Start(2, Unlabelled with { Seeds = ["192.0.2.1:4053"] });
+        if (hasLeft) _network.Leave(1);
+        else _network.Kill(1);
+        _network.Advance(10);
+        Assert.Equal(hasLeft, _network.Running[2].Node.HasCaughtUp);
+    }
+
+    [Theory]
+    [InlineData("192.0.2.1:4053", "192.0.2.3:4053"), InlineData("shop.invalid:4053", "shop.invalid:4053")]
+    public void Stranger_at_the_address_of_a_killed_member_is_not_linked(string seed, string strangerSeed)
+    {
+        Start(3, Unlabelled with { Seeds = [seed] });
+        _network.Kill(3);
+        _network.Dns = (node, _) => node.Id == 3 ? [3] : [1, 2];
+        var stranger = _network.StartReplica(3, Unlabelled with { Seeds = [strangerSeed] });
+        _network.Advance(30);
+        Assert.Empty(stranger.Events.OfType<PeerConnected>());
+        Assert.Contains("is not the member", Assert.Single(Refusals(_network.Running[1])), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Label_keeps_out_a_stranger_that_the_name_still_lists()
+    {
+        Start(3);
+        _network.Leave(3);
+        var stranger = _network.StartReplica(3, Shop with { Label = "staging" });
+        _network.Advance(30);
+        Assert.Empty(stranger.Events.OfType<PeerConnected>());
+        Assert.Equal([2], _network.Running[1].Linked);
+    }
+
+    [Fact]
+    public void Member_that_restarts_at_its_address_is_found_while_the_seed_is_down()
+    {
+        var settings = Unlabelled with { Seeds = ["192.0.2.1:4053"] };
+        Start(3, settings);
+        _network.Kill(1);
+        _network.Kill(3);
+        var member = _network.StartReplica(3, settings);
+        _network.Advance(5);
+        Assert.Equal([2], member.Linked);
+    }
+
+    [Fact]
+    public void Unlabelled_replica_that_restarts_at_a_listed_address_is_found_without_a_warning()
+    {
+        Start(2, Unlabelled);
+        _network.Kill(2);
+        _network.Dns = (node, _) => node.Id == 1 ? [1, 2] : [];
+        var replica = _network.StartReplica(2, Unlabelled);
+        _network.Advance(5);
+        Assert.Equal([1], replica.Linked);
+        Assert.Empty(_network.Running.Values.SelectMany(Refusals));
+    }
+
+    [Theory]
+    [InlineData("shop.invalid", null), InlineData("shop.invalid", "192.0.2.2"), InlineData(null, "192.0.2.2")]
+    public void Seed_is_found_whether_it_advertises_its_name_or_its_address(string? seedHost, string? memberHost)
+    {
+        List(1);
+        _network.StartReplica(1, Shop, seedHost);
+        var member = _network.StartReplica(2, Shop, memberHost);
+        _network.Advance(5);
+        Assert.Equal([1], member.Linked);
+        Assert.Single(member.Node.Links);
+        Assert.Empty(Refusals(member));
+    }
+
+    [Fact]
+    public void Replicas_that_share_a_public_host_name_report_the_fix_and_are_not_ready()
+    {
+        for (var id = 1; id <= 3; id++) _network.StartReplica(id, Shop, "shop.invalid");
+        _network.Advance(60);
+        foreach (var replica in _network.Running.Values)
+        {
+            Assert.False(replica.Node.HasCaughtUp);
+            Assert.Contains("Remove PublicHostname", Assert.Single(Refusals(replica)), StringComparison.Ordinal);
+        }
+    }
+
+    [Theory]
+    [InlineData(true, 2), InlineData(false, 50)]
+    public void Load_balanced_seed_is_reported_with_the_fix(bool forwardsToUnready, int seconds)
+    {
+        List(100);
+        if (forwardsToUnready) _network.Balancers[100] = 1;
+        var replica = _network.StartReplica(1, Shop);
+        _network.Advance(seconds);
+        Assert.False(replica.Node.HasCaughtUp);
+        Assert.Contains("clusterIP: None", Assert.Single(Refusals(replica)), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("192.0.2.1-192.0.2.9"), InlineData("192.0.2.1-9"), InlineData("192.0.2.300")]
+    public void IP_range_is_not_taken_for_a_member_host_name(string pattern) =>
+        Assert.Throws<FloodConfigurationException>((Shop with { MemberHosts = [pattern] }).Validate);
+
+    private static IEnumerable<string> Refusals(InMemoryNodeNetwork.Instance node) =>
+        node.Events.OfType<PeerRefused>().Select(refused => refused.Reason);
+
+    private void List(params int[] answer) => _network.Dns = (_, _) => answer;
+
+    private void Start(int count, FloodSettings? settings = null)
+    {
+        for (var id = 1; id <= count; id++) _network.StartReplica(id, settings ?? Shop);
+        _network.Advance(10);
+    }
+}
