@@ -14,6 +14,10 @@ namespace FloodActors.Subscriptions;
 /// message while the failure is logged, which identifies the message. Any other exception of the actor or of its
 /// children is only reported as suspected.
 /// </para>
+/// <para>
+/// Work that is deferred, such as a stashed message or a <c>Persist</c> callback, also runs after both probes. It keeps
+/// the message's sender, which identifies the message.
+/// </para>
 /// </remarks>
 /// <param name="actor">The actor.</param>
 /// <param name="request">The message.</param>
@@ -30,6 +34,7 @@ internal sealed class ActorMessageProcessingObserver(
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LinkedListNode<ActorMessageProcessingObserver>? _node;
+    private volatile IActorRef? _replyTo;
     private volatile bool _isProcessing; // between the replies to the two probes
 
     /// <summary>Completes when the message has reached the front of the mailbox.</summary>
@@ -51,9 +56,15 @@ internal sealed class ActorMessageProcessingObserver(
         lock (observers) _node = observers.AddLast(this);
         var probe = new InlineActorRef(actor, OnIdentity);
         actor.Tell(Before, probe);
-        var reply = actor.Ask<object>(request, Timeout.InfiniteTimeSpan, cancellation);
+        var reply = actor.Ask<object>(RequestFrom, Timeout.InfiniteTimeSpan, cancellation);
         actor.Tell(After, probe);
         return reply;
+
+        object RequestFrom(IActorRef sender)
+        {
+            _replyTo = sender;
+            return request;
+        }
     }
 
     public void Dispose()
@@ -84,6 +95,11 @@ internal sealed class ActorMessageProcessingObserver(
     private static void OnFailure(
         LinkedList<ActorMessageProcessingObserver> observers, ActorPath path, ActorRefWithCell? failed, Exception error)
     {
+        if (observers.FirstOrDefault(observer => observer.IsAwaiting(failed)) is { } cause)
+        {
+            cause._failed.TrySetResult(error);
+            return;
+        }
         if (observers.Count == 0 || observers.Any(observer => observer.TryFail(path, error))) return;
         // A pool escalates the failure of a routee by default, so the log names the router.
         foreach (var routee in failed?.Children.Prepend(failed) ?? [])
@@ -99,6 +115,11 @@ internal sealed class ActorMessageProcessingObserver(
         if (_isProcessing) _started.TrySetResult();
     }
 
+    /// <summary>True if a worker, which is the actor or a child to which it forwards, is at this request.</summary>
+    private bool IsAwaiting(IActorRef? worker) =>
+        worker is ActorRefWithCell { Underlying: ActorCell { CurrentMessage: not null, Sender: { } sender } cell }
+        && sender.Equals(_replyTo) && (worker.Equals(actor) || SubscriberMailbox.ForwardsToChildren(cell.Parent));
+
     private bool TryFail(ActorPath failed, Exception error) =>
         _isProcessing && actor.Path == failed && _failed.TrySetResult(error);
 
@@ -108,7 +129,8 @@ internal sealed class ActorMessageProcessingObserver(
     /// </summary>
     private void FailIfUnanswered(IActorRef routee, object current, Exception error)
     {
-        if (current == request) routee.Tell(After, new InlineActorRef(routee, _ => _failed.TrySetResult(error)));
+        if (current == request || IsAwaiting(routee))
+            routee.Tell(After, new InlineActorRef(routee, _ => _failed.TrySetResult(error)));
     }
 
     private bool TrySuspect(ActorPath failed, Exception error)

@@ -14,6 +14,9 @@ namespace FloodActors.Subscriptions;
 internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>? decode = null)
     : SubscriberDeliverySink
 {
+    /// <summary>The bytes that an event counts towards <c>max-lag</c>.</summary>
+    private const int EventSize = 128;
+
     /// <summary>The pause before a loss notice is sent again to a mailbox that has refused it.</summary>
     private static readonly TimeSpan NoticeRetryDelay = TimeSpan.FromMilliseconds(100);
 
@@ -21,9 +24,11 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     private readonly IActorRef _actor = Flood.RequireLocal(subscriber);
     private Func<FloodMessage, object>? _decode = decode;
     private SubscriberMailbox _mailbox = null!;
-    private ForwardingLossDetector? _forwardingLosses;
-    private int _refused; // the messages and events of this batch that did not fit in the mailbox
-    private long _unreported; // the sum of this batch's loss notices that did not fit in the mailbox
+    private MailboxLossDetector _losses = null!;
+    private ForwardedBacklog? _forwarded;
+    private ILoggingAdapter _log = null!;
+    private long _maxLag;
+    private volatile bool _hidesBacklog;
 
     public override IActorRef? Watched => _actor;
 
@@ -31,6 +36,10 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
 
     /// <summary>The value of <c>flood.listener.batch</c>.</summary>
     public int MaxBatchSize { get; set; }
+
+    public override bool MayHaveUnfinishedMessages => _hidesBacklog && State!.DeliveredMessages > 0;
+
+    public override (long Position, long KeyChange)? UnfinishedFrom => _forwarded?.Start;
 
     /// <summary>
     /// False, because a message in the actor's mailbox is not yet handled and is lost if the actor stops.
@@ -40,16 +49,16 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     public override void OnStarted(IActorRef node, FloodCounters counters, ILoggingAdapter log)
     {
         AppendCallerClassifier.Begin(_actor);
-        SubscriberMailbox.ListenForOverflows(((ActorRefWithCell)node).Underlying.System);
-        _mailbox = new SubscriberMailbox(_actor, node);
-        if (SubscriberMailbox.ForwardsToChildren(_actor)) _forwardingLosses = new((ActorRefWithCell)_actor);
-        if (_mailbox.HidesBacklog)
-            log.Warning(
-                "The subscriber {Actor} forwards messages to mailboxes that flood.max-lag cannot bound. If their "
-                    + "actors can fall behind, subscribe with a DurableName or use ConsumeAsync, and reply to each "
-                    + "message",
-                _actor.Path);
+        (_mailbox, _log) = (new SubscriberMailbox(_actor), log);
+        _losses = new MailboxLossDetector(_actor, ((ActorRefWithCell)node).Underlying.System);
+        // A durable subscription commits its offset with each batch, so its routees must not run ahead.
+        if (Name is null && SubscriberMailbox.ForwardsToChildren(_actor))
+        {
+            _forwarded = new ForwardedBacklog(_mailbox, ReportLossesAsync);
+            node.Tell(new FloodCommand.Call((owner, _) => _maxLag = owner.State.Call.MaxLag), ActorRefs.NoSender);
+        }
         base.OnStarted(node, counters, log);
+        CheckForHiddenBacklog(_mailbox);
     }
 
     public override void TransferTo(SubscriberDeliverySink owner)
@@ -61,17 +70,17 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     public override void OnEnded()
     {
         AppendCallerClassifier.End(_actor);
-        _forwardingLosses?.Dispose();
+        _losses.Dispose();
     }
 
     public override void OnMessage(FloodMessage message, bool isDrop) =>
-        Send(_decode?.Invoke(message) ?? EventOf(message, isDrop), NodeActor, message);
+        _losses.Send(_decode?.Invoke(message) ?? EventOf(message, isDrop), NodeActor, message);
 
     public override void OnEvent(FloodEvent @event)
     {
         if (@event is MessageUndecodable(var message, var reason)) DeadLetterIfDurable(message, reason);
-        if (Filter is null) Send(@event, NodeActor);
-        else Filter.OnEvent(@event, notice => Send(notice, ActorRefs.NoSender));
+        if (Filter is null) _losses.Send(@event, NodeActor);
+        else Filter.OnEvent(@event, notice => _losses.Send(notice, ActorRefs.NoSender));
     }
 
     public override bool EndBatch()
@@ -80,18 +89,11 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         return false;
     }
 
-    private void Send(object item, IActorRef? sender, FloodMessage? source = null)
+    private void CheckForHiddenBacklog(SubscriberMailbox mailbox)
     {
-        _forwardingLosses?.Track(item, source);
-        if (!_mailbox.TryTell(item, sender) && _forwardingLosses is null) OnRefused(item, source);
-    }
-
-    private void OnRefused(object item, FloodMessage? source)
-    {
-        if (item is SubscriberLagged lagged) _unreported += lagged.Skipped;
-        else if (item is MessagesMissed missed) _unreported += missed.Count;
-        else _refused++;
-        if (source is not null) DeadLetterIfDurable(source, "The actor's mailbox was full, or its child had stopped.");
+        if (_hidesBacklog || !mailbox.HidesBacklog) return;
+        _hidesBacklog = true;
+        HiddenBacklogWarning.Write(((ActorRefWithCell)NodeActor).Underlying.System, _log, _actor, mailbox.ActorType);
     }
 
     /// <summary>Makes a durable subscription deliver the message again when it next starts.</summary>
@@ -104,8 +106,10 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
 
     private async Task AckWhenProcessedAsync()
     {
-        if (!await _mailbox.WhenProcessedAsync(MaxBatchSize).ConfigureAwait(false)) return;
-        foreach (var (item, source) in _forwardingLosses?.TakeLost() ?? []) OnRefused(item, source);
+        if (SubscriberMailbox.ForwardsToChildren(_actor)) await WhenWorkersAreReadyAsync().ConfigureAwait(false);
+        if (!await _mailbox.WhenProcessedAsync().ConfigureAwait(false)) return;
+        CheckForHiddenBacklog(_mailbox);
+        await ReportLossesAsync().ConfigureAwait(false);
         foreach (var notice in Batch.Notices.Take(DeliveredCount))
         {
             if (notice.Message is not { } handled) continue;
@@ -114,10 +118,49 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
                 Batch.DeadLetterUpdates.Enqueue(new DeadLetterUpdate(handled, DeadLetterCause.None, "", 1));
         }
         _deadLettered.Clear();
-        if (_unreported > 0) await Task.Delay(NoticeRetryDelay).ConfigureAwait(false);
-        if (_refused + _unreported > 0) ReportOverflow(_refused, _unreported);
-        (_refused, _unreported) = (0, 0);
         SignalDemand();
+    }
+
+    /// <summary>Waits until the actors behind a pool router or a backoff supervisor can take another batch.</summary>
+    private async Task WhenWorkersAreReadyAsync()
+    {
+        var workers = await _mailbox.FindWorkersAsync().ConfigureAwait(false);
+        foreach (var worker in workers) CheckForHiddenBacklog(worker);
+        var isSupervisor = SubscriberMailbox.IsBackoffSupervisor(_actor);
+        if (isSupervisor && workers is [var child]) await child.WhenProcessedAsync().ConfigureAwait(false);
+        else await WhenRouteesAreReadyAsync(workers).ConfigureAwait(false);
+        // The supervisor discards messages until it has started a new child.
+        if (isSupervisor) await _mailbox.WhenChildRunsAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Waits until one routee has at most its share of a batch, so that a slow routee does not idle the others. Waits
+    /// for all of them if the slowest is <c>max-lag</c> behind, or if a mailbox could overflow.
+    /// </summary>
+    private Task WhenRouteesAreReadyAsync(SubscriberMailbox[] routees)
+    {
+        var bytes = Batch.Notices.Sum(notice => notice.Message?.AccountedSize ?? EventSize);
+        var lag = _forwarded?.Add(State!.BatchStart, bytes);
+        var busy = routees.Where(routee => routee.Count > MaxBatchSize / routees.Length).ToList();
+        var mayRunAhead = lag < _maxLag && !busy.Any(routee => routee.IsBounded);
+        if (busy.Count == 0 || (mayRunAhead && busy.Count < routees.Length)) return Task.CompletedTask;
+        var probes = busy.Select(routee => routee.WhenProcessedAsync());
+        return mayRunAhead ? Task.WhenAny(probes) : Task.WhenAll(probes);
+    }
+
+    private async Task ReportLossesAsync()
+    {
+        var (refused, unreported) = (0, 0L);
+        while (_losses.TryTakeLost(out var lost))
+        {
+            if (lost.Item is SubscriberLagged lagged) unreported += lagged.Skipped;
+            else if (lost.Item is MessagesMissed missed) unreported += missed.Count;
+            else refused++;
+            if (lost.Source is { } source)
+                DeadLetterIfDurable(source, "The actor's mailbox was full, or its child had stopped.");
+        }
+        if (unreported > 0) await Task.Delay(NoticeRetryDelay).ConfigureAwait(false);
+        if (refused + unreported > 0) ReportOverflow(refused, unreported);
     }
 
     /// <summary>Makes the next batch begin with <see cref="SubscriberLagged"/>.</summary>
