@@ -23,6 +23,8 @@ internal static class HostShutdownConfig
           phases {
             {{DrainPhase}}.timeout = 1d
             before-service-unbind.depends-on = [{{DrainPhase}}]
+            # Keeps the phase in order if the application replaces the line above.
+            service-unbind.depends-on = [before-service-unbind, {{DrainPhase}}]
           }
         }
         """);

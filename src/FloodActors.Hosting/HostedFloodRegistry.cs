@@ -82,6 +82,8 @@ internal sealed class HostedFloodRegistry : Setup
         handlers?.Floods.Enqueue(flood);
         if (services.GetService<IHostApplicationLifetime>() is not { } lifetime) return;
         _ = flood.TrackStartupAsync(WaitForStartupAsync());
+        flood.HostStopping = lifetime.ApplicationStopping;
+        lifetime.ApplicationStopping.Register(flood.NotifyStopping);
         lifetime.ApplicationStopping.Register(() => flood.BeginShutdown(
             hasStartFailed: handlers?.HasHostBegunToStart == true
                 && !lifetime.ApplicationStarted.IsCancellationRequested));

@@ -12,13 +12,15 @@ namespace FloodActors.Hosting;
 /// <param name="stopsLast">Whether to stop in the last stage regardless of the host's options.</param>
 internal abstract class OrderedHostedService(IServiceProvider services, bool stopsLast) : IHostedLifecycleService
 {
+    /// <summary>The name of ASP.NET Core's hosted service, whose type is internal to that framework.</summary>
+    public const string WebServerTypeName = "GenericWebHostService";
+
     private readonly bool _stopsLast = stopsLast || HostOptionsReader.ServicesStopConcurrently(services);
 
     protected RunningHandlers Handlers { get; } = services.GetRequiredService<RunningHandlers>();
 
-    /// <summary>True for ASP.NET Core's hosted service, whose type is internal to that framework.</summary>
     public static bool IsWebServer(ServiceDescriptor service) =>
-        service is { IsKeyedService: false, ImplementationType.Name: "GenericWebHostService" };
+        service is { IsKeyedService: false, ImplementationType.Name: WebServerTypeName };
 
     public Task StartingAsync(CancellationToken cancellationToken)
     {
@@ -33,7 +35,7 @@ internal abstract class OrderedHostedService(IServiceProvider services, bool sto
     public Task StoppingAsync(CancellationToken cancellationToken) => Handlers.BeginStopAsync(cancellationToken);
 
     public Task StopAsync(CancellationToken cancellationToken) =>
-        _stopsLast ? Task.CompletedTask : Handlers.DrainAsync(StopAfterWebServerAsync, cancellationToken);
+        _stopsLast ? Task.CompletedTask : Handlers.DrainAsync(this, StopAfterWebServerAsync, cancellationToken);
 
     public Task StoppedAsync(CancellationToken cancellationToken) =>
         _stopsLast ? StopAfterWebServerAsync(cancellationToken) : Task.CompletedTask;

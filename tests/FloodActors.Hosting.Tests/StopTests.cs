@@ -105,7 +105,7 @@ public sealed class StopTests
         await flood.WhenConnected();
         await flood.AppendAsync("take your time");
         var hadLeft = new TaskCompletionSource<bool>();
-        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseServiceStop, "look", () =>
+        CoordinatedShutdown.Get(system).AddTask(CoordinatedShutdown.PhaseClusterShutdown, "look", () =>
         {
             hadLeft.SetResult(flood.Completion.IsCompleted);
             return Task.FromResult(Akka.Done.Instance);

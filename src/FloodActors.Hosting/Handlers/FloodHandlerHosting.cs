@@ -9,8 +9,8 @@ namespace FloodActors.Hosting;
 /// <summary>
 /// Registers message handler classes that start and stop with the host. A handler starts after the hosted services that
 /// were registered before it, and then gets the messages that have arrived since the node started. At shutdown,
-/// consumers and durable subscribers finish their running calls first. Other subscribers run until the web server has
-/// stopped, and then drain their backlog.
+/// consumers finish their running calls first. Subscribers run until the web server has stopped. Durable ones then
+/// finish their running calls, and the others drain their backlog.
 /// </summary>
 /// <remarks>
 /// A handler is registered as a scoped service unless it is already registered. Values are decoded with the
@@ -73,13 +73,15 @@ public static class FloodHandlerHosting
             topic, flood, isDurable: true,
             (provider, source, handler, _) => ConsumerGroupStarter.StartAsync(
                 cancellation => source.ConsumeAsync(group, handler, options, cancellation), $"{topic}/{group}",
-                provider.GetRequiredService<ILogger<GroupConsumer>>()));
+                provider.GetRequiredService<ILogger<GroupConsumer>>()),
+            isConsumer: true);
     }
 
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     private static IServiceCollection AddHandler<THandler, T>(
-        this IServiceCollection services, string topic, string flood, bool isDurable, StartHandler<T> start)
+        this IServiceCollection services, string topic, string flood, bool isDurable, StartHandler<T> start,
+        bool isConsumer = false)
         where THandler : class, IFloodHandler<T>
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -94,7 +96,7 @@ public static class FloodHandlerHosting
                     ? node.Topic(topic, codec) : node.Topic<T>(topic);
                 return start(
                     provider, source, context => HandleInScopeAsync<THandler, T>(provider, context), cancellation);
-            });
+            }) { IsConsumer = isConsumer };
         var stopsLast = services.Any(OrderedHostedService.IsWebServer);
         return services.AddSingleton(registration)
             .AddSingleton<IHostedService>(provider => new FloodHandlerService(provider, registration, stopsLast));

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka;
 using Akka.Actor;
+using Akka.Hosting;
 using FloodActors.Together.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -16,7 +17,10 @@ internal delegate Task StopHandler(CancellationToken deadline);
 /// <summary>A handler class that <see cref="FloodHandlerService"/> starts. Consumers count as durable.</summary>
 internal sealed record HandlerRegistration(
     Type Handler, string Topic, string FloodName, bool IsDurable,
-    Func<IServiceProvider, Flood, CancellationToken, Task<StopHandler>> StartAsync);
+    Func<IServiceProvider, Flood, CancellationToken, Task<StopHandler>> StartAsync)
+{
+    public bool IsConsumer { get; init; }
+}
 
 /// <summary>
 /// Holds the handler classes that a host has started. They stop concurrently, so that a slow handler does not use up
@@ -36,17 +40,23 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     private readonly List<RunningHandler> _running = [];
     private Dictionary<HandlerRegistration, Flood>? _floods;
     private CancellationToken? _hostDeadline;
-    private Task? _durableStopped;
+    private Task? _stopBegun;
 
     /// <summary>The floods that the host has started.</summary>
     public ConcurrentQueue<Flood> Floods { get; } = [];
 
     public bool HasHostBegunToStart { get; set; }
 
+    public IHostedService? WebServer =>
+        HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);
+
+    private IHostedService[] HostedServices => field ??= [.. services.GetServices<IHostedService>()];
+
     public static void AddTo(IServiceCollection services)
     {
         if (services.Any(service => service.ServiceType == typeof(RunningHandlers))) return;
         HandlerStoppingHost.Decorate(services.AddSingleton<RunningHandlers>());
+        services.Insert(0, ServiceDescriptor.Singleton<IHostedService, RequestDrainService>());
     }
 
     public async Task StartAsync(HandlerRegistration registration, CancellationToken cancellation)
@@ -63,7 +73,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
                     scope.ServiceProvider.GetRequiredService(registration.Handler);
             }
             var stop = await registration.StartAsync(services, flood, cancellation).ConfigureAwait(false);
-            lock (_gate) _running.Add(new RunningHandler(registration.IsDurable, stop));
+            lock (_gate) _running.Add(new RunningHandler(registration, stop));
         }
         catch
         {
@@ -73,8 +83,8 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     }
 
     /// <summary>
-    /// Stops the consumers and durable subscribers before any service stops. Their messages count as handled for good,
-    /// so the services that they feed must still be running.
+    /// Stops the consumers, whose work other members can take over. Without a web server, no request can be waiting for
+    /// a durable subscriber, so those stop too.
     /// </summary>
     public Task BeginStopAsync(CancellationToken deadline)
     {
@@ -84,18 +94,32 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         lock (_gate)
         {
             _hostDeadline ??= deadline;
-            return _durableStopped ??= Task.WhenAll(
-                Floods.Select(flood => flood.StopDurableSubscriptionsAsync(deadline))
-                    .Append(StopAsync(handler => handler.IsDurable, deadline)));
+            return _stopBegun ??= WebServer is null
+                ? StopDurableAsync(deadline) : StopAsync(handler => handler.IsConsumer, deadline);
         }
     }
 
-    /// <summary>Runs a drain that leaves <see cref="ServiceReserve"/>, but gets at least half the time.</summary>
-    public async Task DrainAsync(StopHandler drain, CancellationToken hostDeadline)
+    /// <summary>
+    /// Stops the consumers and durable subscribers. Their messages count as handled for good, so the services that they
+    /// feed must still be running.
+    /// </summary>
+    public Task StopDurableAsync(CancellationToken deadline) => Task.WhenAll(
+        Floods.Select(flood => flood.StopDurableSubscriptionsAsync(deadline))
+            .Append(StopAsync(handler => handler.IsDurable, deadline)));
+
+    /// <summary>
+    /// Runs a drain while a service stops. If the application's services have yet to stop, the drain leaves them
+    /// <see cref="ServiceReserve"/>, but gets at least half the time.
+    /// </summary>
+    public async Task DrainAsync(IHostedService? stopping, StopHandler drain, CancellationToken hostDeadline)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline);
         var left = HostOptionsReader.ShutdownTimeout(services) - _sinceStop.Elapsed; // negative if there is no timeout
-        if (left > TimeSpan.Zero) deadline.CancelAfter(left > 2 * ServiceReserve ? left - ServiceReserve : left / 2);
+        // The host stops its services in reverse order, and then calls the lifecycle services once more.
+        var remaining = HostedServices.TakeWhile(service => service != stopping)
+            .Concat(HostedServices.OfType<IHostedLifecycleService>());
+        if (left > TimeSpan.Zero && remaining.Any(NeedsTimeToStop))
+            deadline.CancelAfter(left > 2 * ServiceReserve ? left - ServiceReserve : left / 2);
         await drain(deadline.Token).ConfigureAwait(false);
     }
 
@@ -113,10 +137,17 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
 
     public Task StopAllAsync(CancellationToken deadline) => StopAsync(_ => true, deadline);
 
+    /// <summary>False for this package's services, and for those that .NET adds to most applications.</summary>
+    private static bool NeedsTimeToStop(IHostedService service) =>
+        service is not (OrderedHostedService or RequestDrainService)
+        && service.GetType().Name is not ("HealthCheckPublisherHostedService" or "DataProtectionHostedService");
+
     /// <summary>Stops each selected handler once. Every caller waits until the handlers have stopped.</summary>
-    private Task StopAsync(Func<RunningHandler, bool> selects, CancellationToken deadline)
+    private Task StopAsync(Func<HandlerRegistration, bool> selects, CancellationToken deadline)
     {
-        lock (_gate) return Task.WhenAll(_running.Where(selects).Select(handler => handler.StopAsync(deadline)));
+        lock (_gate)
+            return Task.WhenAll(_running.Where(handler => selects(handler.Registration))
+                .Select(handler => handler.StopAsync(deadline)));
     }
 
     /// <summary>
@@ -132,7 +163,9 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
             {
                 CancellationToken? deadline;
                 lock (_gate) deadline = _hostDeadline;
-                if (deadline is not null) await DrainAsync(StopAllAsync, deadline.Value).ConfigureAwait(false);
+                if (deadline is null) return Done.Instance;
+                var akka = HostedServices.LastOrDefault(service => service is ActorSystemService or AkkaHostedService);
+                await DrainAsync(akka, StopAllAsync, deadline.Value).ConfigureAwait(false);
                 return Done.Instance;
             });
         return floods;
@@ -155,11 +188,11 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
             + "dotnet add package FloodActors.Store");
     }
 
-    private sealed class RunningHandler(bool isDurable, StopHandler stop)
+    private sealed class RunningHandler(HandlerRegistration registration, StopHandler stop)
     {
         private Task? _stopped;
 
-        public bool IsDurable => isDurable;
+        public HandlerRegistration Registration => registration;
 
         public Task StopAsync(CancellationToken deadline) => _stopped ??= stop(deadline);
     }

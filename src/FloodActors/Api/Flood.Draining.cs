@@ -23,11 +23,8 @@ public sealed partial class Flood
     }
 
     /// <inheritdoc cref="Subscriptions.Subscribers.BeginShutdown"/>
-    internal void BeginShutdown(bool hasStartFailed)
-    {
+    internal void BeginShutdown(bool hasStartFailed) =>
         Tell((node, _) => node.State.Subscribers.BeginShutdown(hasStartFailed));
-        NotifyStopping();
-    }
 
     /// <summary>
     /// Stops delivery to the durable subscriptions. The wait for their running calls is short, because a call may be
@@ -38,7 +35,7 @@ public sealed partial class Flood
         Task.Delay(StopGrace, deadline));
 
     /// <summary>
-    /// Makes the coming <c>CoordinatedShutdown</c> drain the running subscriptions just before this flood leaves. They
+    /// Makes the coming <c>CoordinatedShutdown</c> drain the running subscriptions before this flood leaves. They
     /// keep running until then, because earlier shutdown phases may need them. FloodActors.Hosting calls this method.
     /// </summary>
     /// <param name="deadline">When this token fires, the rest of the backlog is abandoned with a warning.</param>

@@ -6,8 +6,8 @@ namespace FloodActors;
 
 /// <summary>
 /// Makes all floods of an actor system leave gracefully during <see cref="CoordinatedShutdown"/>. The task has a
-/// dedicated phase, so each flood can use its full <c>leave-timeout</c>. In a cluster, that phase follows
-/// <c>cluster-exiting</c>, so that sharded entities and singletons can publish and receive until they have stopped.
+/// dedicated phase, so each flood can use its full <c>leave-timeout</c>. That phase follows <c>service-stop</c> and
+/// <c>cluster-exiting</c>, so that services, sharded entities and singletons can publish until they have stopped.
 /// </summary>
 internal sealed class ShutdownLeaveTask
 {
@@ -27,16 +27,28 @@ internal sealed class ShutdownLeaveTask
     {
         _log = Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance);
         _shutdown = CoordinatedShutdown.Get(system);
-        _phase = system.Settings.HasCluster
-            ? KnownPhase("flood-cluster-leave", CoordinatedShutdown.PhaseClusterExitingDone)
-            : KnownPhase("flood-leave", CoordinatedShutdown.PhaseServiceRequestsDone);
-        _shutdown.AddTask(_phase, "flood-leave", async () =>
+        _phase = KnownPhase("flood-cluster-leave", CoordinatedShutdown.PhaseClusterExitingDone);
+        AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, () =>
         {
-            _hasBegun = true;
-            await Task.WhenAll(floods().Except(_deferred).Select(flood => LeaveAsync(flood, _phase)))
-                .ConfigureAwait(false);
-            return Akka.Done.Instance;
+            foreach (var flood in floods()) flood.BeginShutdown(hasStartFailed: false);
+            return Task.CompletedTask;
         });
+        // Handlers stop before the services that they use. In a cluster, entities and singletons still need them.
+        var stopPhase = KnownPhase("flood-leave", CoordinatedShutdown.PhaseServiceRequestsDone);
+        if (!system.Settings.HasCluster)
+            AddTask(stopPhase, () => _hasBegun ? Task.CompletedTask : ForEachFlood(StopHandlersAsync, stopPhase));
+        // If the application replaces the built-in phase's depends-on, Akka may run the dedicated phase after the
+        // system has terminated. So the floods leave in whichever phase comes first.
+        foreach (var phase in new[] { _phase, CoordinatedShutdown.PhaseClusterExitingDone }.Distinct())
+            AddTask(phase, () =>
+            {
+                if (_hasBegun) return Task.CompletedTask;
+                _hasBegun = true;
+                return ForEachFlood(LeaveAsync, phase);
+            });
+
+        Task ForEachFlood(Func<Flood, string, Task> step, string phase) =>
+            Task.WhenAll(floods().Except(_deferred).Select(flood => step(flood, phase)));
     }
 
     /// <summary>True once the floods have been told to leave. The task does not see floods that start later.</summary>
@@ -48,11 +60,10 @@ internal sealed class ShutdownLeaveTask
     /// <inheritdoc cref="FloodExtension.DeferLeave"/>
     public void Defer(Flood flood, string phase, Func<Task> beforeLeave)
     {
-        _shutdown.AddTask(phase, "flood-leave", async () =>
+        AddTask(phase, async () =>
         {
             await beforeLeave().ConfigureAwait(false);
             await LeaveAsync(flood, phase).ConfigureAwait(false);
-            return Akka.Done.Instance;
         });
         _deferred.Add(flood);
         WarnIfPhaseTooShort(flood.Name, flood.Settings.LeaveTimeout, phase);
@@ -89,6 +100,18 @@ internal sealed class ShutdownLeaveTask
         {
             return builtIn;
         }
+    }
+
+    private void AddTask(string phase, Func<Task> task) => _shutdown.AddTask(phase, "flood-leave", async () =>
+    {
+        await task().ConfigureAwait(false);
+        return Akka.Done.Instance;
+    });
+
+    private async Task StopHandlersAsync(Flood flood, string phase)
+    {
+        await flood.DrainIfRequestedAsync(_shutdown.Timeout(phase)).ConfigureAwait(false);
+        await flood.StopDurableSubscriptionsAsync(CancellationToken.None).ConfigureAwait(false);
     }
 
     private async Task LeaveAsync(Flood flood, string phase)
