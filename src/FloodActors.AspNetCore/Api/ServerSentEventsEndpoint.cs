@@ -22,7 +22,7 @@ internal static class ServerSentEventsEndpoint
         var body = context.Response.BodyWriter;
         var token = new SseResumeToken(flood, context.Request.Headers["Last-Event-ID"]);
         await using var json = new Utf8JsonWriter(body, NodeStateJsonWriter.Options);
-        await using var events = flood.EventsAsync(replay: true, drops: false, aborted).GetAsyncEnumerator(aborted);
+        await using var events = flood.ObserveEventsAsync(aborted).GetAsyncEnumerator(aborted);
         while (true)
         {
             var next = events.MoveNextAsync().AsTask();

@@ -179,7 +179,7 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
     {
         try
         {
-            await foreach (var floodEvent in node.Flood.EventsAsync(replay: true, drops: false, cancellation))
+            await foreach (var floodEvent in node.Flood.ObserveEventsAsync(cancellation))
                 feed.Add(floodEvent);
         }
         catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)

@@ -45,7 +45,7 @@ public static class FloodHandlerHosting
             topic, flood, isDurable: options?.DurableName is not null,
             async (_, source, handler, cancellation) =>
             {
-                var registered = (options ?? new SubscriptionOptions()) with { IsRegistered = true };
+                var registered = (options ?? new SubscriptionOptions()) with { HandlerClass = typeof(THandler) };
                 var subscription = await source.SubscribeAsync(handler, registered, cancellation).ConfigureAwait(false);
                 return subscription.DrainAsync;
             });

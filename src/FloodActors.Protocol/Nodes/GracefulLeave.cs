@@ -24,7 +24,7 @@ internal sealed class GracefulLeave(
     private const long FirstPhaseMs = 20;
 
     private readonly Deadline _nextPhase = node.State.Deadlines.AddPrecise();
-    private readonly Dictionary<Link, (long Version, long Probe)> _unhandledReports = [];
+    private readonly Dictionary<Link, (long? Version, long Probe)> _unhandledReports = [];
     private long _phaseMs = FirstPhaseMs;
     private long _keysAtPause; // the key change that peers must reach while ingest is paused
     private long _evictedBeforeLeave; // tombstones
@@ -33,6 +33,7 @@ internal sealed class GracefulLeave(
     private long _phaseEndsAt = long.MaxValue;
     private bool _hasOtherNodes;
     private bool _isDialling;
+    private byte[]? _subscriberPositions;
     private PendingFlush? _flush;
 
     /// <summary>
@@ -52,7 +53,7 @@ internal sealed class GracefulLeave(
         _hasOtherNodes = node.State.HasHadPeers || dialer.HasOtherNodes;
         _isDialling = true;
         _evictedBeforeLeave = node.State.Counters.RemovalsForgotten;
-        node.State.Subscribers.End();
+        StopSubscribers();
         DeferPendingLoss();
         foreach (var link in node.Links.All) ReportUnhandled(link);
         // Reserve part of the timeout for sending Bye.
@@ -140,18 +141,36 @@ internal sealed class GracefulLeave(
     /// <summary>Removes a caller that has stopped waiting.</summary>
     public void RemoveCaller(object answer) => _flush?.Completions.RemoveAll(a => ReferenceEquals(a, answer));
 
+    private void StopSubscribers()
+    {
+        var subscribers = node.State.Subscribers;
+        subscribers.BeginShutdown(hasStartFailed: false);
+        // The leave sends each stream the rest of the log.
+        foreach (var link in node.Links.All)
+            if (link is { IsUp: true, Peer.IsStream: true }) subscribers.OnStreamStopped(node.State.Log.Next);
+        subscribers.End();
+        // A peer that knew the previous run may still owe messages that are older than those from other peers.
+        var hasGaps = node.State.Gaps.IsPending
+            || node.Links.All.Any(link => link.Peer is { Gaps.InboundIsResumed: true, InitialSync.IsDone: false });
+        _subscriberPositions = subscribers.HandOver(node.At.WallTicks, hasGaps);
+    }
+
     /// <summary>
-    /// Tells a peer which messages the node's subscribers have not handled. Returns false until the peer has
-    /// acknowledged the probe that follows the latest report.
+    /// Tells a peer where the node's subscribers have stopped, and which messages they have not handled. Returns false
+    /// until the peer has acknowledged the probe that follows the latest report.
     /// </summary>
     private bool ReportUnhandled(Link link)
     {
-        if (node.State.Subscribers.Unhandled is not { } unhandled || link is not { IsUp: true, Peer: { } peer }
-            || peer.IsStream || !peer.Capabilities.Has(LinkFeatures.Unhandled)) return true;
-        if (_unhandledReports.TryGetValue(link, out var report) && report.Version == unhandled.Version)
-            return link.Probes.AckedCount >= report.Probe;
-        peer.Outbox.EnqueueControl(unhandled.ToRecord());
-        _unhandledReports[link] = (unhandled.Version, link.Probes.Request());
+        if (link is not { IsUp: true, Peer: { IsStream: false } peer }) return true;
+        var unhandled = peer.Capabilities.Has(LinkFeatures.Unhandled) ? node.State.Subscribers.Unhandled : null;
+        var positions = peer.Capabilities.Has(LinkFeatures.SubscriberPositions) ? _subscriberPositions : null;
+        if (unhandled is null && positions is null) return true;
+        var isUpdate = _unhandledReports.TryGetValue(link, out var report);
+        if (isUpdate && report.Version == unhandled?.Version) return link.Probes.AckedCount >= report.Probe;
+        if (!isUpdate && positions is not null)
+            peer.Outbox.EnqueueControl(new LinkRecord(RecordType.SubscriberPositions, null, positions));
+        if (unhandled is not null) peer.Outbox.EnqueueControl(unhandled.ToRecord());
+        _unhandledReports[link] = (unhandled?.Version, link.Probes.Request());
         node.State.Call.PendingWork |= PendingWork.ProbeLinks;
         return false;
     }

@@ -87,6 +87,15 @@ internal sealed class PeerMessageGapState
     /// <summary>True if the peer's cursor continues that of an earlier peer with the same id.</summary>
     public bool IsResumed { get; set; }
 
+    /// <summary>The body of the <see cref="RecordType.SubscriberPositions"/> record of a leaving peer.</summary>
+    public byte[]? SubscriberPositions { get; set; }
+
+    /// <summary>The <see cref="SubscriberPositions"/> of the peer's previous run, or null.</summary>
+    public byte[]? PreviousPositions { get; set; }
+
+    /// <summary>True once the peer has sent <see cref="RecordType.PreviousPositions"/>; repeats are ignored.</summary>
+    public bool HasReturnedPositions { get; set; }
+
     /// <summary>True if the peer has said that it continues from where this node's previous run had stopped.</summary>
     public bool InboundIsResumed { get; set; }
 

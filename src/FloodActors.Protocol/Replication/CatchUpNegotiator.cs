@@ -42,6 +42,7 @@ internal sealed class CatchUpNegotiator(
         // Only the store has the positions before the in-memory log, and topic rules may have left out any of them.
         var unstored = Math.Min(storedLog.CountBetween(Math.Max(from, end), log.Next), storedLog.State.Unstored);
         peer.Gaps.IsResumed = true;
+        peer.Gaps.PreviousPositions = previous.SubscriberPositions;
         peer.SkipCounts.AddLost(previous.Missed + expired + (settings.Topics.Count == 0 ? 0 : unstored), log.Next);
     }
 

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using FloodActors.Ingest;
 using FloodActors.Peers;
 using FloodActors.Routing;
+using FloodActors.Subscriptions;
 using FloodActors.Wire;
 
 namespace FloodActors.Replication;
@@ -12,7 +13,8 @@ namespace FloodActors.Replication;
 /// </summary>
 internal sealed class ControlRecordHandler(
     MessageRequestResponder wantResponder, PendingMessageTracker pending, BroadcastTrees routes, KeyReplicator keys,
-    InitialSyncTracker catchUp, AddressedMessageRelay addressed, CatchUpNegotiator negotiator, GapDetector gaps)
+    InitialSyncTracker catchUp, AddressedMessageRelay addressed, CatchUpNegotiator negotiator, GapDetector gaps,
+    Subscribers subscribers)
 {
     public void Handle(Peer from, in ReceivedRecord record, long now)
     {
@@ -35,6 +37,11 @@ internal sealed class ControlRecordHandler(
                 catchUp.OnDone(from, bytes is [not 0, ..]);
                 break;
             case RecordType.Unhandled: from.UnhandledIds = bytes.ToArray(); break;
+            case RecordType.SubscriberPositions: from.Gaps.SubscriberPositions = bytes.ToArray(); break;
+            case RecordType.PreviousPositions when !from.Gaps.HasReturnedPositions:
+                from.Gaps.HasReturnedPositions = true;
+                subscribers.OnPreviousPositions(bytes.ToArray());
+                break;
             case RecordType.Have: keys.OnHave(from, bytes); break;
             case RecordType.ValueRoutes: keys.Router.OnRouteChange(from, bytes); break;
             case RecordType.KeyDigest: keys.OnDigest(from, KeyDigestRecord.Read(bytes)); break;

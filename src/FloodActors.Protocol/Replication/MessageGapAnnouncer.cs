@@ -64,11 +64,15 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
         var state = (gaps.IsResumed, missed, detector.BackfillChanges);
         if (state == gaps.SentPreamble || peer.AwaitsStart || peer.IsStream
             || !peer.Capabilities.Has(LinkFeatures.Preambles)) return;
+        var positions = gaps.SentPreamble.IsResumed ? null : gaps.PreviousPositions;
         gaps.SentPreamble = state;
         var flags = ProgressRecordFlags.Preamble | (gaps.IsResumed ? ProgressRecordFlags.Resumes : default);
         var record = new LinkRecord(
             RecordType.Progress, null, new VersionVectorProgressRecord(flags, missed, detector.Backfills()).ToBytes());
         builder.PrependOrdered(record, WeightOf(record));
+        // The receiver applies this record on arrival, so it takes no room in the hold-back queue.
+        if (positions is not null && peer.Capabilities.Has(LinkFeatures.SubscriberPositions))
+            builder.PrependOrdered(new LinkRecord(RecordType.PreviousPositions, null, positions), weight: 0);
     }
 
     private (VersionVectorProgressRecord, long) Collect(PeerMessageGapState gaps)

@@ -10,7 +10,11 @@ namespace FloodActors.Retention;
 /// <param name="Position">The first position that the run has not received, or has left unhandled.</param>
 /// <param name="Missed">The estimated number of other messages that it lacks, and may not know that it lacks.</param>
 /// <param name="HasCheckpoint">True if the peer keeps its position in its own store.</param>
-internal readonly record struct PeerPosition(ulong Incarnation, long Position, long Missed, bool HasCheckpoint);
+internal readonly record struct PeerPosition(ulong Incarnation, long Position, long Missed, bool HasCheckpoint)
+{
+    /// <inheritdoc cref="PeerMessageGapState.SubscriberPositions"/>
+    public byte[]? SubscriberPositions { get; init; }
+}
 
 /// <summary>
 /// Remembers the positions of the last <c>max-peers</c> removed peers by id. A node that returns under its name is then
@@ -41,7 +45,10 @@ internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerLi
     {
         var (position, notFound) = UnhandledMessages.Locate(peer, log, window.Oldest);
         return new PeerPosition(
-            peer.Incarnation, position, notFound + peer.SkipCounts.UnreportedAt(peer.Cursor.Acked), peer.LogId != 0);
+            peer.Incarnation, position, notFound + peer.SkipCounts.UnreportedAt(peer.Cursor.Acked), peer.LogId != 0)
+        {
+            SubscriberPositions = peer.Gaps.SubscriberPositions,
+        };
     }
 
     public void OnRemoved(Peer peer)

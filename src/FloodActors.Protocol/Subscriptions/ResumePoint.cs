@@ -1,10 +1,12 @@
 namespace FloodActors.Subscriptions;
 
-/// <summary>Where the non-durable subscribers of a topic continue in the node's next run.</summary>
-/// <param name="Position">The first unhandled message, or <see cref="long.MaxValue"/> if there is none.</param>
+/// <summary>Where a non-durable subscriber continues in the node's next run.</summary>
+/// <param name="Position">The first unhandled message, or <see cref="NoBacklog"/>.</param>
 /// <param name="KeyChange">The number of the last handled key change.</param>
 internal sealed record ResumePoint(long Position, long KeyChange)
 {
+    public const long NoBacklog = long.MaxValue;
+
     public ResumePoint Min(ResumePoint? other) =>
         other is null ? this : new(Math.Min(Position, other.Position), Math.Min(KeyChange, other.KeyChange));
 

@@ -28,8 +28,13 @@ internal sealed class SubscribedTopic
     /// </summary>
     public long Last { get; set; }
 
-    /// <summary>Where the topic's subscribers stopped during the application's shutdown, or null.</summary>
-    public ResumePoint? StoppedAt { get; set; }
+    /// <summary>True if a subscriber has stopped for the shutdown, so that new messages remain unhandled.</summary>
+    public bool HasStopped { get; set; }
+
+    /// <summary>The positions of the stopped or expected subscribers that have not missed a message yet.</summary>
+    public List<SubscriberPosition> WithoutBacklog { get; } = [];
+
+    public bool HasAbsentSubscribers => HasStopped || WithoutBacklog.Count > 0;
 
     public List<Subscriber> Subscribers { get; } = [];
 

@@ -36,10 +36,21 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>The wildcard pattern that selects the subscriber's topics, or null.</summary>
     public string? Pattern { get; init; }
 
-    /// <summary>True for a non-durable subscriber that a hosted application continues in its next run.</summary>
-    public bool Resumes { get; set; }
+    public SubscriptionDescription Description { get; set; } = new();
 
-    /// <summary>Where the subscriber began because no earlier run was known yet; otherwise null.</summary>
+    /// <summary>Knows the acknowledged messages that the application has not finished, or null.</summary>
+    public IUnfinishedMessages? Unfinished { get; set; }
+
+    /// <summary>The position that the previous run has recorded for this subscriber or its topic, or null.</summary>
+    public SubscriberPosition? Previous { get; set; }
+
+    /// <summary>True if this is one of the subscribers that had stopped at <see cref="Previous"/>.</summary>
+    public bool HasReturned { get; set; }
+
+    /// <summary>True if the subscriber wants to resume, and has started in time.</summary>
+    public bool MayResume { get; set; }
+
+    /// <summary>Where the subscriber began; null if it has resumed.</summary>
     public SubscriptionStartPoint? UnresumedStart { get; set; }
 
     /// <summary>
@@ -48,7 +59,7 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// </summary>
     public bool IsBatchUnrepeatable { get; set; }
 
-    /// <summary>With <see cref="Resumes"/>: the position and key change at which the latest batch began.</summary>
+    /// <summary>With an identity: the position and key change at which the latest batch began.</summary>
     public (long Position, long KeyChange)? BatchStart { get; set; }
 
     /// <summary>The offset of a durable subscriber that commits manually; otherwise null.</summary>
@@ -232,6 +243,10 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
         _dropBytes -= message.AccountedSize;
         return message;
     }
+
+    /// <summary>True if an earlier run has handled the message, and the subscriber does not want it again.</summary>
+    public bool HasHandled(FloodMessage message) => PreviousOffsets?.IsHandled(message)
+        ?? (Previous is not null && Description is { Resumes: true, Replay: false } && Previous.HasHandled(message));
 
     public void OnDelivered(FloodMessage message)
     {

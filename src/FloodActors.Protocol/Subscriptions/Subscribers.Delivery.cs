@@ -25,8 +25,8 @@ internal sealed partial class Subscribers
     /// the subscriber is not ready.
     /// </summary>
     /// <param name="subscriber">The subscriber.</param>
-    /// <param name="version">See <see cref="ISubscriberDriver.PollDemand"/>.</param>
-    public SubscriberBatchDemand? PollDemand(Subscriber subscriber, long version)
+    /// <param name="version">See <see cref="Subscriber.PollDemand"/>.</param>
+    public SubscriberBatchDemand? PollDemand(Subscriber subscriber, long? version)
     {
         if (subscriber.PollDemand(version) is { } demand) OnDemand(subscriber, demand);
         return subscriber.Demand;
@@ -83,7 +83,7 @@ internal sealed partial class Subscribers
             && subscriber.Next == _log.Next && subscriber.NextEvent == events.Next && !HasDrops(subscriber))
             return false;
         var start = into.Count;
-        if (subscriber.Resumes) subscriber.BatchStart = DeliveredUpTo(subscriber);
+        if (subscriber.Description.Identity is not null) subscriber.BatchStart = DeliveredUpTo(subscriber);
         subscriber.IsBatchUnrepeatable = subscriber.MissedByNode > 0 || subscriber.OverflowBytes > 0;
         if (subscriber.Topic is not null || subscriber.Name is not null) subscriber.NextEvent = events.Next;
         if (subscriber.NextEvent < events.First)
@@ -110,8 +110,9 @@ internal sealed partial class Subscribers
             // an offset past them and never be notified.
             AddLagNotice(subscriber, into);
             if (!hasNotice) break;
-            if (notice.Message is { } message && subscriber.PreviousOffsets?.IsHandled(message) == true)
+            if (notice.Message is { } message && subscriber.HasHandled(message))
             {
+                subscriber.RemoveFromBacklog(message);
                 remaining++;
                 continue;
             }

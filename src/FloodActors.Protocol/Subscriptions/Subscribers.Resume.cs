@@ -1,141 +1,153 @@
-using System.Text;
 using FloodActors.Log;
-using FloodActors.Storage;
 
 namespace FloodActors.Subscriptions;
 
 /// <content>
-/// Carries a hosted application's non-durable subscriptions across a graceful restart. The node runs for longer than
-/// they do, so it receives messages before they start and after they stop.
-/// <para>
-/// At shutdown, the node records where each topic's subscribers stopped. A store keeps these points for the next run.
-/// Without a store, the peers send the <see cref="Unhandled"/> messages again. During startup, a subscription then
-/// begins at its topic's point, or else at the start of the run.
-/// </para>
+/// Decides where a subscriber starts. The node runs for longer than its subscribers, so it receives messages before
+/// they start and after they stop. After a graceful restart, a subscriber either resumes at the position that the
+/// previous run has recorded for it, or gets a loss notice if it starts beyond that position.
 /// </content>
 internal sealed partial class Subscribers
 {
-    /// <summary>The pattern of all topics. Its resume point applies to every subscription.</summary>
-    private const string AllTopics = ">";
+    /// <summary>The startup lasts at least this long after the node has started or a subscriber has resumed.</summary>
+    private const long StartupGraceMs = 2000;
 
-    /// <summary>A stored resume point with this name, which no topic has, stands for an unreported loss.</summary>
-    private const string LossMarker = "";
-
+    private readonly HashSet<(string Subject, string Identity)> _endedDuringStartup = [];
     private SubscriptionStartPoint _runStart = new(0, 0, 0);
-    private Dictionary<string, ResumePoint>? _restoredPoints = []; // null if the stored record is damaged
-    private HashSet<string>? _endedDuringStartup; // topics; null outside the startup
+    private long _startupEndMs = StartupGraceMs; // uptime
     private bool _hasRunBefore;
-    private bool _hasInheritedLoss;
     private bool _isHosted;
-    private bool _isShuttingDown;
-
-    /// <summary>The messages that stopped subscribers have not handled, or null if there are none.</summary>
-    public UnhandledMessages? Unhandled { get; private set; }
+    private bool _isHostStarting;
 
     /// <summary>
     /// True once the application has waited for the initial sync, which is how it excludes history from subscriptions.
     /// </summary>
     public bool HasAwaitedSync { get; set; }
 
+    public Action<string>? LogWarning { get; set; }
+
     /// <summary>
     /// The oldest position that is kept for subscribers which have yet to start. Appends never wait for them, because
     /// the publisher may be a service that must start first.
     /// </summary>
-    public long ReservedFrom => _endedDuringStartup is null ? long.MaxValue : Math.Max(_log.First, _runStart.Position);
+    public long ReservedFrom => _isHostStarting || (_previous.Count > 0 && IsStarting)
+        ? Math.Max(_log.First, _runStart.Position) : long.MaxValue;
 
-    private IEnumerable<SubscribedTopic> SubscribedTopics => _topics.Values.Concat(_patterns.Values);
-
-    /// <summary>Loads the previous run's resume points, after the log and the keys have been restored.</summary>
-    public void RestoreResumePoints(RecoveredState stored)
-    {
-        (_runStart, _hasRunBefore) = (Now, stored.Next > 0 || stored.ResumePoints is not null);
-        if (stored.ResumePoints is { } bytes) _restoredPoints = ResumePoint.Decode(bytes, stored.Next);
-        _hasInheritedLoss = _restoredPoints?.Remove(LossMarker) == true;
-    }
-
-    /// <summary>Encodes the resume points for the last write of this run, or returns null to write none.</summary>
-    public byte[]? EncodeResumePoints()
-    {
-        if (!_isShuttingDown) return null;
-        var points = SubscribedTopics.Where(topic => topic.StoppedAt is not null)
-            .Select(topic => (NameOf(topic), topic.StoppedAt!));
-        if (Unhandled?.HasLoss == true) points = points.Append((LossMarker, new ResumePoint(0, 0)));
-        return ResumePoint.Encode(points, _log.Next);
-    }
+    /// <summary>True while new subscribers resume. A startup that the shutdown interrupts never ends.</summary>
+    private bool IsStarting => _isHostStarting || (_shutdownAtMs ?? _call.UptimeMs) < _startupEndMs;
 
     public void BeginStartup()
     {
-        (_isHosted, _endedDuringStartup) = (true, []);
+        _isHosted = _isHostStarting = true;
         _call.PendingWork |= PendingWork.RecomputeRetention;
     }
 
-    public void EndStartup()
-    {
-        if (!_isShuttingDown) _endedDuringStartup = null;
-    }
+    public void EndStartup() => _isHostStarting &= _shutdownAtMs is not null;
 
-    /// <summary>From now on, a subscription that ends is expected to continue in the next run.</summary>
-    /// <param name="hasStartFailed">True if some subscribers may never have started.</param>
-    public void BeginShutdown(bool hasStartFailed)
+    /// <summary>Moves a subscriber that has just been added to its start, and notifies it of what it misses.</summary>
+    public void Start(Subscriber subscriber, SubscriptionDescription description)
     {
-        _isShuttingDown = true;
-        if (hasStartFailed) MarkStopped(Watch(AllTopics, isPattern: true), EarliestPoint(_restoredPoints?.Keys));
-    }
-
-    /// <summary>Moves an application's new topic subscriber back, if it is owed earlier messages.</summary>
-    /// <param name="subscriber">The subscriber, which has received nothing yet.</param>
-    /// <param name="isRegistered">True if the application declared the subscriber before the node started.</param>
-    /// <param name="isReplay">True if the subscriber starts with the retained history.</param>
-    public void Resume(Subscriber subscriber, bool isRegistered, bool isReplay)
-    {
-        if (subscriber.Topic is not { } topic) return;
-        var name = NameOf(topic);
-        var continues = subscriber.Resumes && !HasAwaitedSync && _endedDuringStartup?.Contains(name) == false;
-        if (!isRegistered && !(continues && _hasRunBefore))
+        subscriber.Description = description;
+        Inherit(subscriber);
+        var requested = description.RequestedAt == SubscriptionStartPoint.NodeStart
+            ? _runStart : description.RequestedAt;
+        var key = subscriber.Previous?.Key ?? (description.Subject, SubscriberIdentity.Any);
+        subscriber.MayResume = description.Resumes && IsStarting && !HasAwaitedSync
+            && !_endedDuringStartup.Contains(key)
+            && !_stopped.ContainsKey((description.Subject, description.Identity!));
+        if (description.IsRegistered || ShouldResume(subscriber))
         {
-            var keyChange = isReplay ? 0 : _keys.Changes;
-            if (continues) subscriber.UnresumedStart = Now with { Position = subscriber.Next, KeyChange = keyChange };
-            return;
+            Resume(subscriber);
         }
-        var from = EarliestPoint(subscriber.Resumes ? [name, AllTopics] : null);
-        if (from.Position < subscriber.DataEnd)
-            (subscriber.DataEnd, subscriber.Next) = (from.Position, Math.Min(subscriber.Next, from.Position));
-        Rewind(subscriber, _runStart with { Position = from.Position, KeyChange = from.KeyChange }, isReplay);
-        if (subscriber.Name is not null || !_storedLog.HasStore) return;
-        if (_restoredPoints is null) Skip(subscriber, 1);
-        if (_hasInheritedLoss) QueueMissed(subscriber, 1);
-        // The store cannot supply or count the messages of a topic that it does not keep, so report an upper bound.
-        if (topic.ExactName is null ? _keys.Topics.HasUnstoredTopics : _keys.Topics.WhyNotStored(name) is not null)
-            Skip(subscriber, Math.Max(_log.First, _runStart.Position) - from.Position);
+        else
+        {
+            if (requested is not null) Rewind(subscriber, requested, description.Replay);
+            var start = (requested ?? Now) with { Position = subscriber.Next };
+            subscriber.UnresumedStart = description.Replay ? start with { KeyChange = 0 } : start;
+        }
+        ReportInheritedLoss(subscriber);
     }
 
-    /// <summary>
-    /// Records that a peer knows an earlier run of this node. Other peers may have linked first, so subscribers that
-    /// have started in the meantime now get the messages that had arrived before them.
-    /// </summary>
+    /// <summary>Logs what a stream peer misses by starting at a position, because streams carry no notices.</summary>
+    public void OnStreamStarted(string id, long position)
+    {
+        if (_previous.GetValueOrDefault(("", SubscriberIdentity.Stream)) is not { AbsentCount: > 0 } previous) return;
+        AddAbsent(previous, -1);
+        if (previous.Point.Position < position || previous.HasLoss || _hasInheritedLoss)
+            LogWarning?.Invoke(
+                $"The stream '{id}' may have missed messages while this node restarted. Streams do not resume; use "
+                + "SubscribeAsync or MessagesAsync to receive every message");
+    }
+
+    /// <summary>Records that a peer knows an earlier run of this node.</summary>
     public void OnRememberedByPeer()
     {
         if (_hasRunBefore) return;
         _hasRunBefore = true;
-        foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers))
-            if (subscriber.UnresumedStart is { } start) QueueEverythingBefore(subscriber, start);
+        foreach (var subscriber in IdentifiedSubscribers) ResumeRunning(subscriber);
         _call.PendingWork |= PendingWork.Dispatch;
     }
 
-    /// <summary>Leaves a loss notice to the next run, if subscribers have stopped and will continue there.</summary>
-    public void DeferLossNotice()
+    /// <summary>A host also resumes subscribers without a recorded position, for example after a kill.</summary>
+    private bool ShouldResume(Subscriber subscriber) =>
+        subscriber.MayResume && (subscriber.HasReturned || (_isHosted && _hasRunBefore));
+
+    /// <summary>Finds a subscriber's position from the previous run, and counts the subscriber as returned.</summary>
+    private void Inherit(Subscriber subscriber)
     {
-        if (SubscribedTopics.Any(topic => topic.StoppedAt is not null)) (Unhandled ??= new()).AddLoss();
+        if (subscriber.Description is not { Identity: { } identity, Subject: var subject }) return;
+        subscriber.Previous = _previous.GetValueOrDefault((subject, identity))
+            ?? _previous.GetValueOrDefault((subject, SubscriberIdentity.Any));
+        subscriber.HasReturned = subscriber.Previous?.AbsentCount > 0;
+        if (subscriber.HasReturned) AddAbsent(subscriber.Previous!, -1);
     }
 
-    private void QueueEverythingBefore(Subscriber subscriber, SubscriptionStartPoint start)
+    private void AddAbsent(SubscriberPosition previous, int count)
     {
-        var (topic, messages) = (subscriber.Topic!, _log.Read(0, start.Position).ToList());
+        previous.AbsentCount += count;
+        if (previous.Identity != SubscriberIdentity.Any)
+            _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount += count;
+    }
+
+    private void Resume(Subscriber subscriber)
+    {
+        var (description, topic, previous) = (subscriber.Description, subscriber.Topic!, subscriber.Previous);
+        if (subscriber is { HasReturned: true, MayResume: true }) _startupEndMs = _call.UptimeMs + StartupGraceMs;
+        // A recorded position is exact, so it excludes evicted messages that can only belong to other topics.
+        var latest = previous is null || description.Replay ? _runStart.Position : _log.Next;
+        var from = new ResumePoint(latest, _runStart.KeyChange).Min(previous?.Point);
+        if (description.Resumes && previous?.Identity != description.Identity)
+            from = from.Min(_previous.GetValueOrDefault((AllTopics, SubscriberIdentity.Unknown))?.Point);
+        if (from.Position < subscriber.DataEnd)
+            (subscriber.DataEnd, subscriber.Next) = (from.Position, Math.Min(subscriber.Next, from.Position));
+        IndexBacklog(topic, Math.Max(from.Position, _log.First));
+        Rewind(subscriber, _runStart with { Position = from.Position, KeyChange = from.KeyChange }, description.Replay);
+        if (subscriber.Name is not null || !_storedLog.HasStore) return;
+        // The store cannot supply or count the messages of a topic that it does not keep, so report an upper bound.
+        if (description.Topic is { } name ? _keys.Topics.WhyNotStored(name) != null : _keys.Topics.HasUnstoredTopics)
+            Skip(subscriber, Math.Max(0, Math.Max(_log.First, _runStart.Position) - from.Position));
+    }
+
+    /// <summary>Extends a topic's index back to a position, so that delivery need not scan other topics.</summary>
+    private void IndexBacklog(SubscribedTopic topic, long from)
+    {
+        if (topic.ExactName is not { } name || from >= topic.Backlog.From) return;
+        topic.Backlog.Begin(from);
+        foreach (var position in TopicIndex.PositionsOf(name, from)) topic.Backlog.Add(position);
+    }
+
+    /// <summary>
+    /// Resumes a subscriber that started before the node had learned of its previous run. Other peers may have linked
+    /// first, so the subscriber now gets the messages that had arrived before it.
+    /// </summary>
+    private void ResumeRunning(Subscriber subscriber)
+    {
+        if (subscriber is not { UnresumedStart: { } start, Topic: { } topic } || !ShouldResume(subscriber)) return;
+        subscriber.UnresumedStart = null;
         Wake(subscriber, _log.Next);
         QueueMissed(subscriber, start.Missed);
-        // The topics of evicted messages are unknown, so this count is an upper bound.
-        Skip(subscriber, start.Position - messages.Count);
-        foreach (var message in messages.Where(topic.Has))
+        Skip(subscriber, CountEvicted(0, start.Position));
+        foreach (var message in Read(topic, 0, start.Position))
         {
             subscriber.BacklogBytes += message.AccountedSize;
             OnEvicted(subscriber, subscriber.DeliveredMessages > 0 ? message.AsLate() : message);
@@ -144,57 +156,32 @@ internal sealed partial class Subscribers
             QueueKey(subscriber, entry);
     }
 
-    private static string NameOf(SubscribedTopic topic) => Encoding.UTF8.GetString(topic.Name);
-
-    private ResumePoint EarliestPoint(IEnumerable<string>? topics) => (topics ?? []).Aggregate(
-        new ResumePoint(_runStart.Position, _runStart.KeyChange),
-        (point, topic) => point.Min(_restoredPoints?.GetValueOrDefault(topic)));
-
-    /// <summary>Returns the point before which everything has been put into a subscriber's batches.</summary>
-    private (long Position, long KeyChange) DeliveredUpTo(Subscriber subscriber) => (
-        subscriber.AwakeIndex < 0 ? _log.Next : subscriber.Next,
-        subscriber.DirtyKeys?.SentUpTo(_keys.Changes) ?? _keys.Changes);
-
-    /// <summary>Records the progress of the subscribers that are still running when the node begins to leave.</summary>
-    private void MarkAllStopped()
+    /// <summary>Notifies a subscriber of everything between its previous run and its start.</summary>
+    private void ReportInheritedLoss(Subscriber subscriber)
     {
-        _isShuttingDown |= _isHosted;
-        foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers)) MarkStopped(subscriber);
-        if (_endedDuringStartup is null || _restoredPoints is null) return;
-        // The shutdown has cut the startup short, so pass on the points that no subscriber has used yet.
-        foreach (var name in _restoredPoints.Keys.Except(_endedDuringStartup.Append(AllTopics)))
+        if (subscriber.Description.Identity is null) return;
+        var (start, previous) = (subscriber.UnresumedStart, subscriber.HasReturned ? subscriber.Previous : null);
+        long skipped = _arePositionsDamaged && (start is null || IsStarting) ? 1 : 0;
+        long missed = previous?.HasLoss == true || (_hasInheritedLoss && (start is null || previous != null)) ? 1 : 0;
+        if (start is not null && previous is { Point.Position: var from })
         {
-            MarkStopped(Watch(name, isPattern: true), EarliestPoint([name, AllTopics]));
-            if (_hasInheritedLoss) DeferLossNotice();
+            // A replay from the topic buffers begins with the oldest message of any topic, and has only buffered ones.
+            var isBuffered = _log.Find(Math.Min(from, _log.Next)) is { } first && _log.TopicBuffers?.Has(first) == true;
+            var end = isBuffered ? start.Position : Math.Max(start.Position, subscriber.DataEnd);
+            skipped += CountEvicted(from, end) + Read(subscriber.Topic ?? _wholeLog, from, end).Count();
+            missed += start.Missed;
         }
+        // A subscriber to all topics takes MessagesMissed only from the node's events.
+        if (subscriber.Topic is null) skipped += missed;
+        else QueueMissed(subscriber, missed);
+        Skip(subscriber, skipped);
+        if (skipped > 0) Wake(subscriber, _log.Next);
     }
 
-    private void MarkStopped(Subscriber subscriber)
+    /// <summary>Counts the messages of a range that have left memory. Their topics are unknown.</summary>
+    private long CountEvicted(long from, long before)
     {
-        if (subscriber is not { Resumes: true, Topic: { } topic }) return;
-        // A later subscription to the topic must not repeat what this one has handled.
-        _endedDuringStartup?.Add(NameOf(topic));
-        if (!_isShuttingDown) return;
-        var isBusy = PollDemand(subscriber, subscriber.Version) is null;
-        var (position, keyChange) = (isBusy ? subscriber.BatchStart : null) ?? DeliveredUpTo(subscriber);
-        MarkStopped(topic, new ResumePoint(Math.Max(position, subscriber.Progress.Handled), keyChange));
-        if (subscriber.Skipped + subscriber.MissedByNode > 0 || (isBusy && subscriber.IsBatchUnrepeatable))
-            DeferLossNotice();
-        if (subscriber.Overflow is not { } overflow) return;
-        foreach (var (message, _) in overflow.UnorderedItems) MarkUnhandled(topic, message);
-    }
-
-    private void MarkStopped(SubscribedTopic topic, ResumePoint at)
-    {
-        // Messages in memory are examined one by one, so a topic without a backlog gets no position.
-        topic.StoppedAt = (at.Position < _log.First ? at : at with { Position = long.MaxValue }).Min(topic.StoppedAt);
-        foreach (var message in _log.Read(at.Position, _log.Next).Where(topic.Has)) MarkUnhandled(topic, message);
-    }
-
-    private void MarkUnhandled(SubscribedTopic topic, FloodMessage message)
-    {
-        if (topic.StoppedAt is not { } at) return;
-        if (message.Position < at.Position) topic.StoppedAt = at with { Position = message.Position };
-        (Unhandled ??= new UnhandledMessages()).Add(message);
+        before = Math.Min(before, _log.First);
+        return from < before ? before - from - _log.Read(from, before).Count() : 0;
     }
 }

@@ -146,7 +146,7 @@ internal sealed partial class Subscribers
     public void Remove(Subscriber subscriber)
     {
         if (subscriber.HasEnded) return;
-        MarkStopped(subscriber);
+        OnStopped(subscriber);
         subscriber.HasEnded = true;
         Count--;
         if (subscriber.Name is not null) Durable.End(subscriber);
@@ -157,7 +157,12 @@ internal sealed partial class Subscribers
             return;
         }
         topic.Subscribers.Remove(subscriber);
-        if (topic.Subscribers.Count > 0 || topic.StoppedAt is not null) return;
+        UnwatchIfUnused(topic);
+    }
+
+    private void UnwatchIfUnused(SubscribedTopic topic)
+    {
+        if (topic.Subscribers.Count > 0 || topic.HasAbsentSubscribers) return;
         _matchedHeader = null;
         (topic.ExactName is null ? _patterns : _topics).Remove(topic.Name);
         if (topic.ExactName is null) _patternIndex.Set(topic.Name, null);
@@ -167,6 +172,7 @@ internal sealed partial class Subscribers
     public void OnMessage(FloodMessage message)
     {
         Observer?.Invoke(message);
+        MarkUnhandled(_wholeLog, message);
         if (message.Header is null) return;
         foreach (var topic in TopicsOf(message))
         {
@@ -213,7 +219,6 @@ internal sealed partial class Subscribers
     {
         AreEnding = true;
         Durable.End();
-        MarkAllStopped();
     }
 
     private bool AwaitsStore(Subscriber subscriber) => subscriber is { Name: not null, Demand: not null }

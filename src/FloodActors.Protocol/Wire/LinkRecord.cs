@@ -145,6 +145,14 @@ internal enum RecordType : byte
     /// An id of zero means that the next run must also get a loss notice.
     /// </summary>
     Unhandled = 62,
+
+    /// <summary>
+    /// Sent by a leaving node without a store: where its subscribers have stopped. The receiver keeps the bytes unread.
+    /// </summary>
+    SubscriberPositions = 57,
+
+    /// <summary>Returns <see cref="SubscriberPositions"/> to the node's next run, before any log message.</summary>
+    PreviousPositions = 58,
 }
 
 internal static class RecordTypeExtensions

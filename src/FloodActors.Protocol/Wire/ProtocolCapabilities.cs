@@ -45,6 +45,9 @@ internal enum LinkFeatures : ulong
     /// <summary>The node sends a restarted peer the messages that its previous run reported as unhandled.</summary>
     Unhandled = 1 << 20,
 
+    /// <summary>The node keeps the subscriber positions of a leaving peer for that peer's next run.</summary>
+    SubscriberPositions = 1 << 24,
+
     /// <summary>The node relays and receives addressed messages.</summary>
     Addressed = 1024,
 
@@ -100,6 +103,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.ValueRoutes => Has(LinkFeatures.ValueRoutes),
         RecordType.KeyDigest => Has(LinkFeatures.KeyDigests),
         RecordType.Unhandled => Has(LinkFeatures.Unhandled),
+        RecordType.SubscriberPositions or RecordType.PreviousPositions => Has(LinkFeatures.SubscriberPositions),
         RecordType.Progress => Has(LinkFeatures.Progress),
         RecordType.CatchUpRequest => Has(LinkFeatures.CatchUpRequests),
         _ => false,

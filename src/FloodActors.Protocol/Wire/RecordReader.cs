@@ -211,6 +211,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
                 RecordType.Addressed or RecordType.KeyDigest or RecordType.Pause or RecordType.HeaderExtension => 1,
                 RecordType.ValueRoutes => LinkRecord.ValueRouteSize,
                 RecordType.Mark => WireReplicationCheckpoint.MarkSize,
+                RecordType.SubscriberPositions or RecordType.PreviousPositions => 1,
                 _ => MessageId.Size,
             };
             // List records may be empty, but checkpoint and sync records may not.

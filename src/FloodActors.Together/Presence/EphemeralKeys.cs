@@ -45,7 +45,7 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
     public async Task<AppendResult> AppendAsync<T>(FloodTopic<T> topic, T value, string key)
     {
         var metadata = MetadataOf(topic.Name, topic.Codec.Name);
-        await _subscriptions.GetOrAdd((topic.Name, topic.Codec.Name), _ => metadata.ListenAsync(OnUpdate))
+        await _subscriptions.GetOrAdd((topic.Name, topic.Codec.Name), _ => metadata.ObserveAsync(OnUpdate))
             .ConfigureAwait(false);
         var owned = new OwnedEphemeralValue(
             metadata, key, () => topic.AppendAsync(value, new AppendOptions { Key = key, Lifetime = Lifetime }));

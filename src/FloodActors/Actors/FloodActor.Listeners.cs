@@ -15,8 +15,16 @@ public sealed partial class FloodActor
     private readonly BusLogging _subscriptionLog = new(
         Context.System.EventStream, LogSource.Create(Context, Context.System).Source, typeof(ListenerActor),
         SemanticLogMessageFormatter.Instance);
-    private readonly SubscriptionStartPoint _nodeStart;
     private DeliveryAttemptJournal? _attemptJournal;
+
+    private void SubscribeFromStart(FloodCallbacks callbacks)
+    {
+        var listener = CallbackSink.Describe(callbacks, replay: false);
+        Subscribe(new CallbackSink(callbacks)
+        {
+            Description = listener with { Identity = SubscriberIdentity.NodeCallbacks },
+        });
+    }
 
     private SubscribeResult Subscribe(SubscriberDeliverySink sink)
     {
@@ -26,7 +34,7 @@ public sealed partial class FloodActor
         {
             // Reuse the existing subscription only if it still delivers. Its sink, which calls the subscriber, can
             // close before this actor is notified.
-            if (!old.IsClosed && (!sink.Replay || sink.Name is not null))
+            if (!old.IsClosed && (!sink.Description.Replay || sink.Name is not null))
             {
                 old.TransferTo(sink);
                 return new SubscribeResult(old);
@@ -63,18 +71,15 @@ public sealed partial class FloodActor
 
     private void StartDelivery(SubscriberDeliverySink sink)
     {
-        var (state, system) = (_node.State, Context.System);
+        var (state, system, description) = (_node.State, Context.System, sink.Description);
         var runner = new SubscriberCallbackRunner(sink, system.Dispatchers.Lookup(_shared.Settings.ListenerDispatcher));
         var added = sink.State =
-            _node.Subscribe(runner, sink.WantsDrops, sink.Replay, sink.Topic, sink.Name, sink.Filter?.Pattern);
+            _node.Subscribe(runner, sink.WantsDrops, description.Replay, sink.Topic, sink.Name, description.Pattern);
         added.SkipsUnreadableWhenFull = sink.SkipsUnreadableWhenFull;
-        if (sink.Start is { } at)
-            state.Subscribers.Rewind(added, at == SubscriptionStartPoint.NodeStart ? _nodeStart : at, sink.Replay);
-        var options = sink.Filter?.Options;
-        added.Resumes = sink.Name is null && (options?.Resumes ?? sink is ActorSink);
-        state.Subscribers.Resume(added, options?.IsRegistered == true, sink.Replay);
+        added.Unfinished = sink;
+        state.Subscribers.Start(added, description);
         // A subscription with options does not wait for its replay, and keeps the marker for draining.
-        if (sink is { Replay: true, Filter: null }) added.ReplayEnd = (state.Log.Next, state.Keys.Changes);
+        if (description.Replay && sink.Filter is null) added.ReplayEnd = (state.Log.Next, state.Keys.Changes);
         if (sink.CommitsManually) added.ManualOffset = added.Next;
         if (sink is ActorSink actorSink) actorSink.MaxBatchSize = _shared.Settings.ListenerBatch;
         _sinks.Add(sink);

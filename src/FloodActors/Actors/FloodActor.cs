@@ -85,7 +85,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         };
         _node.State.Subscribers.Durable.DeadLetters.LogWarning = _node.Flow.LogWarning =
             warning => _log.Warning("{Text}", warning);
-        _nodeStart = _node.State.Subscribers.Now;
+        _node.State.Subscribers.LogWarning = _node.Flow.LogWarning;
         shared.Subscribers = _node.State.Subscribers;
         if (validator is not null) validator.Counters = _node.State.Counters;
         _diagnostics = shared.Diagnostics =
@@ -131,7 +131,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         _node.State.Retention.JoinBudget(ProcessMemory.Budget, warning => _log.Warning("{Text}", warning));
         _validatorWatchdog = _shared.Validator?.StartWatchdog(Context.System.Scheduler);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, Tick.Interval);
-        if (_shared.Callbacks is { } callbacks) Subscribe(new CallbackSink(callbacks));
+        if (_shared.Callbacks is { } callbacks) SubscribeFromStart(callbacks);
         _node.Start(Now);
     }
 

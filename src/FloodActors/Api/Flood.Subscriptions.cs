@@ -31,7 +31,7 @@ public sealed partial class Flood
     public Task<IAsyncDisposable> ListenAsync(FloodCallbacks callbacks, bool replay = false)
     {
         ArgumentNullException.ThrowIfNull(callbacks);
-        return AddListenerAndAwaitReplayAsync(new CallbackSink(callbacks), replay);
+        return AddListenerAndAwaitReplayAsync(new CallbackSink(callbacks), CallbackSink.Describe(callbacks, replay));
     }
 
     /// <summary>
@@ -39,7 +39,7 @@ public sealed partial class Flood
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> Listen(FloodCallbacks callbacks, bool replay = false) =>
-        AddListener(new CallbackSink(callbacks), replay);
+        AddListener(new CallbackSink(callbacks), CallbackSink.Describe(callbacks, replay));
 
     /// <summary>
     /// Subscribes an actor to every <see cref="FloodEvent"/> until the actor stops or the subscription is disposed.
@@ -62,14 +62,14 @@ public sealed partial class Flood
     /// The actor is in another system. Subscribe a local actor that forwards.
     /// </exception>
     public Task<IAsyncDisposable> SubscribeAsync(IActorRef subscriber, bool replay = false, bool drops = true) =>
-        AddListenerAndAwaitReplayAsync(new ActorSink(subscriber) { WantsDrops = drops }, replay);
+        AddListenerAndAwaitReplayAsync(new ActorSink(subscriber) { WantsDrops = drops }, Describe(subscriber, replay));
 
     /// <summary>
     /// Like <see cref="SubscribeAsync(IActorRef, bool, bool)"/>, but completes without waiting for the replay.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> Subscribe(IActorRef subscriber, bool replay = false, bool drops = true) =>
-        AddListener(new ActorSink(subscriber) { WantsDrops = drops }, replay);
+        AddListener(new ActorSink(subscriber) { WantsDrops = drops }, Describe(subscriber, replay));
 
     /// <summary>
     /// Enumerates every subsequent <see cref="FloodEvent"/>. A reader that falls too far behind receives
@@ -80,7 +80,13 @@ public sealed partial class Flood
     /// <param name="cancellation">Ends the enumeration.</param>
     public IAsyncEnumerable<FloodEvent> EventsAsync(
         bool replay = false, bool drops = false, CancellationToken cancellation = default) =>
-        ReadChannel<FloodEvent>(topic: null, decode: null, onEvent: null, replay, drops, cancellation);
+        ReadChannel<FloodEvent>(
+            new(Topic: null, replay) { Identity = SubscriberIdentity.Enumeration }, decode: null, onEvent: null, drops,
+            cancellation);
+
+    /// <summary>Enumerates the recent and subsequent events for a client that keeps its own position.</summary>
+    internal IAsyncEnumerable<FloodEvent> ObserveEventsAsync(CancellationToken cancellation) =>
+        ReadChannel<FloodEvent>(new(Replay: true), decode: null, onEvent: null, drops: false, cancellation);
 
     /// <summary>
     /// Calls <see cref="FloodSubscription.DrainAsync"/> on every subscription that has a handler function. A host calls
@@ -95,9 +101,9 @@ public sealed partial class Flood
 
     /// <summary>Enumerates a non-durable subscription; see <see cref="ChannelSink{T}"/>.</summary>
     internal IAsyncEnumerable<T> ReadChannel<T>(
-        string? topic, Func<FloodMessage, T>? decode, Action<FloodEvent>? onEvent, bool replay, bool drops,
+        SubscriptionDescription description, Func<FloodMessage, T>? decode, Action<FloodEvent>? onEvent, bool drops,
         CancellationToken cancellation) =>
-        Enumerate<T>(replay, topic, name: null, () =>
+        Enumerate<T>(description, () =>
         {
             var sink = new ChannelSink<T>(Settings.ListenerBatch, decode, onEvent) { WantsDrops = drops };
             return (sink, sink.ReadAsync(CancellationToken.None));
@@ -108,7 +114,7 @@ public sealed partial class Flood
     /// produces. The first enumeration starts at the current end of the log.
     /// </summary>
     private SubscriptionEnumerable<T> Enumerate<T>(
-        bool replay, string? topic, string? name,
+        SubscriptionDescription description,
         Func<(SubscriberDeliverySink Sink, IAsyncEnumerable<T> Items)> createSink, CancellationToken cancellation)
     {
         return new(start => ReadAsync(start, cancellation), CreateStartPoint(), Settings.OnLag == LagPolicy.Wait);
@@ -117,8 +123,8 @@ public sealed partial class Flood
             SubscriptionStartPoint? start, [EnumeratorCancellation] CancellationToken token)
         {
             var (sink, items) = createSink();
-            sink.Start = start;
-            await using var subscription = await AddListener(sink, replay, topic, name).ConfigureAwait(false);
+            await using var subscription =
+                await AddListener(sink, description with { RequestedAt = start }).ConfigureAwait(false);
             await foreach (var item in items.WithCancellation(token).ConfigureAwait(false)) yield return item;
         }
     }
@@ -129,12 +135,22 @@ public sealed partial class Flood
         return subscriber;
     }
 
-    internal async Task<IAsyncDisposable> AddListener(
-        SubscriberDeliverySink sink, bool replay, string? topic = null, string? name = null)
+    /// <summary>Describes an actor's subscription to a topic, or to all topics.</summary>
+    internal static SubscriptionDescription Describe(IActorRef actor, bool replay, string? topic = null) =>
+        new(topic, replay) { Identity = IdentityOf(actor), Resumes = topic is not null };
+
+    /// <summary>Names that Akka generates begin with '$', and can belong to another actor in the next run.</summary>
+    internal static string IdentityOf(IActorRef actor) => actor.Path.Elements.Any(name => name.StartsWith('$'))
+        ? SubscriberIdentity.UnnamedActor : actor.Path.ToStringWithoutAddress();
+
+    internal async Task<IAsyncDisposable> AddListener(SubscriberDeliverySink sink, SubscriptionDescription description)
     {
-        (sink.Replay, sink.Topic, sink.Name) = (replay, topic, name);
+        var (topic, pattern) = (description.Topic, description.Pattern);
+        // The library's own topics have their own recovery.
+        var isReserved = description.Subject.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal);
+        sink.Description = isReserved ? description with { Identity = null } : description;
         WarnIfPattern(topic);
-        if (sink.Filter?.Pattern is var pattern && TopicPattern.HasForeignWildcard(pattern ?? topic))
+        if (TopicPattern.HasForeignWildcard(pattern ?? topic))
             Log.Warning(
                 "The subscription to '{Topic}' takes a '*', '>', '#' or '+' in that name literally. A wildcard must be "
                     + "a whole dot-separated word: 'orders.*' matches one word, and a final '>', as in 'orders.>', "
@@ -148,17 +164,17 @@ public sealed partial class Flood
     }
 
     /// <summary>
-    /// Starts a subscription. With <paramref name="replay"/>, the task completes only when the recent messages in
+    /// Starts a subscription. With a replay, the task completes only when the recent messages in
     /// memory have been delivered to the subscriber, or the node has stopped.
     /// </summary>
     internal async Task<IAsyncDisposable> AddListenerAndAwaitReplayAsync(
-        SubscriberDeliverySink sink, bool replay, string? topic = null)
+        SubscriberDeliverySink sink, SubscriptionDescription description)
     {
         // Do not wait for the replay of earlier messages if an actor is subscribing itself. That actor could not
         // process those messages while it waits, so it would deadlock.
         var mayWait = sink.Watched is not { } subscriber || !subscriber.Equals(AppendCallerClassifier.Actor);
-        var subscription = await AddListener(sink, replay, topic).ConfigureAwait(false);
-        if (replay && mayWait) await Task.WhenAny(sink.Replayed, _terminated).ConfigureAwait(false);
+        var subscription = await AddListener(sink, description).ConfigureAwait(false);
+        if (description.Replay && mayWait) await Task.WhenAny(sink.Replayed, _terminated).ConfigureAwait(false);
         return subscription;
     }
 

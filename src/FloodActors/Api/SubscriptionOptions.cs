@@ -85,11 +85,11 @@ public sealed record SubscriptionOptions
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool RunsUntilNodeLeaves { get; init; }
 
-    /// <summary>True for a handler class, whose position is taken when the node starts.</summary>
-    internal bool IsRegistered { get; init; }
+    /// <summary>The handler class that a host has registered, or null.</summary>
+    internal Type? HandlerClass { get; init; }
 
     /// <summary>True if the subscription wants what its application's previous run has not handled.</summary>
-    internal bool Resumes => Start != StartPosition.Live && !RunsUntilNodeLeaves;
+    internal bool Resumes => DurableName is null && Start != StartPosition.Live && !RunsUntilNodeLeaves;
 
     /// <summary>
     /// True if a retry option differs from its default. An assignment alone does not count, because the configuration
@@ -104,9 +104,9 @@ public enum StartPosition
 {
     /// <summary>
     /// Starts with the next message that reaches this node. While the node is still catching up with its peers, this
-    /// includes messages that were published before the node started. While a host starts again after a restart, a
-    /// subscription also gets what the previous run has not handled, unless the application has already awaited
-    /// <see cref="Flood.WhenCaughtUpAsync"/>.
+    /// includes messages that were published before the node started. While a node starts again after a restart, a
+    /// subscription also gets what it had not handled in the previous run. It gets a loss notice instead if it starts
+    /// later, or after the application has awaited <see cref="Flood.WhenCaughtUpAsync"/>.
     /// </summary>
     Now,
 

@@ -64,7 +64,7 @@ public sealed partial class Flood
     /// <param name="replay">Whether a new subscription starts at the oldest retained message.</param>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> SubscribeAsync(string name, IActorRef subscriber, bool replay = false) =>
-        AddListener(new ActorSink(subscriber), replay, topic: null, CheckName(name));
+        AddListener(new ActorSink(subscriber), new(Topic: null, replay, CheckName(name)));
 
     /// <summary>The former name of <see cref="SubscribeAsync(string, IActorRef, bool)"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
@@ -129,7 +129,7 @@ public sealed partial class Flood
         ArgumentNullException.ThrowIfNull(onMessage);
         options ??= new SubscriberOptions();
         var invoker = new HandlerInvoker(this, (message, _, _) => onMessage(decode(message)), onMessage);
-        return AddListener(new DurableHandlerSink(invoker, options), options.Replay, topic, CheckName(name));
+        return AddListener(new DurableHandlerSink(invoker, options), new(topic, options.Replay, CheckName(name)));
     }
 
     /// <summary>
@@ -149,14 +149,14 @@ public sealed partial class Flood
                 subscriber, _ => decode(message), options.AnswerWithin, nameof(options.AnswerWithin), token),
             subscriber);
         var sink = new DurableHandlerSink(invoker, options) { MessageType = typeof(T) };
-        return AddListener(sink, options.Replay, topic, CheckName(name));
+        return AddListener(sink, new(topic, options.Replay, CheckName(name)));
     }
 
     /// <summary>Enumerates a durable subscription whose handler passes each message to the caller's loop.</summary>
     internal IAsyncEnumerable<T> ReadDurably<T>(
         string name, string? topic, Func<AckOnNextEnumerator<T>, FloodMessage, Task> deliver,
         SubscriberOptions options, CancellationToken cancellation) =>
-        Enumerate<T>(options is { Replay: true }, topic, name, () =>
+        Enumerate<T>(new(topic, options is { Replay: true }, name), () =>
         {
             ArgumentNullException.ThrowIfNull(options);
             CheckName(name);

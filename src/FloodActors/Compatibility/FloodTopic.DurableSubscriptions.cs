@@ -47,7 +47,7 @@ public sealed partial class FloodTopic<T>
     /// <inheritdoc cref="Flood.SubscribeAsync(string, IActorRef, bool)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> SubscribeAsync(string name, IActorRef subscriber, bool replay = false) =>
-        Flood.AddListener(SinkOf(subscriber, _reader), replay, Name, Flood.CheckName(name));
+        Flood.AddListener(SinkOf(subscriber, _reader), new(Name, replay, Flood.CheckName(name)));
 
     /// <summary>The former name of <see cref="SubscribeAsync(string, IActorRef, bool)"/>.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]

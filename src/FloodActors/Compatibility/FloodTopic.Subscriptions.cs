@@ -27,7 +27,7 @@ public sealed partial class FloodTopic<T>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> ListenAsync(
         Action<TopicMessage<T>> onMessage, Action<FloodEvent>? onEvent = null, bool replay = false) =>
-        Flood.AddListenerAndAwaitReplayAsync(SinkOf(onMessage, onEvent, _strictReader), replay, Name);
+        Flood.AddListenerAndAwaitReplayAsync(SinkOf(onMessage, onEvent, _strictReader), Describe(onEvent, replay));
 
     /// <summary>
     /// Subscribes an asynchronous handler to the topic's messages. Each call is awaited before the next starts.
@@ -37,7 +37,7 @@ public sealed partial class FloodTopic<T>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> ListenAsync(
         Func<TopicMessage<T>, Task> onMessage, Action<FloodEvent>? onEvent = null, bool replay = false) =>
-        Flood.AddListenerAndAwaitReplayAsync(SinkOf(onMessage, onEvent, _strictReader), replay, Name);
+        Flood.AddListenerAndAwaitReplayAsync(SinkOf(onMessage, onEvent, _strictReader), Describe(onEvent, replay));
 
     /// <summary>
     /// An older form of <see cref="ListenAsync(Action{TopicMessage{T}}, Action{FloodEvent}?, bool)"/>, kept for
@@ -47,7 +47,7 @@ public sealed partial class FloodTopic<T>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> Listen(
         Action<TopicMessage<T>> onMessage, Action<FloodEvent>? onEvent = null, bool replay = false) =>
-        Flood.AddListener(SinkOf(onMessage, onEvent, _reader), replay, Name);
+        Flood.AddListener(SinkOf(onMessage, onEvent, _reader), Describe(onEvent, replay));
 
     /// <summary>
     /// An older form of <see cref="ListenAsync(Func{TopicMessage{T}, Task}, Action{FloodEvent}?, bool)"/>, kept for
@@ -57,7 +57,7 @@ public sealed partial class FloodTopic<T>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> Listen(
         Func<TopicMessage<T>, Task> onMessage, Action<FloodEvent>? onEvent = null, bool replay = false) =>
-        Flood.AddListener(SinkOf(onMessage, onEvent, _reader), replay, Name);
+        Flood.AddListener(SinkOf(onMessage, onEvent, _reader), Describe(onEvent, replay));
 
     /// <summary>
     /// An older form of <see cref="SubscribeAsync(IActorRef, bool)"/>, kept for compatibility. It does not wait for
@@ -65,7 +65,14 @@ public sealed partial class FloodTopic<T>
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> Subscribe(IActorRef subscriber, bool replay = false) =>
-        Flood.AddListener(SinkOf(subscriber, _reader), replay, Name);
+        Flood.AddListener(SinkOf(subscriber, _reader), Flood.Describe(subscriber, replay, Name));
+
+    /// <summary>Subscribes library code, which keeps no position across restarts, to an application's topic.</summary>
+    internal Task<IAsyncDisposable> ObserveAsync(Action<TopicMessage<T>> onMessage) =>
+        Flood.AddListener(SinkOf(onMessage, onEvent: null, _strictReader), new(Name));
+
+    private SubscriptionDescription Describe(Action<FloodEvent>? onEvent, bool replay) =>
+        new(Name, replay) { Identity = SubscriberIdentity.Listener, LogsLoss = onEvent is null };
 
     private HandlerSink SinkOf(
         Action<TopicMessage<T>> onMessage, Action<FloodEvent>? onEvent, TopicMessageDecoder<T> reader)

@@ -12,6 +12,12 @@ internal sealed class CallbackSink(FloodCallbacks callbacks) : SubscriberDeliver
 
     public override object Handler => callbacks;
 
+    public static SubscriptionDescription Describe(FloodCallbacks callbacks, bool replay) => new(Topic: null, replay)
+    {
+        Identity = SubscriberIdentity.Listener,
+        LogsLoss = callbacks is { OnLag: null, OnEvent: null, OnEventAsync: null },
+    };
+
     public override void OnMessage(FloodMessage message, bool isDrop)
     {
         if (isDrop)
@@ -61,7 +67,10 @@ internal sealed class CallbackSink(FloodCallbacks callbacks) : SubscriberDeliver
     }
 }
 
-/// <summary>Writes messages and events into a channel, for <c>await foreach</c>.</summary>
+/// <summary>
+/// Writes messages and events into a channel, for <c>await foreach</c>. An item is finished when the loop requests the
+/// next one.
+/// </summary>
 /// <param name="capacity">The size of a batch.</param>
 /// <param name="decode">Decodes a topic's message; null if the channel carries events.</param>
 /// <param name="onEvent">Receives the events that the channel does not carry, or null.</param>
@@ -69,19 +78,29 @@ internal sealed class ChannelSink<T>(int capacity, Func<FloodMessage, T>? decode
     : SubscriberDeliverySink
 {
     // The channel holds at most two batches, because the next is requested only when at most one is left.
-    private readonly Channel<T> _channel = Channel.CreateUnbounded<T>();
+    private readonly Channel<(T Item, (long, long)? Start)> _channel = Channel.CreateUnbounded<(T, (long, long)?)>();
+    private readonly Lock _readGate = new();
+    private (long, long)? _inLoop; // the start of the item that the loop is handling
     private int _awaitsSpace;
     private volatile bool _hasEnded;
+
+    public override (long Position, long KeyChange)? UnfinishedFrom
+    {
+        get
+        {
+            lock (_readGate) return _inLoop ?? (_channel.Reader.TryPeek(out var next) ? next.Start : null);
+        }
+    }
 
     public override void OnMessage(FloodMessage message, bool isDrop)
     {
         if (decode is null) base.OnMessage(message, isDrop);
-        else _channel.Writer.TryWrite(decode(message));
+        else Write(decode(message), message.Position);
     }
 
     public override void OnEvent(FloodEvent @event)
     {
-        if (@event is T item) _channel.Writer.TryWrite(item);
+        if (@event is T item) Write(item, position: -1);
         else onEvent?.Invoke(@event);
     }
 
@@ -107,11 +126,28 @@ internal sealed class ChannelSink<T>(int capacity, Func<FloodMessage, T>? decode
     {
         while (await _channel.Reader.WaitToReadAsync(cancellation).ConfigureAwait(false))
         {
-            while (_channel.Reader.TryRead(out var item))
+            while (TryRead(out var item))
             {
                 if (TryClaimSpace()) SignalDemand();
                 yield return item;
             }
+        }
+    }
+
+    /// <summary>Queues an item with the point from which a later run would deliver it again.</summary>
+    private void Write(T item, long position)
+    {
+        if (position < 0) position = Math.Max(State?.BatchStart?.Position ?? 0, Batch.Handled);
+        _channel.Writer.TryWrite((item, (position, State?.BatchStart?.KeyChange ?? 0)));
+    }
+
+    private bool TryRead(out T item)
+    {
+        lock (_readGate)
+        {
+            var hasItem = _channel.Reader.TryRead(out var next);
+            (item, _inLoop) = next;
+            return hasItem;
         }
     }
 

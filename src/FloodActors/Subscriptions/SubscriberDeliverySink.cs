@@ -12,7 +12,7 @@ namespace FloodActors.Subscriptions;
 /// After <see cref="Close"/>, no further call starts.
 /// </para>
 /// </summary>
-internal abstract class SubscriberDeliverySink
+internal abstract class SubscriberDeliverySink : IUnfinishedMessages
 {
     private const string Continues = "delivery continues";
 
@@ -37,6 +37,7 @@ internal abstract class SubscriberDeliverySink
     private FloodMessage? _current; // the message being delivered; null for an event
     private FloodCounters _counters = null!;
     private bool _hasWarned;
+    private bool _hasLoggedLoss;
     private ILoggingAdapter _log = NoLogger.Instance;
     private CallbackSynchronizationContext? _context;
 
@@ -48,14 +49,13 @@ internal abstract class SubscriberDeliverySink
     /// </summary>
     public SubscriberDeliverySink Owner { get; private set; }
 
+    public SubscriptionDescription Description { get; set; } = new();
+
     /// <summary>The name of a durable subscription; otherwise null.</summary>
-    public string? Name { get; set; }
+    public string? Name => Description.DurableName;
 
     /// <summary>The subscription's exact topic; null for a pattern or all topics.</summary>
-    public string? Topic { get; set; }
-
-    /// <summary>Whether the subscription starts with the recent messages in memory.</summary>
-    public bool Replay { get; set; }
+    public string? Topic => Description.Topic;
 
     /// <summary>Whether the subscriber is also notified of messages that are evicted from memory.</summary>
     public virtual bool WantsDrops { get; init; }
@@ -77,13 +77,8 @@ internal abstract class SubscriberDeliverySink
     /// <summary>The number of messages that have been handled, have failed or were filtered out.</summary>
     public long FinishedMessages { get; private set; }
 
-    /// <summary>
-    /// True if the application may not have finished messages that were acknowledged. The node reads this when the
-    /// subscriber stops, and gives the subscriber a loss notice in the next run.
-    /// </summary>
     public virtual bool MayHaveUnfinishedMessages => false;
 
-    /// <summary>The start of the acknowledged messages that are known to be unfinished, or null.</summary>
     public virtual (long Position, long KeyChange)? UnfinishedFrom => null;
 
     /// <summary>True if the subscriber commits its offset manually.</summary>
@@ -91,11 +86,6 @@ internal abstract class SubscriberDeliverySink
 
     /// <inheritdoc cref="Subscriber.SkipsUnreadableWhenFull"/>
     public virtual bool SkipsUnreadableWhenFull => false;
-
-    /// <summary>
-    /// The log position at which a new subscription starts. Null means the end of the log at the time of subscribing.
-    /// </summary>
-    public SubscriptionStartPoint? Start { get; set; }
 
     /// <summary>
     /// Completes with true when the messages before <see cref="Subscriber.ReplayEnd"/> have been delivered, or with
@@ -294,12 +284,23 @@ internal abstract class SubscriberDeliverySink
                 else Deliver(notice, message);
             }
             else if (notice.Event is ReplayCompleted) _replayed.TrySetResult(true);
+            else if (notice.Event is SubscriberLagged or MessagesMissed && Description.LogsLoss) LogLoss(notice.Event);
             else if (!notice.PredatesStart || Filter?.Options.Start != StartPosition.Live) OnEvent(notice.Event!);
         }
         catch (Exception e)
         {
             OnFailure(e);
         }
+    }
+
+    private void LogLoss(FloodEvent loss)
+    {
+        if (_hasLoggedLoss) return;
+        _hasLoggedLoss = true;
+        _log.Warning(
+            "The subscription to '{Topic}' may have missed messages: {Loss}. Further losses are not logged; pass a "
+                + "callback for events to handle them",
+            Topic ?? "all topics", loss);
     }
 
     /// <summary>Counts and logs an exception that application code threw for the current message or event.</summary>

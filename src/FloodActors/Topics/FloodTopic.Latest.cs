@@ -22,7 +22,7 @@ public sealed partial class FloodTopic<T>
     {
         await Flood.WaitForInitialSyncAsync($"the map '{Name}'", cancellation).ConfigureAwait(false);
         var sink = new ReplicatedMapUpdater<T>(Flood, Name, _reader, onUndecodable);
-        var subscription = await Flood.AddListener(sink, replay: false, Name).ConfigureAwait(false);
+        var subscription = await Flood.AddListener(sink, new(Name)).ConfigureAwait(false);
         try
         {
             await sink.LoadAsync().ConfigureAwait(false);

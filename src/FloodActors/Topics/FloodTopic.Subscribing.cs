@@ -55,7 +55,8 @@ public sealed partial class FloodTopic<T>
     /// </param>
     /// <exception cref="ArgumentException">The actor is in another system.</exception>
     public Task<IAsyncDisposable> SubscribeAsync(IActorRef subscriber, bool replay = false) =>
-        Flood.AddListenerAndAwaitReplayAsync(SinkOf(subscriber, _strictReader), replay, Name);
+        Flood.AddListenerAndAwaitReplayAsync(
+            SinkOf(subscriber, _strictReader), Flood.Describe(subscriber, replay, Name));
 
     /// <summary>
     /// Sends the topic's messages to an actor until the actor stops or the subscription is disposed. The actor receives
@@ -95,6 +96,8 @@ public sealed partial class FloodTopic<T>
 
     /// <summary>
     /// Enumerates the topic's messages that arrive after this call. A reader that falls too far behind misses messages.
+    /// After a restart, the enumeration resumes like a subscription with <see cref="StartPosition.Now"/>. A message
+    /// counts as handled when the loop requests the next one.
     /// </summary>
     /// <param name="replay">
     /// Whether to first deliver the topic's recent messages in memory and the latest value of each key.
@@ -107,7 +110,9 @@ public sealed partial class FloodTopic<T>
     public IAsyncEnumerable<TopicMessage<T>> MessagesAsync(
         bool replay = false, Action<FloodEvent>? onEvent = null,
         CancellationToken cancellation = default) =>
-        Flood.ReadChannel(Name, _reader.Read, onEvent, replay, drops: false, cancellation);
+        Flood.ReadChannel(
+            new(Name, replay) { Identity = SubscriberIdentity.Enumeration, Resumes = true, LogsLoss = onEvent is null },
+            _reader.Read, onEvent, drops: false, cancellation);
 
     /// <summary>
     /// Opens the topic's keyed values as a replicated map. The call waits for the initial sync
@@ -167,9 +172,15 @@ public sealed partial class FloodTopic<T>
     {
         cancellation.ThrowIfCancellationRequested();
         var options = sink.Filter!.Options;
-        var listener = await Flood.AddListener(
-            sink, replay: options.Start == StartPosition.Oldest, _isPattern ? null : Name, options.DurableName)
-            .ConfigureAwait(false);
+        var identity = sink.Watched is { } actor
+            ? Flood.IdentityOf(actor) : options.HandlerClass?.ToString() ?? SubscriberIdentity.Lambda;
+        var description = new SubscriptionDescription(
+            _isPattern ? null : Name, Replay: options.Start == StartPosition.Oldest, options.DurableName)
+        {
+            Pattern = sink.Filter.Pattern, IsRegistered = options.HandlerClass is not null,
+            Identity = options.Resumes ? identity : null, Resumes = options.Resumes,
+        };
+        var listener = await Flood.AddListener(sink, description).ConfigureAwait(false);
         if (_isPattern && options.DurableName is { } name) WarnIfNotStored(name);
         var subscription = new FloodSubscription(Flood, Name, listener, sink, invoker);
         if (!cancellation.IsCancellationRequested) return subscription;

@@ -1,0 +1,43 @@
+namespace FloodActors.Subscriptions;
+
+/// <summary>Where the subscribers with one identity have stopped in a topic.</summary>
+/// <param name="Subject">See <see cref="SubscriptionDescription.Subject"/>.</param>
+/// <param name="Identity">See <see cref="SubscriberIdentity"/>.</param>
+/// <param name="Point">The first unhandled message and the last handled key change.</param>
+internal sealed record SubscriberPosition(string Subject, string Identity, ResumePoint Point)
+{
+    public ResumePoint Point { get; set; } = Point;
+
+    /// <summary>The number of subscribers that have stopped and have not subscribed again.</summary>
+    public int AbsentCount { get; set; } = 1;
+
+    /// <summary>True if messages before <see cref="Point"/> may be unhandled, and no notice has said so.</summary>
+    public bool HasLoss { get; set; }
+
+    /// <summary>The number of consecutive runs in which the subscriber did not subscribe.</summary>
+    public byte AbsentRuns { get; set; }
+
+    /// <summary>
+    /// A version vector with each origin's highest handled message number. A node without a store needs it, because
+    /// log positions start again in each run.
+    /// </summary>
+    public Dictionary<ulong, long> Handled { get; set; } = [];
+
+    public (string Subject, string Identity) Key => (Subject, Identity);
+
+    public bool HasHandled(FloodMessage message) => message is { Position: >= 0, Number: > 0 }
+        && Handled.TryGetValue(message.Author.Incarnation, out var highest) && message.Number <= highest;
+
+    /// <summary>Adds this position to a table. Two positions with one key merge into the earlier of them.</summary>
+    public void AddTo(Dictionary<(string, string), SubscriberPosition> positions)
+    {
+        if (positions.TryAdd(Key, this)) return;
+        var merged = positions[Key];
+        merged.Point = Point.Min(merged.Point);
+        merged.AbsentCount += AbsentCount;
+        merged.HasLoss |= HasLoss;
+        merged.AbsentRuns = Math.Min(merged.AbsentRuns, AbsentRuns);
+        merged.Handled = merged.Handled.ToDictionary(
+            entry => entry.Key, entry => Math.Min(entry.Value, Handled.GetValueOrDefault(entry.Key)));
+    }
+}

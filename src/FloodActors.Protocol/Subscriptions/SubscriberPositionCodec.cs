@@ -1,0 +1,73 @@
+using System.IO.Compression;
+
+namespace FloodActors.Subscriptions;
+
+/// <summary>
+/// Encodes the subscriber positions of one run, for its store or its peers. Names and origins repeat, so Deflate lets
+/// thousands of positions fit in one control record. The content is in <see cref="BinaryWriter"/>'s encoding:
+/// <code>
+///   time       8 bytes: UTC ticks; 0 in a store
+///   count      4 bytes
+///   positions  for each: subject, identity (strings), position, key change (8 bytes each), absent count (4 bytes),
+///              loss, absent runs (1 byte each), vector length (4 bytes), then origin and number (8 bytes each)
+/// </code>
+/// </summary>
+internal static class SubscriberPositionCodec
+{
+    public static byte[] Encode(IReadOnlyCollection<SubscriberPosition> positions, long wallTicks)
+    {
+        using var bytes = new MemoryStream();
+        using (var writer = new BinaryWriter(new BufferedStream(new ZLibStream(bytes, CompressionLevel.Optimal))))
+        {
+            writer.Write(wallTicks);
+            writer.Write(positions.Count);
+            foreach (var position in positions)
+            {
+                writer.Write(position.Subject);
+                writer.Write(position.Identity);
+                writer.Write(position.Point.Position);
+                writer.Write(position.Point.KeyChange);
+                writer.Write(position.AbsentCount);
+                writer.Write(position.HasLoss);
+                writer.Write(position.AbsentRuns);
+                writer.Write(position.Handled.Count);
+                foreach (var (origin, number) in position.Handled)
+                {
+                    writer.Write(origin);
+                    writer.Write(number);
+                }
+            }
+        }
+        return bytes.ToArray();
+    }
+
+    /// <summary>Decodes the positions, or returns null if they are damaged or more than <c>maxCount</c>.</summary>
+    public static (List<SubscriberPosition> Positions, long WallTicks)? Decode(byte[] bytes, int maxCount)
+    {
+        using var reader = new BinaryReader(new ZLibStream(new MemoryStream(bytes), CompressionMode.Decompress));
+        try
+        {
+            var (wallTicks, count) = (reader.ReadInt64(), reader.ReadUInt32());
+            if (count > maxCount) return null;
+            List<SubscriberPosition> positions = [];
+            while (positions.Count < count)
+            {
+                var (subject, identity) = (reader.ReadString(), reader.ReadString());
+                if (subject.Length > TopicCodecAndKey.MaxTopic) return null;
+                var point = new ResumePoint(Math.Max(0, reader.ReadInt64()), reader.ReadInt64());
+                positions.Add(new SubscriberPosition(subject, identity, point)
+                {
+                    AbsentCount = reader.ReadInt32(), HasLoss = reader.ReadBoolean(), AbsentRuns = reader.ReadByte(),
+                });
+                for (var origins = reader.ReadInt32(); origins > 0; origins--)
+                    positions[^1].Handled[reader.ReadUInt64()] = reader.ReadInt64();
+            }
+            // Reading to the end verifies the checksum.
+            return reader.BaseStream.ReadByte() < 0 ? (positions, wallTicks) : null;
+        }
+        catch (Exception e) when (e is IOException or FormatException or InvalidDataException)
+        {
+            return null;
+        }
+    }
+}

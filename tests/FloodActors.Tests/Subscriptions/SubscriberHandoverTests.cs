@@ -1,0 +1,199 @@
+using FloodActors.Core;
+using FloodActors.Deduplication;
+using FloodActors.Peers;
+using FloodActors.Storage;
+using FloodActors.Subscriptions;
+using FloodActors.Wire;
+
+namespace FloodActors.Tests.Subscriptions;
+
+/// <summary>Passes subscriber positions from one run of a node to the next, in virtual time.</summary>
+public sealed class SubscriberHandoverTests
+{
+    private const long AfterStartupMs = 4000;
+
+    [Fact]
+    public void Late_subscribers_get_a_notice_and_further_ones_do_not()
+    {
+        var first = new Run();
+        first.Subscribe();
+        first.Subscribe();
+        var second = new Run(first.Stop());
+        second.Receive(1, 2, 3);
+        second.State.Now = AfterStartupMs;
+
+        Assert.Equal([new SubscriberLagged(3)], second.Pull(second.Subscribe()));
+        Assert.Equal([new SubscriberLagged(3)], second.Pull(second.Subscribe()));
+        Assert.Empty(second.Pull(second.Subscribe()));
+    }
+
+    [Fact]
+    public void Subscriber_that_was_absent_for_a_whole_run_gets_a_notice()
+    {
+        var first = new Run();
+        first.Subscribe();
+        var second = new Run(first.Stop());
+        second.Receive(1);
+        second.State.Now = AfterStartupMs;
+        var third = new Run(second.Stop());
+
+        Assert.Equal([new MessagesMissed(1)], third.Pull(third.Subscribe()));
+    }
+
+    [Fact]
+    public void Renamed_subscriber_resumes_at_the_earliest_position_of_its_topic()
+    {
+        var first = new Run();
+        var (slow, fast) = (first.Subscribe("Slow"), first.Subscribe("Fast"));
+        first.Receive(1, 2, 3);
+        first.Pull(slow, count: 1);
+        first.Pull(fast);
+        var second = new Run(first.Stop());
+        second.Receive(1, 2, 3);
+
+        Assert.Empty(second.Pull(second.Subscribe("Fast")));
+        Assert.Equal([2L, 3L], second.Pull(second.Subscribe("Renamed")));
+    }
+
+    [Fact]
+    public void Positions_that_arrive_after_the_subscribers_have_started_still_apply()
+    {
+        var first = new Run();
+        Subscriber[] subscribers = [first.Subscribe("Early"), first.Subscribe("Late")];
+        first.Receive(1);
+        foreach (var subscriber in subscribers) first.Pull(subscriber);
+        var second = new Run();
+        second.Receive(1, 2);
+        var early = second.Subscribe("Early");
+        second.State.Now = AfterStartupMs;
+        var late = second.Subscribe("Late");
+
+        second.State.Subscribers.OnPreviousPositions(first.Stop());
+
+        Assert.Equal([2L], second.Pull(early));
+        Assert.Equal([new SubscriberLagged(1)], second.Pull(late));
+    }
+
+    [Fact]
+    public void Unhandled_message_that_arrived_out_of_order_is_delivered_in_the_next_run()
+    {
+        var first = new Run();
+        var subscriber = first.Subscribe();
+        first.Receive(1, 3, 2);
+        first.Pull(subscriber, count: 2);
+        var second = new Run(first.Stop());
+        second.Receive(1, 2);
+
+        Assert.Equal([2L], second.Pull(second.Subscribe()));
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Thousands_of_topics_resume_at_a_cost_of_topics_plus_backlog(bool hasPositions)
+    {
+        const int Topics = 2000, Messages = 60_000;
+        var first = new Run();
+        var subscribers = Enumerable.Range(0, Topics).Select(i => first.Subscribe(topic: $"t{i}")).ToList();
+        for (var i = 1; i <= Topics; i++) first.Receive($"t{i % Topics}", i);
+        foreach (var subscriber in subscribers) first.Pull(subscriber);
+        var second = new Run(hasPositions ? first.Stop() : null);
+        if (!hasPositions) second.State.Subscribers.BeginStartup();
+        second.State.Subscribers.OnRememberedByPeer();
+        for (var i = Topics + 1; i <= Topics + Messages; i++) second.Receive($"t{i % Topics}", i);
+        // Every read of a packed message allocates, so the allocated bytes show how often the log is scanned.
+        second.State.Log.PackBefore(second.State.Log.DataStart);
+        var before = GC.GetAllocatedBytesForCurrentThread();
+
+        for (var i = 0; i < Topics; i++)
+        {
+            second.State.Now += 10;
+            Assert.Equal(Messages / Topics, second.Pull(second.Subscribe(topic: $"t{i}")).OfType<long>().Count());
+        }
+        second.Stop();
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, Messages * 4000L);
+    }
+
+    [Fact]
+    public void Stored_points_by_topic_are_read_and_written_for_earlier_releases()
+    {
+        var run = new Run(stored: new RecoveredState(Log: 9, new StoreExtentAndSize(), Next: 0)
+        {
+            ResumePoints = ResumePoint.Encode([("numbers", new ResumePoint(ResumePoint.NoBacklog, 0))], logEnd: 0),
+        });
+        run.Receive(1, 2, 3);
+
+        Assert.Equal([1L], run.Pull(run.Subscribe(), count: 1));
+        run.State.Subscribers.BeginShutdown(hasStartFailed: false);
+        Assert.Equal(1, ResumePoint.Decode(run.State.Subscribers.EncodeResumePoints()!, 3)!["numbers"].Position);
+    }
+
+    [Fact]
+    public void Damaged_positions_are_rejected_with_a_warning()
+    {
+        var first = new Run();
+        first.Subscribe();
+        var (bytes, second, warnings) = (first.Stop(), new Run(), 0);
+        second.State.Subscribers.LogWarning = _ => warnings++;
+
+        for (var i = 0; i < bytes.Length / 2; i++)
+        {
+            second.State.Subscribers.OnPreviousPositions(bytes[..i]);
+            second.State.Subscribers.OnPreviousPositions([.. bytes[..i], (byte)~bytes[i], .. bytes[(i + 1)..]]);
+            Assert.Equal(2 * (i + 1), warnings);
+        }
+    }
+
+    /// <summary>One run of a node without a host, whose only peer publishes numbered messages.</summary>
+    private sealed class Run
+    {
+        private readonly Origin _publisher = new(7, "publisher", "");
+        private readonly Peer _peer;
+
+        public Run(byte[]? positions = null, RecoveredState? stored = null)
+        {
+            var settings = new FloodSettings { MessageId = MessageIdMode.Sequence };
+            State = new FloodState(
+                settings, new Origin(1, "self", ""), SeenSet.Create(settings, 1, salt: 1), stored: stored);
+            _peer = State.Connect("publisher", _publisher.Incarnation);
+            if (positions is not null) State.Subscribers.OnPreviousPositions(positions);
+        }
+
+        public FloodState State { get; }
+
+        public Subscriber Subscribe(string identity = SubscriberIdentity.Lambda, string topic = "numbers")
+        {
+            var subscriber = State.Subscribers.Add(wantsDrops: false, replay: false, topic);
+            State.Subscribers.Start(subscriber, new(topic) { Identity = identity, Resumes = true });
+            return subscriber;
+        }
+
+        public void Receive(params int[] numbers) => Array.ForEach(numbers, number => Receive("numbers", number));
+
+        public void Receive(string topic, int number)
+        {
+            var id = new MessageId(_publisher.Incarnation, (ulong)number);
+            var message = new ReceivedRecord(RecordType.Message, id, PayloadKind.Bytes, 1, default)
+            {
+                Author = _publisher, Number = number,
+                Header = MessageHeader.Create(default, TopicCodecAndKey.Of(topic, "bytes")),
+            };
+            Assert.True(State.Receive(_peer, NodeStateHarness.Batch(message), new(State.Now, 0)));
+        }
+
+        /// <summary>Handles one batch, and returns its notices and the numbers of its messages.</summary>
+        public List<object> Pull(Subscriber subscriber, int count = 100)
+        {
+            var batch = new SubscriberBatchDemand();
+            State.Subscribers.OnDemand(subscriber, batch, count);
+            State.Subscribers.Pull(subscriber, batch.Notices);
+            return [.. batch.Notices.Select(item => item.Event ?? (object)item.Message!.Number)];
+        }
+
+        public byte[] Stop()
+        {
+            State.Subscribers.BeginShutdown(hasStartFailed: false);
+            return State.Subscribers.HandOver(wallTicks: 1, hasGaps: false)!;
+        }
+    }
+}
