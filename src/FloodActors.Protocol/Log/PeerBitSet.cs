@@ -3,7 +3,7 @@ using System.Numerics;
 namespace FloodActors.Log;
 
 /// <summary>
-/// A set of peers, stored as one bit per peer index (slot).
+/// A set of small indexes, such as peer slots or route numbers, stored as one bit each.
 /// <para>
 /// The first 64 bits are stored inline to avoid an allocation: every pending message has such a set, and few nodes have
 /// more peers.
@@ -35,6 +35,14 @@ internal struct PeerBitSet
     {
         if (slot < BitsPerWord) _first &= ~(1UL << slot);
         else if (slot / BitsPerWord < Words) _others![(slot / BitsPerWord) - 1] &= ~(1UL << slot);
+    }
+
+    /// <summary>Counts the indexes that are in both sets.</summary>
+    public readonly int CountShared(PeerBitSet other)
+    {
+        var count = 0;
+        for (var word = 0; word < Words; word++) count += BitOperations.PopCount(WordOf(word) & other.WordOf(word));
+        return count;
     }
 
     public readonly Enumerator GetEnumerator() => new(this);
