@@ -23,11 +23,11 @@ internal class ContentDeduplicator : SeenSet
     private const long BytesPerSlot = 43;
 
     // An id is pinned while its message is in the log.
-    private readonly ExpiringLruTable _ids;
+    private ExpiringLruTable _ids;
 
     // The slots of the messages in the log, in append order. Messages leave in the same order, so removal needs no
     // lookup.
-    private readonly Queue<int> _inLog = new();
+    private Queue<int> _inLog = new();
     private int _maxCount;
 
     /// <summary>Creates an empty deduplicator, which allocates nothing until the first id is added.</summary>
@@ -57,6 +57,9 @@ internal class ContentDeduplicator : SeenSet
 
     /// <summary>The number of ids that the table can hold before it must grow.</summary>
     public int Capacity => _ids.Capacity;
+
+    /// <inheritdoc/>
+    public override void Clear() => (_ids, _inLog) = (new ExpiringLruTable(maxAgeMs: 1, salt: 0), new Queue<int>());
 
     /// <summary>The number of ids evicted because <c>maxCount</c> other ids were seen more recently.</summary>
     public long EvictedByCount { get; private set; }
@@ -90,6 +93,7 @@ internal class ContentDeduplicator : SeenSet
 
         slot = _ids.Add(id, hash, _maxCount + InLog + Math.Max(InLog / 2L, _maxCount / SpareCapacityDivisor));
         _ids.PositionOf(slot) = position;
+        if (_inLog.Count == _inLog.Capacity) LargeAllocation.Run(() => _inLog.EnsureCapacity(_inLog.Count + 1));
         if (position < 0) Leave(slot);
         else _inLog.Enqueue(slot);
         return DeduplicationResult.New;

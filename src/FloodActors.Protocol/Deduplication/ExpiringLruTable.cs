@@ -224,7 +224,10 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         var capacity = (int)Math.Min(wanted, HashToSlotIndex.MaxCapacity);
         Array.Resize(ref _pages, (capacity >> PageBits) + 1);
         for (var page = 0; page < _pages.Length; page++)
-            Array.Resize(ref _pages[page], Math.Min(PageSize, capacity + 1 - (page * PageSize)));
+        {
+            var length = Math.Min(PageSize, capacity + 1 - (page * PageSize));
+            LargeAllocation.Run(() => Array.Resize(ref _pages[page], length));
+        }
         if (_index == NoIndex || capacity > _index.Capacity + (_index.Capacity / IndexOverloadDivisor))
             RebuildIndex(capacity, maxCapacity);
     }
@@ -235,7 +238,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
     {
         var size = capacity < PageSize ? capacity : (int)Math.Clamp(maxCapacity, capacity, HashToSlotIndex.MaxCapacity);
         while (size / IndexGrowthFactor >= capacity) size /= IndexGrowthFactor;
-        _index = new HashToSlotIndex(size);
+        LargeAllocation.Run(() => _index = new HashToSlotIndex(size));
         for (var slot = 1; slot <= _used; slot++)
         {
             // Every insertion is a cache miss. Prefetching halves the pause for rehashing.

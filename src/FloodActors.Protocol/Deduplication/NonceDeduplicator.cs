@@ -19,11 +19,18 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
 
     // A nonce is added when its message enters the log, but maxCount counts the messages that leave after it.
     private readonly NonceIntervals _nonces = new(maxCount + (2L * recentCount), salt);
-    private readonly Queue<ReleasableId> _releasable = new(); // the messages whose nonces are in _nonces, in log order
+    private Queue<ReleasableId> _releasable = new(); // the messages whose nonces are in _nonces, in log order
     private long _releasedUpToTicks = -1; // the latest append time of a message whose id has been released
 
     /// <inheritdoc/>
     public override long AllocatedBytes => base.AllocatedBytes + (_releasable.Capacity * BytesPerReleasableId);
+
+    /// <inheritdoc/>
+    public override void Clear()
+    {
+        base.Clear();
+        _releasable = new Queue<ReleasableId>();
+    }
 
     /// <inheritdoc/>
     public override void OnAppended(FloodMessage message)
@@ -32,6 +39,8 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
             || NonceEnvelope.NonceOf(header, message.Kind, message.Encoded.Span) is not { } nonce
             || MessageHeader.AppendedAt(header) is not { } appendedTicks
             || !_nonces.TryAdd(message.Author.Incarnation, nonce)) return;
+        if (_releasable.Count == _releasable.Capacity)
+            LargeAllocation.Run(() => _releasable.EnsureCapacity(_releasable.Count + 1));
         _releasable.Enqueue(new ReleasableId(Ids.Find(message.Id), (uint)message.Id.Low, appendedTicks));
         if (_releasable.Count > recentCount) Release(_releasable.Dequeue(), message.ReceivedTicks);
     }

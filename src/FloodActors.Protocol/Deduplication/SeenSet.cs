@@ -62,6 +62,11 @@ internal abstract class SeenSet
     /// </summary>
     public virtual int? StopGrowing() => null;
 
+    /// <summary>Frees the <see cref="AllocatedBytes"/> after the node has stopped.</summary>
+    public virtual void Clear()
+    {
+    }
+
     /// <summary>
     /// Looks up an id, and adds it if it is new. A known id is refreshed without allocating, which restarts its age.
     /// </summary>

@@ -16,7 +16,7 @@ namespace FloodActors.Log;
 /// before <see cref="DataStart"/>.</param>
 internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
 {
-    private readonly PackedMessageQueue _packed = new();
+    private PackedMessageQueue _packed = new();
     private LogEntryMetadata[] _metadata = [];
     private FloodMessage?[] _messages = []; // null for a packed message
     private PackedMessageQueue.Location[] _locations = []; // allocated on first use
@@ -136,7 +136,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
 
     public void Append(FloodMessage message, in LogEntryMetadata note)
     {
-        if (Next - MetadataFirst > _mask) Grow();
+        if (Next - MetadataFirst > _mask) LargeAllocation.Run(Grow);
         var index = (int)Next & _mask;
         _messages[index] = message;
         _metadata[index] = note;
@@ -194,7 +194,8 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         {
             var index = (int)_packedEnd & _mask;
             if (_messages[index]!.Encoded.Length > PackedMessageQueue.MaxPayloadBytes) continue;
-            if (_locations.Length == 0) _locations = new PackedMessageQueue.Location[_messages.Length];
+            if (_locations.Length == 0)
+                LargeAllocation.Run(() => _locations = new PackedMessageQueue.Location[_messages.Length]);
             _locations[index] = _packed.Enqueue(_messages[index]!);
             _messages[index] = null;
         }
@@ -225,6 +226,15 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         position = Math.Min(position, First);
         if (position <= MetadataFirst) return;
         (_lastRemoved, _firstOffset, MetadataFirst) = (MetadataOf(position - 1), EndOffset(position - 1), position);
+    }
+
+    /// <summary>Removes all messages, and frees their memory.</summary>
+    public void Clear()
+    {
+        First = DataStart = Next;
+        RemoveMetadataBefore(Next);
+        Relayout(size: 1, _words);
+        (_packed, _lastUnpacked, topicBuffers) = (new PackedMessageQueue(), null, null);
     }
 
     public bool IsKnown(long position, int slot) => (_known[WordOf(position, slot)] & (1UL << slot)) != 0;

@@ -101,7 +101,8 @@ internal sealed class PackedMessageQueue
     {
         var size = (int)Math.Clamp(Math.Max(_usedBytes / 64, 12 * messageLength), MinChunkBytes, MaxChunkBytes);
         while (_spares.TryPeek(out var spare) && spare.Bytes.Length < size) PopSpare();
-        _chunks.Add(_spares.Count > 0 ? PopSpare() : new Chunk(size * 5 / 4 / messageLength * messageLength));
+        if (_spares.Count > 0) _chunks.Add(PopSpare());
+        else LargeAllocation.Run(() => _chunks.Add(new Chunk(size * 5 / 4 / messageLength * messageLength)));
     }
 
     private Chunk PopSpare()

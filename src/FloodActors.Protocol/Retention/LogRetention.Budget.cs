@@ -2,8 +2,8 @@ namespace FloodActors.Retention;
 
 /// <content>
 /// Keeps the node within its share of the <see cref="MemoryBudget"/>. The catch-up window shrinks first, then
-/// <c>capacity-bytes</c> and <c>max-lag</c>, and finally <c>seen.max-count</c>. A limit that differs from its default
-/// is never lowered.
+/// <c>capacity-bytes</c> and <c>max-lag</c>, and finally <c>seen.max-count</c>. A limit that the application has set
+/// is never lowered, but the window always gives way to a full heap.
 /// </content>
 internal sealed partial class LogRetention
 {
@@ -32,20 +32,27 @@ internal sealed partial class LogRetention
         _budget = null;
     }
 
+    /// <summary>Frees the messages and ids of a stopped node, which the application may still reference.</summary>
+    public void Release()
+    {
+        log.Clear();
+        seen.Clear();
+    }
+
     private void UpdateLimits()
     {
         if (_budget is null || (log.TotalBytes < _nextReport.Bytes && call.Now < _nextReport.At)) return;
         _nextReport = (log.TotalBytes + ReportIntervalBytes, call.Now + ReportIntervalMs);
-        var isLagFixed = settings.MaxLag != Defaults.MaxLag;
+        var isLagFixed = settings.IsExplicit(nameof(settings.MaxLag));
         var waitingBytes = log.BytesBetween(Math.Min(Window.FirstWaiting, subscribers.ReservedFrom), log.DataStart);
         var lagBytes = isLagFixed ? log.RetainedBytes : Math.Max(LagBytes, waitingBytes);
         // A growing window fills the spare memory first, so only the larger of the two counts.
+        var windowBytes = Math.Max(log.RetainedBytes - lagBytes, log.SpareBytes);
         var allowed = _budget.Report(this, new MemoryUsage(
-            seen.AllocatedBytes + log.DataBytes + lagBytes + subscribers.OverflowBytes,
-            Math.Max(log.RetainedBytes - lagBytes, log.SpareBytes)));
+            seen.AllocatedBytes + log.DataBytes + lagBytes + subscribers.OverflowBytes, windowBytes));
 
         var available = allowed.NeededBytes - seen.AllocatedBytes;
-        if (available < 0 && settings.SeenMaxCount == Defaults.SeenMaxCount && seen.StopGrowing() is { } count)
+        if (available < 0 && !settings.IsExplicit(nameof(settings.SeenMaxCount)) && seen.StopGrowing() is { } count)
         {
             _logWarning?.Invoke(
                 $"Memory is short, so this node remembers {count} message ids instead of flood.seen.max-count = "
@@ -54,26 +61,30 @@ internal sealed partial class LogRetention
         // With on-lag = wait, lowering a limit would skip messages that have already been accepted.
         if (settings.OnLag != LagPolicy.Wait)
         {
-            if (settings.Capacity == Defaults.Capacity && settings.CapacityBytes == Defaults.CapacityBytes)
+            if (settings.Capacity == Defaults.Capacity && !settings.IsExplicit(nameof(settings.CapacityBytes)))
                 _capacityBytes = Lower(settings.CapacityBytes, available / 3);
             // The log and the subscribers' overflow queues can each hold max-lag.
             if (!isLagFixed)
                 call.MaxLag = Lower(settings.MaxLag, (available - Math.Min(log.DataBytes, _capacityBytes)) / 2);
         }
-        if (!isLagFixed) _windowBytes = Math.Min(call.MaxLag, lagBytes + allowed.WindowBytes);
-        WarnIfLimited(_budget);
+        var share = isLagFixed ? call.MaxLag : Math.Min(call.MaxLag, lagBytes + allowed.WindowBytes);
+        _windowBytes = Math.Clamp(lagBytes + windowBytes + _budget.MeasureHeadroom(), 0, share);
+        WarnIfLimited(_budget, isHeapFull: _windowBytes < share);
     }
 
     private long Lower(long limit, long to) =>
         Math.Min(limit, Math.Max(to, Math.Max(settings.MaxMessageSize, Defaults.MaxMessageSize)));
 
-    private void WarnIfLimited(MemoryBudget budget)
+    private void WarnIfLimited(MemoryBudget budget, bool isHeapFull)
     {
         var isLimited = (_windowBytes < settings.MaxLag && log.RetainedBytes + ReportIntervalBytes > _windowBytes)
             || (_capacityBytes < settings.CapacityBytes && log.DataBytes + ReportIntervalBytes > _capacityBytes);
         if (!isLimited || _hasWarned) return;
+        var cause = isHeapFull
+            ? "The heap of this process is close to its memory limit"
+            : $"The floods of this process share {budget.TotalBytes >> 20} MiB of its memory limit";
         _logWarning?.Invoke(
-            $"The floods of this process share {budget.TotalBytes >> 20} MiB of its memory limit, so this node keeps "
+            $"{cause}, so this node keeps "
             + "fewer messages than flood.max-lag and flood.capacity-bytes allow. Returning peers and slow subscribers "
             + "may miss messages, with a notice. Raise the memory limit to avoid this.");
         _hasWarned = true;

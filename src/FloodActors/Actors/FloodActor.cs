@@ -148,6 +148,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         _storeWorker?.Close(_node.WriteScheduler.FinalBatch(), _node.WriteScheduler.UnstoredCount);
         _node.Fail(_shared.Completion.Result.Reason);
         foreach (var sink in _sinks) sink.OnEnded();
+        _node.State.Retention.Release();
     }
 
     /// <inheritdoc/>

@@ -42,8 +42,7 @@ public sealed class FloodExtension : IExtension
     }
 
     /// <summary>Returns the library's <c>reference.conf</c>, which documents every setting.</summary>
-    public static Config DefaultConfig() =>
-        ConfigurationFactory.FromResource("FloodActors.reference.conf", typeof(FloodExtension).Assembly);
+    public static Config DefaultConfig() => LibraryDefaults.Copy();
 
     /// <summary>
     /// Makes a flood leave in the given phase of <see cref="CoordinatedShutdown"/>. This method is for adapters that

@@ -23,7 +23,13 @@ internal static class FloodSettingsReader
         var section = HoconSection.Of(
             root, reference, "flood", name == Flood.DefaultName ? null : $"flood.instances.{name}");
         var settings = new FloodSettings();
-        foreach (var row in SettingsTable.Rows) settings = row.Change(settings, Value(section, row));
+        foreach (var row in SettingsTable.Rows)
+        {
+            // Assigning a default would mark the setting as explicit.
+            var value = Value(section, row);
+            if (!value.Equals(row.Value(settings)) || !LibraryDefaults.Supply(root, section.Where(row.Key)))
+                settings = row.Change(settings, value);
+        }
         // Validate the mailbox limit at start-up. Otherwise Akka would fail later while creating a mailbox, and that
         // actor would neither start nor stop.
         if (HasOwnMailbox(root))

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace FloodActors;
 
 /// <summary>How message ids are assigned.</summary>
@@ -62,6 +64,8 @@ public sealed partial record FloodSettings
 
     private const long DefaultBudgetBytes = 64L << 20;
 
+    private ExplicitSettings _explicit;
+
     /// <summary>
     /// This node's name, which its peers use as its id. Must be unique among them. If empty, the node's address is
     /// used.
@@ -102,7 +106,7 @@ public sealed partial record FloodSettings
     /// The maximum size in bytes of the recent messages retained in memory, including
     /// <see cref="FloodMessage.Overhead"/> for each.
     /// </summary>
-    public long CapacityBytes { get; init; } = 64L << 20;
+    public long CapacityBytes { get; init => field = MarkExplicit(value); } = 64L << 20;
 
     /// <summary>The maximum size of an encoded payload, in bytes.</summary>
     public int MaxMessageSize { get; init; } = 4 << 20;
@@ -111,7 +115,7 @@ public sealed partial record FloodSettings
     /// How far a peer or subscriber may fall behind, as the bytes of messages kept for it beyond
     /// <see cref="Capacity"/>.
     /// </summary>
-    public long MaxLag { get; init; } = 32L << 20;
+    public long MaxLag { get; init => field = MarkExplicit(value); } = 32L << 20;
 
     /// <summary>What happens when a peer or subscriber falls further behind than <see cref="MaxLag"/>.</summary>
     public LagPolicy OnLag { get; init; } = LagPolicy.Skip;
@@ -132,7 +136,7 @@ public sealed partial record FloodSettings
     public ContentHash ContentHash { get; init; } = ContentHash.XxHash128;
 
     /// <summary>The maximum number of ids in the deduplication window (content ids only).</summary>
-    public int SeenMaxCount { get; init; } = 1_000_000;
+    public int SeenMaxCount { get; init => field = MarkExplicit(value); } = 1_000_000;
 
     /// <summary>
     /// How long deduplication remembers a message id (<c>message-id = content</c>) or an idle origin (<c>message-id =
@@ -288,7 +292,7 @@ public sealed partial record FloodSettings
     /// <summary>
     /// True to add a timestamp and the current W3C trace context to each message appended on this node.
     /// </summary>
-    public bool Trace { get; init; }
+    public bool Trace { get; init => field = MarkExplicit(value); }
 
     /// <summary>
     /// Returns a copy of these settings with more types added to <see cref="HyperionTypes"/>, as in
@@ -359,6 +363,21 @@ public sealed partial record FloodSettings
     internal long PingIntervalMs => PingInterval.Ticks / TimeSpan.TicksPerMillisecond;
 
     internal long ResendTimeoutMs => ResendTimeout.Ticks / TimeSpan.TicksPerMillisecond;
+
+    /// <summary>
+    /// True if code or configuration has set a property, even to its default. This is known only for the properties
+    /// that call <see cref="MarkExplicit"/>.
+    /// </summary>
+    internal bool IsExplicit(string property) => _explicit.Contains(property);
+
+    /// <summary>True if the application has turned <see cref="Trace"/> off, instead of leaving it unset.</summary>
+    internal bool IsTraceDisabled => !Trace && IsExplicit(nameof(Trace));
+
+    private T MarkExplicit<T>(T value, [CallerMemberName] string property = "")
+    {
+        _explicit = _explicit.With(property);
+        return value;
+    }
 }
 
 /// <summary>A setting is missing, unknown or wrong. The message names the key, its value and what is allowed.</summary>

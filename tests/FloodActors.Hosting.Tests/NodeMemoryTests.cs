@@ -1,0 +1,71 @@
+using System.Diagnostics;
+using System.Runtime.InteropServices;
+using Guides;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+
+namespace FloodActors.Hosting.Tests;
+
+public sealed class NodeMemoryTests
+{
+    [Theory, Trait("Tier", "Integration")]
+    [InlineData(60, true), InlineData(70, false)]
+    public async Task Catch_up_window_gives_way_to_an_application_that_holds_most_of_the_heap(int percent, bool server)
+    {
+        var start = new ProcessStartInfo("dotnet", [GetType().Assembly.Location, FullHeapProgram.Name, $"{percent}"])
+        {
+            RedirectStandardOutput = true,
+            Environment =
+            {
+                ["DOTNET_GCHeapHardLimit"] = $"{192 << 20:X}", // as in a container with 256 MiB
+                ["DOTNET_gcServer"] = server ? "1" : "0",
+                ["DOTNET_gcConcurrent"] = "1",
+            },
+        };
+        using var process = Process.Start(start)!;
+        try
+        {
+            var output = await process.StandardOutput.ReadToEndAsync().WaitAsync(TimeSpan.FromMinutes(3));
+            await process.WaitForExitAsync();
+            Assert.True(process.ExitCode == 0, $"Exit code {process.ExitCode}: {output}");
+            Assert.Contains("close to its memory limit", output, StringComparison.Ordinal);
+        }
+        finally
+        {
+            process.Kill();
+        }
+    }
+
+    [Fact]
+    public async Task Stopped_node_releases_its_messages_although_its_host_is_still_referenced()
+    {
+        using var host = await StartAsync();
+        var flood = host.Services.GetRequiredService<Flood>();
+        var payload = await AppendAsync(flood);
+
+        await host.StopAsync();
+
+        await Eventually.Holds(() =>
+        {
+            GC.Collect();
+            return !payload.IsAlive;
+        }, "the payload is collected");
+        GC.KeepAlive(flood);
+    }
+
+    private static async Task<WeakReference> AppendAsync(Flood flood)
+    {
+        for (var i = 0; i < 5; i++) await flood.Topic<int>("numbers").PublishAsync(i);
+        Assert.True(MemoryMarshal.TryGetArray((await flood.DataAsync()).Messages[0].Body, out var bytes));
+        return new WeakReference(bytes.Array);
+    }
+
+    private static async Task<IHost> StartAsync()
+    {
+        var builder = Host.CreateEmptyApplicationBuilder(null);
+        builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood"));
+        var host = builder.Build();
+        await host.StartAsync();
+        return host;
+    }
+}
