@@ -9,6 +9,8 @@ internal sealed partial class PendingMessageTracker
     /// <summary>The number of ids in a peer's queue that a scan for overdue messages always covers.</summary>
     internal const int MinScannedIds = 2_048;
 
+    public InboundBacklogDetector Backlog { get; } = new();
+
     /// <summary>Requests messages that have been missing for too long.</summary>
     /// <param name="peers">The peers whose inbound queues are waiting for a missing message.</param>
     /// <param name="now">Milliseconds of the monotonic clock.</param>
@@ -66,6 +68,9 @@ internal sealed partial class PendingMessageTracker
         if (announced.RequestAt > 0 && announced.RequestAt <= now && IsLargeMessageArriving?.Invoke() == true
             && now - Math.Max(announced.Since, announced.RequestedAt) < TransitTimeEstimator.MaxMsFor(
                 announced.Size)) announced.RequestAt = now + MinRequestDelayMs;
+        // History, which has no size here, is not on its way over another link.
+        if (announced is { RequestAt: > 0, Size: > 0, Attempts: 0 })
+            announced.RequestAt = Math.Max(announced.RequestAt, Backlog.EarliestRequestAt(announced.Since));
         if (announced.RequestAt <= now) return true;
         NextRequestAt = Math.Min(NextRequestAt, announced.RequestAt);
         return false;

@@ -173,7 +173,9 @@ internal sealed class FlowController
         foreach (var peer in _state.Peers)
         {
             if (!peer.Connected) continue;
-            var progress = Examine(peer, peer.Cursor.Sent, (peer.Cursor.Acked, 0), peer.Link?.ArrivedFrames.Value ?? 0);
+            // Ids that this node delays on purpose are no backlog: the peer gets their messages over another link.
+            var cursor = peer.Cursor;
+            var progress = Examine(peer, cursor.Scanned, (cursor.Acked, 0), peer.Link?.ArrivedFrames.Value ?? 0);
             progress.Needed = _state.Retention.Backpressure.NeededBy(peer);
             if (Now - progress.BehindSince < LinkTimeoutMs)
                 linkBoundUntil = Math.Max(linkBoundUntil, progress.ActiveAt + ReaderProgress.StallTimeoutMs);

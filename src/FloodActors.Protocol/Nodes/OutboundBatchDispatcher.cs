@@ -1,5 +1,6 @@
 using FloodActors.Log;
 using FloodActors.Peers;
+using FloodActors.Replication;
 using FloodActors.Scheduling;
 using FloodActors.Subscriptions;
 using FloodActors.Wire;
@@ -122,10 +123,18 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
         var mayProbe = node.State.Call.PendingWork.HasFlag(PendingWork.ProbeLinks);
         if (!(mayProbe && TryAddProbe(link, peer, demand.Records)) && !hasRecords) return;
         demand.UpTo = peer.LastBatch;
-        demand.Confirm = AreAcksAwaited || (mayProbe && link.Probes.IsOutstanding);
+        demand.Confirm = AreAcksAwaited || (mayProbe && link.Probes.IsOutstanding) || RetainsMuch(peer.Cursor);
         link.Demand = null;
         link.Driver.Send(demand);
     }
+
+    /// <summary>
+    /// True if an acknowledgement would release much of the log. A link cannot know that, because a small frame of ids
+    /// can stand for megabytes.
+    /// </summary>
+    private bool RetainsMuch(PeerCursor cursor) =>
+        node.State.Log.BytesBetween(Math.Max(cursor.Acked, node.State.Log.First), cursor.Sent)
+            >= MessageIdAnnouncer.MaxRetainedBytes;
 
     private void DispatchToLinks()
     {

@@ -43,6 +43,12 @@ internal sealed class MessageIdAnnouncer(
     /// </summary>
     internal const long CoalesceMs = 50;
 
+    /// <summary>
+    /// How many bytes beyond <c>capacity</c> a peer's pending ids may keep in the log; twice as many at the end of the
+    /// link that yields. Payloads that stay longer outlive garbage collections, which costs more than announcing them.
+    /// </summary>
+    internal const long MaxRetainedBytes = 1 << 20;
+
     private long _urgentBefore; // ids before this position are announced without delay
 
     /// <summary>
@@ -117,6 +123,7 @@ internal sealed class MessageIdAnnouncer(
     {
         var peer = builder.Peer;
         DropLeadingKnown(peer);
+        LimitRetainedBytes(builder);
         if (peer.Cursor.PendingAnnouncements.Count == 0) return;
         var first = peer.Cursor.PendingAnnouncements[0].Position;
         var isDue = peer.Outbox.MustAnnounce || first < Math.Max(peer.Cursor.OfferEnd, _urgentBefore)
@@ -150,6 +157,16 @@ internal sealed class MessageIdAnnouncer(
         if (pending.Count < limit) return false;
         DropAllKnown(peer);
         return pending.Count > limit - LinkRecord.MaxIds;
+    }
+
+    /// <summary>Announces the older half of the pending ids if they retain too many bytes of the log.</summary>
+    private void LimitRetainedBytes(OutboundBatchBuilder builder)
+    {
+        var (pending, inFlight) = (builder.Peer.Cursor.PendingAnnouncements, builder.Peer.Cursor.InFlight);
+        var limit = Yields(builder.Peer) ? 2 * MaxRetainedBytes : MaxRetainedBytes;
+        if (pending.Count == 0 || log.BytesBetween(pending[0].Position, log.DataStart) <= limit) return;
+        if (builder.HasCapacity && inFlight.HasCapacity)
+            AnnounceOldest(builder, Math.Min((pending.Count + 1) / 2, LinkRecord.MaxIds));
     }
 
     /// <summary>Drops the announcements of messages that the peer is known to have.</summary>

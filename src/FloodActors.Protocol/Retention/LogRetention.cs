@@ -54,8 +54,9 @@ internal sealed partial class LogRetention(
     {
         _lastPackedAt = log.DataStart;
         var end = Math.Min(log.DataStart, Math.Min(subscribers.Slowest, NeededByStore));
+        // A scanned message is read again only if the peer requests it or reconnects.
         foreach (var peer in peers.All)
-            if (peer.Connected) end = Math.Min(end, NeededBy(peer));
+            if (peer.Connected) end = Math.Min(end, Math.Max(NeededBy(peer), peer.Cursor.Scanned));
         log.PackBefore(end);
     }
 

@@ -178,6 +178,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         switch (message)
         {
             case ReceivedBatchMessage batch:
+                LifoSlotActorExecutor.ReleaseWaitingCallback();
                 if (_links.TryGetValue(Sender, out var link)) _node.OnBatch(link, batch, Now);
                 break;
             case OutboundRecordsRequest demand:

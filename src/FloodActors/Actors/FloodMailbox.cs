@@ -14,6 +14,10 @@ namespace FloodActors.Actors;
 /// The mailbox therefore holds at most <c>foreign-limit</c> link messages and drops the rest. The link treats the drops
 /// as packet loss: it retransmits or closes.
 /// </para>
+/// <para>
+/// A subscriber's request for a batch overtakes the links' messages, though never a command. Otherwise a busy node
+/// would ingest a whole window from every link for each batch that it delivers, and outrun any handler.
+/// </para>
 /// </summary>
 public sealed class FloodMailbox(Settings settings, Config config)
     : MailboxType(settings, config), IProducesMessageQueue<FloodMailbox.Queue>
@@ -32,13 +36,16 @@ public sealed class FloodMailbox(Settings settings, Config config)
     public sealed class Queue(int limit, IActorRef deadLetters) : IMessageQueue, IUnboundedMessageQueueSemantics
     {
         private readonly ConcurrentQueue<Envelope> _queue = new();
+        private readonly ConcurrentQueue<Envelope> _requests = new();
+        private int? _requestsDue; // how many requests precede the next other message, which must not starve either
+        private int _commands;
         private int _foreign;
 
         /// <inheritdoc/>
-        public bool HasMessages => !_queue.IsEmpty;
+        public bool HasMessages => !_queue.IsEmpty || !_requests.IsEmpty;
 
         /// <inheritdoc/>
-        public int Count => _queue.Count;
+        public int Count => _queue.Count + _requests.Count;
 
         /// <inheritdoc/>
         public void Enqueue(IActorRef receiver, Envelope envelope)
@@ -48,13 +55,21 @@ public sealed class FloodMailbox(Settings settings, Config config)
                 Interlocked.Decrement(ref _foreign);
                 return;
             }
-            _queue.Enqueue(envelope);
+            if (envelope.Message is FloodCommand) Interlocked.Increment(ref _commands);
+            var overtakes = envelope.Message is SubscriberBatchRequest && Volatile.Read(ref _commands) == 0;
+            (overtakes ? _requests : _queue).Enqueue(envelope);
         }
 
         /// <inheritdoc/>
         public bool TryDequeue(out Envelope envelope)
         {
+            if (_queue.IsEmpty) return _requests.TryDequeue(out envelope);
+            // Every request that was sent before the first other message is counted, so none is overtaken.
+            _requestsDue ??= _requests.Count;
+            if (_requestsDue-- > 0) return _requests.TryDequeue(out envelope);
+            _requestsDue = null;
             if (!_queue.TryDequeue(out envelope)) return false;
+            if (envelope.Message is FloodCommand) Interlocked.Decrement(ref _commands);
             if (envelope.Message is LinkLetter) Interlocked.Decrement(ref _foreign);
             return true;
         }

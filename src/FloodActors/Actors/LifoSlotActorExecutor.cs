@@ -151,6 +151,16 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
     internal static void RunHere(IRunnable run) =>
         (s_slots ??= StarvationMonitor.Watch(new PerThreadActorQueue())).Run(run);
 
+    /// <summary>
+    /// Moves application code that waits for the current thread to the pool. An actor calls this when it has more work,
+    /// because a busy actor can keep the thread for hundreds of messages.
+    /// </summary>
+    internal static void ReleaseWaitingCallback()
+    {
+        if (s_slots is { Last: not null } slots && Interlocked.Exchange(ref slots.Last, null) is { } run)
+            ThreadPool.UnsafeQueueUserWorkItem(new PoolWorkItem(run, mayBlock: true), preferLocal: false);
+    }
+
     private static void ToPool(IRunnable? run, bool mayBlock)
     {
         if (run is not null) ThreadPool.UnsafeQueueUserWorkItem(new PoolWorkItem(run, mayBlock), preferLocal: true);

@@ -8,11 +8,12 @@ namespace FloodActors.Payloads;
 /// </summary>
 internal sealed class EncodeBuffer : IBufferWriter<byte>, IDisposable
 {
-    /// <summary>A larger array is not reused, so that one large value does not pin memory on its thread.</summary>
+    /// <summary>A larger array is held weakly, so that one large value does not pin memory on its thread.</summary>
     private const int MaxReusedBytes = 64 * 1024;
 
     [ThreadStatic] private static EncodeBuffer? s_idle;
 
+    private readonly WeakReference<ArrayBufferWriter<byte>> _large = new(null!);
     private ArrayBufferWriter<byte> _bytes = new();
     private int _limit;
     private bool _hasOverflowed;
@@ -50,15 +51,25 @@ internal sealed class EncodeBuffer : IBufferWriter<byte>, IDisposable
     {
         // The hint is not counted, because writers ask for several times the space that they use.
         _hasOverflowed = _bytes.WrittenCount > _limit;
-        return _hasOverflowed ? throw TooLarge() : _bytes.GetMemory(sizeHint);
+        if (_hasOverflowed) throw TooLarge();
+        if (sizeHint > MaxReusedBytes - _bytes.WrittenCount && _large.TryGetTarget(out var large) && large != _bytes)
+        {
+            large.Write(_bytes.WrittenSpan);
+            _bytes = large;
+        }
+        return _bytes.GetMemory(sizeHint);
     }
 
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
     public void Dispose()
     {
-        if (_bytes.Capacity > MaxReusedBytes) _bytes = new();
         _bytes.ResetWrittenCount();
+        if (_bytes.Capacity > MaxReusedBytes)
+        {
+            _large.SetTarget(_bytes);
+            _bytes = new();
+        }
         s_idle = this;
     }
 

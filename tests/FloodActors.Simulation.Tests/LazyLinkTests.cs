@@ -1,0 +1,46 @@
+using FloodActors.Nodes;
+
+namespace FloodActors.Simulation.Tests;
+
+/// <summary>Bursts above the floor of the pacing, in networks whose readers and links all keep up.</summary>
+public sealed class LazyLinkTests
+{
+    private static readonly TimeSpan s_start = TimeSpan.FromSeconds(3);
+
+    [Theory]
+    [InlineData("complete", 4, 1, 2_000), InlineData("complete", 4, 1, 16_000), InlineData("complete", 4, 1, 200_000)]
+    [InlineData("complete", 12, 3, 30_000), InlineData("ring", 5, 2, 30_000), InlineData("star", 4, 2, 60_000)]
+    [InlineData("random", 12, 3, 60_000), InlineData("random", 6, 1, 200_000)]
+    public void Without_a_slow_reader_no_node_paces_or_holds_a_backlog(string shape, int nodes, int senders, int size)
+    {
+        // The first messages form the broadcast trees.
+        var first = Enumerable.Range(0, senders).Select(node => new SimulatedAppend(s_start / 2, node, 100, node));
+        var burst = Enumerable.Range(senders, Math.Min(1000, (16 << 20) / size)).Select(
+            i => new SimulatedAppend(s_start, i % senders, size, i) { Publisher = PublisherKind.LinkBound });
+        var world = new SimWorld(new SimulationOptions
+        {
+            Topology = shape == "random"
+                ? Topology.RandomConnected(nodes, nodes, seed: 1) : Topology.Parse(shape, nodes, seed: 1),
+            // A publisher sends one message each millisecond, so small messages need a lower max-lag to matter.
+            Settings = new() { Capacity = 4, MaxMessageSize = 256 << 10, MaxLag = Math.Min(32 << 20, 1000 * size) },
+            Network = new() { Latency = TimeSpan.FromMicroseconds(100) },
+            Appends = [.. first, .. burst],
+            Uses = [new FlushUse(2 * s_start, TimeSpan.Zero, 0)],
+        });
+        var (hasPaced, backlogBytes) = (false, 0L);
+        for (var ms = 0; ms < 1500; ms++)
+        {
+            world.Later(SimWorld.Micros(s_start) + (1000 * ms), () =>
+            {
+                hasPaced |= world.Alive.Any(one => one.Node.Flow.Requests.MustPace || one.Publisher.PausedMs > 0);
+                backlogBytes = Math.Max(backlogBytes, world.Alive.Max(one => one.Node.State.Retention.LagBytes));
+            });
+        }
+
+        world.Run().Verify();
+
+        Assert.False(hasPaced);
+        Assert.InRange(backlogBytes, 0, 4 << 20);
+        Assert.All(world.Alive, one => Assert.Equal(world.Options.Appends.Count, one.Node.State.Log.Next));
+    }
+}
