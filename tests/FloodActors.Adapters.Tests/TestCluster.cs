@@ -60,6 +60,14 @@ internal sealed class TestCluster(string idMode = "content", string hocon = "") 
         foreach (var proxy in _members.Values) proxy.BytesPerSecond = bytesPerSecond;
     }
 
+    /// <summary>Holds back all traffic between the members for a while, without closing a connection.</summary>
+    public async Task StallAsync(TimeSpan duration)
+    {
+        foreach (var proxy in _members.Values) proxy.Pause();
+        await Task.Delay(duration);
+        foreach (var proxy in _members.Values) proxy.Resume();
+    }
+
     /// <summary>Stops a member gracefully.</summary>
     public async Task LeaveAsync(ActorSystem system)
     {

@@ -73,11 +73,11 @@ public sealed class BackplaneComparisonTests : IAsyncLifetime
 
     [ToolTheory("redis-server")]
     [MemberData(nameof(Backplanes))]
-    public async Task Burst_larger_than_the_backlog_arrives_whole_when_the_servers_link_stalls_briefly(string backplane)
+    public async Task Burst_larger_than_the_backlog_arrives_whole_when_the_servers_link_stalls(string backplane)
     {
         var (a, b) = await StartPairAsync(backplane);
         var client = await b.ConnectAsync();
-        var texts = Numbered(250, length: 100_000); // 50 MB in the two protocols
+        var texts = Numbered(300, length: 100_000); // 60 MB in the two protocols
         TcpProxy[] link = [a.Proxy, b.Proxy];
         Array.ForEach(link, proxy => proxy.Pause());
 
@@ -85,7 +85,7 @@ public sealed class BackplaneComparisonTests : IAsyncLifetime
         foreach (var text in texts)
         {
             var sent = a.Clients.All.SayAsync(text);
-            await sent.WaitAsync(TimeSpan.FromMilliseconds(300)).ContinueWith(_ => { }, TaskScheduler.Default);
+            await sent.WaitAsync(TimeSpan.FromSeconds(3)).ContinueWith(_ => { }, TaskScheduler.Default);
             if (!sent.IsCompleted) Array.ForEach(link, proxy => proxy.Resume());
             await sent;
         }

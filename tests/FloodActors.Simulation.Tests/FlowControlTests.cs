@@ -28,14 +28,14 @@ public sealed class FlowControlTests
     }
 
     [Fact]
-    public void Frozen_peer_delays_an_adapter_by_at_most_the_stall_timeout()
+    public void Adapter_waits_for_a_frozen_peer_that_would_lose_messages()
     {
         var freeze = new FreezeFault(TimeSpan.FromMicroseconds(StartMicros), TimeSpan.FromSeconds(4), 1);
         var world = WorldOf(new() { Topology = Topology.Star(3), Faults = [freeze] }, PublisherKind.LinkBound);
 
         world.Run().Verify();
-        Assert.InRange(world.Nodes[0]!.Publisher.PausedMs, 1, ReaderProgress.StallTimeoutMs);
-        Assert.Equal(world.Options.Appends.Count, world.Nodes[2]!.Node.State.Log.Next);
+        Assert.InRange(world.Nodes[0]!.Publisher.PausedMs, 3000, 5000);
+        Assert.All(world.Alive, one => Assert.Equal(world.Options.Appends.Count, one.Node.State.Log.Next));
     }
 
     [Theory]

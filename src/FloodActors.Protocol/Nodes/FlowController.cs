@@ -21,11 +21,11 @@ internal enum PublisherKind
 /// <list type="bullet">
 /// <item><c>PublishAsync</c> is paced by a token bucket, down to 10,000 messages or 12.5 MiB per second. Readers on
 /// other nodes count too, through <see cref="PauseRequests"/>.</item>
-/// <item>Adapters wait for a slow link without that floor.</item>
+/// <item>Adapters wait for a slow link without that floor, and for a stalled one that would lose messages.</item>
 /// <item>With <c>on-lag = wait</c>, appends wait for a reader until it exceeds <c>lag-timeout</c>.</item>
 /// </list>
-/// The first two delay only the caller, never the message. They ignore a reader that makes no progress, and their pause
-/// ends when the backlog does.
+/// The first two delay only the caller, never the message. They otherwise ignore a reader that makes no progress, and
+/// their pause ends when the backlog does.
 /// </summary>
 internal sealed class FlowController
 {
@@ -34,7 +34,7 @@ internal sealed class FlowController
 
     /// <summary>
     /// How long a link may take to work off a backlog while adapters wait. With the default <c>max-lag</c>, this is
-    /// enough for a link of 5 Mbit/s.
+    /// enough for a link of 5 Mbit/s. A link that would lose messages may also receive nothing for this long.
     /// </summary>
     internal const long LinkTimeoutMs = 15_000;
 
@@ -179,6 +179,8 @@ internal sealed class FlowController
             progress.Needed = _state.Retention.Backpressure.NeededBy(peer);
             if (Now - progress.BehindSince < LinkTimeoutMs)
                 linkBoundUntil = Math.Max(linkBoundUntil, progress.ActiveAt + ReaderProgress.StallTimeoutMs);
+            if (Now - progress.NearLossSince < LinkTimeoutMs && MayLoseMessages(peer))
+                (_isAnyBehind, linkBoundUntil) = (true, Now + ReaderProgress.StallTimeoutMs);
         }
         foreach (var (subscriber, needed) in _state.Subscribers.Needs)
             Examine(subscriber, needed, subscriber.Progress, frames: 0).Needed = needed;

@@ -30,6 +30,12 @@ internal sealed class ReaderProgress(long initialLag)
     /// <summary>When the reader began to fall behind; null if it keeps up or is ignored.</summary>
     public long? BehindSince { get; private set; }
 
+    /// <summary>
+    /// Since when a peer has been at least seven eighths of <c>max-lag</c> behind without receiving a frame; otherwise
+    /// null. <see cref="ActiveAt"/> cannot tell that, because skipped messages also advance the peer's cursor.
+    /// </summary>
+    public long? NearLossSince { get; private set; }
+
     /// <summary>The oldest log position that the reader needs in memory.</summary>
     public long Needed { get; set; }
 
@@ -48,6 +54,8 @@ internal sealed class ReaderProgress(long initialLag)
     {
         if (handled != _handled) (AdvancedAt, WarnAfterMs) = (now, FirstWarningMs);
         if (handled != _handled || frames != _frames || _wasIdle) ActiveAt = now;
+        var isNearLoss = lag >= maxLag / 8 * 7 && lag != long.MaxValue;
+        NearLossSince = !isNearLoss ? null : frames != _frames ? now : NearLossSince ?? now;
         (_handled, _frames, _wasIdle) = (handled, frames, lag == 0);
         var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= maxLag / 4 * 3;
         _toleratedLag = Math.Min(maxLag / 2, isIgnored ? lag : Math.Min(lag, _toleratedLag));

@@ -96,16 +96,17 @@ internal sealed class OutboundBatchBuilder(FloodLog log, SharedNodeContext call)
         else call.Counters.TooLargeForPeer++;
         Peer.SkipCounts.CountUnsendable();
         Peer.Gaps.OnSkipped();
-        var hasLargeHeaders = !Peer.AcceptsSize(0, message.Header);
-        if (hasLargeHeaders) call.LargeHeadersRefusedBy ??= Peer.Id;
-        var reason = hasLargeHeaders
-            ? $"its topic name and headers exceed the {MessageHeader.MaxTopicAndHeadersBytes} bytes that the peer's "
-                + "release accepts: upgrade the peer"
-            : !isWrongKind
-            ? $"its {message.Encoded.Length} bytes exceed the peer's flood.max-message-size of {Peer.MaxMessageSize}"
-            : message.HasTopic
-                ? "it belongs to a topic, and the peer's stream carries only values without a topic"
-                : $"its payload is of kind {message.Kind}, which the peer's stream does not carry";
+        if (!Peer.AcceptsSize(0, message.Header)) call.LargeHeadersRefusedBy ??= Peer.Id;
+        var reason = isWrongKind switch
+        {
+            true when message.HasTopic =>
+                "it belongs to a topic, and the peer's stream carries only values without a topic",
+            true => $"its payload is of kind {message.Kind}, which the peer's stream does not carry",
+            _ when message.Encoded.Length > Peer.MaxMessageSize =>
+                $"its {message.Encoded.Length} bytes exceed the peer's flood.max-message-size of {Peer.MaxMessageSize}",
+            _ => $"its topic name and headers exceed the {MessageHeader.MaxTopicAndHeadersBytes} bytes that the peer's "
+                + "release accepts: upgrade the peer",
+        };
         call.Events.Raise(
             new MessageNotSent(Peer.Id, message.Id, reason)
             {

@@ -97,8 +97,12 @@ internal sealed class SimClientOperations(SimWorld world)
         return _latest.Id;
     }
 
-    private static byte[]? HeaderOf(SimulatedAppend append) => append.Topic is { } topic
-        ? MessageHeader.Create(default, TopicCodecAndKey.Of(topic, "bytes")) : null;
+    private static byte[]? HeaderOf(SimulatedAppend append)
+    {
+        if (append.Topic is null) return null;
+        var header = MessageHeader.Create(default, TopicCodecAndKey.Of(append.Topic, "bytes"));
+        return append.Headers is null ? header : MessageHeader.WithHeaders(header, append.Headers);
+    }
 
     public void Append(SimulatedKeyWrite key)
     {

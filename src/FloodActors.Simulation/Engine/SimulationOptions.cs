@@ -56,6 +56,9 @@ public sealed record SimulatedAppend(TimeSpan At, int Node, int Size, int Conten
     /// <summary>The topic, or null.</summary>
     internal string? Topic { get; init; }
 
+    /// <summary>The application's headers, which require a topic; or null.</summary>
+    internal IReadOnlyDictionary<string, string>? Headers { get; init; }
+
     /// <summary>The durability level that the caller waits for, or null for memory only.</summary>
     internal Saved? Until { get; init; }
 

@@ -49,6 +49,20 @@ public sealed class MediatorComparisonTests
             Enumerable.Range(0, 2000), (await subscriber.WaitAsync(2000)).Select(m => BitConverter.ToInt32((byte[])m)));
     }
 
+    [Fact]
+    public async Task Burst_of_60_MB_arrives_whole_when_the_link_stalls_for_three_seconds()
+    {
+        await using var cluster = new TestCluster();
+        var (mediator, _, _, subscriber) = await StartAsync(cluster, "flood");
+        var stall = cluster.StallAsync(TimeSpan.FromSeconds(3));
+
+        for (var i = 0; i < 1200; i++) mediator.Tell(new Publish(Topic, Numbered(i)));
+
+        await stall;
+        Assert.Equal(
+            Enumerable.Range(0, 1200), (await subscriber.WaitAsync(1200)).Select(m => BitConverter.ToInt32((byte[])m)));
+    }
+
     [Theory]
     [MemberData(nameof(Mediators))]
     public async Task Burst_of_50_MB_arrives_whole_behind_a_slow_deserializer(string kind)
