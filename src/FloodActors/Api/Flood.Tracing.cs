@@ -24,7 +24,7 @@ public sealed partial class Flood
     /// activity is not sampled, so that receivers follow the sampling decision.
     /// </summary>
     private PreparedAppend Traced(in PreparedAppend append) =>
-        (Settings.Trace || FloodDiagnostics.IsTraced) && Activity.Current is { } activity
+        (Settings.Trace || (FloodDiagnostics.IsTraced && !Settings.IsTraceDisabled)) && Activity.Current is { } activity
             && append.Rejection is null && !ReservedTopics.Has(append.Request.Header)
             ? append with { Request = append.Request with { Header = WithContext(append.Request.Header, activity) } }
             : append;

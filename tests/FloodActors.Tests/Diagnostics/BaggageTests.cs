@@ -49,4 +49,22 @@ public sealed class BaggageTests : IDisposable
 
         Assert.Equal("plan=gold", MessageHeader.BaggageOf((await flood.ReadAsync().SingleAsync()).Header));
     }
+
+    [Theory]
+    [InlineData("", null, true), InlineData("", false, false), InlineData("flood.trace = off", null, false)]
+    [InlineData("flood.trace = off", true, true)]
+    public async Task Only_an_explicit_false_keeps_the_context_out_of_messages(string hocon, bool? trace, bool isSent)
+    {
+        await using var node = TestNode.Start("node", hocon, s => trace is { } value ? s with { Trace = value } : s);
+        using var request = new Activity("request").AddBaggage("user", "ann").Start();
+
+        Assert.Null(node.Flood.Append("plain"));
+        await node.Flood.Topic<int>("t").PublishAsync(1);
+        await node.Flood.Topic<int>("t").AppendAsync(2);
+
+        Assert.Equal(
+            Enumerable.Repeat((isSent, isSent), 3),
+            (await node.Flood.ReadAsync().ToListAsync())
+                .Select(message => (message.Trace is not null, MessageHeader.BaggageOf(message.Header) is not null)));
+    }
 }

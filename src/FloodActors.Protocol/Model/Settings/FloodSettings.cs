@@ -290,7 +290,8 @@ public sealed partial record FloodSettings
     public StoreFailurePolicy StoreOnFailure { get; init; } = StoreFailurePolicy.Continue;
 
     /// <summary>
-    /// True to add a timestamp and the current W3C trace context to each message appended on this node.
+    /// True to add a timestamp and the current W3C trace context to each message appended on this node. If unset, the
+    /// context travels while the process listens to the library's activities. An explicit false prevents that.
     /// </summary>
     public bool Trace { get; init => field = MarkExplicit(value); }
 
