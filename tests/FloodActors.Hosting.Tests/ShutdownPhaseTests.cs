@@ -50,6 +50,7 @@ public sealed class ShutdownPhaseTests : PlainSystemTest
         if (!knowsFloodPhases) CoordinatedShutdown.Get(first);
         var (flood, publisher) = (Flood.Get(first), (Flood?)null);
         await SubscribeAsync(first);
+        await flood.Listen("superseded", message => Task.Run(() => Received.Enqueue(message)));
         AddShutdownTask(first, CoordinatedShutdown.PhaseServiceStop, async () =>
         {
             await Numbers(first).PublishAsync(7, new() { Durability = DurabilityLevel.OnDisk });
@@ -59,7 +60,7 @@ public sealed class ShutdownPhaseTests : PlainSystemTest
         await first.Terminate();
 
         Assert.Same(flood, publisher);
-        Assert.Empty(Received); // the durable handler stops before the services that it uses
+        Assert.Empty(Received); // durable handlers stop before the services that they use
         await SubscribeAsync(CreateSystem(Store));
         await Eventually.Holds(() => Received.Contains(7), "the next run has the message");
 

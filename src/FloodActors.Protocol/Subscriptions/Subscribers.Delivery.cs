@@ -76,7 +76,7 @@ internal sealed partial class Subscribers
     /// </summary>
     public bool Pull(Subscriber subscriber, List<SubscriberDeliveryItem> into)
     {
-        if (subscriber.RequestedCount <= 0 || (AreEnding && subscriber.Name is not null)) return false;
+        if (subscriber.RequestedCount <= 0 || (HasDurableEnded && subscriber.Name is not null)) return false;
         if (subscriber.Redelivery?.IsReading == true) return false;
         var events = _call.Events;
         if (subscriber is { Topic: null, Name: null, DirtyKeys: null, ReplayEnd: null, Skipped: 0 }

@@ -59,10 +59,11 @@ internal sealed partial class Subscribers
     public bool AnyAwaitsStore =>
         !_storedLog.HasFailed && (AnyReady(AwaitsStore) || _allTopicSubscribers.Exists(AwaitsStore));
 
-    /// <summary>
-    /// True when the node is stopping. Durable subscribers receive nothing more, so that their offsets are final.
-    /// </summary>
+    /// <summary>True when the node is stopping.</summary>
     public bool AreEnding { get; private set; }
+
+    /// <summary>True when durable subscribers receive nothing more, so that their offsets are final.</summary>
+    public bool HasDurableEnded { get; private set; }
 
     /// <summary>The oldest log position that any subscriber needs.</summary>
     public long Slowest
@@ -218,6 +219,13 @@ internal sealed partial class Subscribers
     public void End()
     {
         AreEnding = true;
+        EndDurable();
+    }
+
+    /// <summary>Stops durable delivery for the rest of this run. Running calls can still finish.</summary>
+    public void EndDurable()
+    {
+        HasDurableEnded = true;
         Durable.End();
     }
 

@@ -9,6 +9,8 @@ public sealed partial class Flood
     /// <summary>Time for cancelling handlers, and for the node to stop after its <c>leave-timeout</c>.</summary>
     private static readonly TimeSpan DrainMargin = TimeSpan.FromSeconds(3);
 
+    private static readonly TimeSpan BusyPollInterval = TimeSpan.FromMilliseconds(10);
+
     private CancellationToken? _drainDeadline;
 
     /// <summary>The latest subscription for each durable name, until it is stopped.</summary>
@@ -33,6 +35,25 @@ public sealed partial class Flood
     internal Task StopDurableSubscriptionsAsync(CancellationToken deadline) => Task.WhenAny(
         Task.WhenAll(DurableSubscriptions.Values.Select(subscription => subscription.StopAsync(deadline))),
         Task.Delay(StopGrace, deadline));
+
+    /// <summary>Ends all durable delivery, and waits up to <c>leave-timeout</c> for the running calls.</summary>
+    internal async Task EndDurableDeliveryAsync()
+    {
+        if (Settings.StorePath.Length == 0) return;
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_drainDeadline ?? CancellationToken.None);
+        deadline.CancelAfter(Settings.LeaveTimeout);
+        Tell((node, _) => node.State.Subscribers.EndDurable());
+        try
+        {
+            while (await Read(node => node.State.Subscribers.Durable.AreBusy).WaitAsync(deadline.Token)
+                .ConfigureAwait(false))
+                await Task.Delay(BusyPollInterval, deadline.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
+        {
+            // The time is up or the node has ended. The next run redelivers the unfinished messages.
+        }
+    }
 
     /// <summary>
     /// Makes the coming <c>CoordinatedShutdown</c> drain the running subscriptions before this flood leaves. They
