@@ -76,7 +76,8 @@ public sealed class DiscoveredFlood
 
 /// <summary>A snapshot of the addresses that a node has discovered, and of those that it should link to.</summary>
 /// <param name="Addresses">
-/// The <c>HOST:PORT</c> addresses of other nodes that lookups have returned within <c>grace</c>.
+/// The <c>HOST:PORT</c> addresses of other nodes that lookups have returned within <c>grace</c>. A node that lookups
+/// omit also learns addresses from its peers.
 /// </param>
 /// <param name="Neighbours">The addresses that this node should be linked to.</param>
 /// <param name="Suspects">The neighbours that are presumed dead, because they have been unreachable for twice

@@ -15,7 +15,7 @@ internal sealed class DiscoveredPeerSelector(string self, DiscoverySettings sett
             IsKnown = false
         };
 
-    private IReadOnlySet<string> _members = new HashSet<string>();
+    private readonly HashSet<string> _learned = []; // advertised by members, and not returned by any lookup
 
     /// <summary>
     /// The addresses of the other nodes that are connected to this node, or that a lookup or a member has reported
@@ -35,6 +35,7 @@ internal sealed class DiscoveredPeerSelector(string self, DiscoverySettings sett
     public void OnFound(IReadOnlySet<string> addresses, long now)
     {
         _neighbours.IsKnown = addresses.Contains(self);
+        _learned.ExceptWith(addresses);
         foreach (var address in addresses)
             if (address != self) _absentSince[address] = null;
         foreach (var (address, since) in _absentSince.ToList())
@@ -45,12 +46,16 @@ internal sealed class DiscoveredPeerSelector(string self, DiscoverySettings sett
         }
     }
 
-    /// <summary>Adds the addresses that members have begun to advertise, which a cached lookup may omit.</summary>
+    /// <summary>
+    /// Adds the addresses that members advertise, if the lookup omits this node and may therefore be out of date. A
+    /// current lookup decides alone, because configured peers may connect the flood with another region's members.
+    /// </summary>
     public void OnMembers(IReadOnlySet<string> members, long now)
     {
-        foreach (var address in members.Except(_members))
-            if (address != self) _absentSince.TryAdd(address, now);
-        _members = members;
+        _learned.RemoveWhere(address => !members.Contains(address) && !_absentSince.ContainsKey(address));
+        if (_neighbours.IsKnown || _absentSince.Count == 0) return;
+        foreach (var address in members)
+            if (!_absentSince.ContainsKey(address) && _learned.Add(address)) _absentSince[address] = now;
     }
 
     /// <summary>
@@ -59,7 +64,7 @@ internal sealed class DiscoveredPeerSelector(string self, DiscoverySettings sett
     /// </summary>
     public (IReadOnlyList<string> Dial, IReadOnlyList<string> LetGo) Reconcile(IReadOnlySet<string> linked, long now)
     {
-        foreach (var address in linked)
+        foreach (var address in _neighbours.IsKnown ? linked.Except(_learned) : linked)
             if (_absentSince.ContainsKey(address)) _absentSince[address] = null;
         var (_, dial, disconnect) = _neighbours.Evaluate(_absentSince.Keys, linked, now);
         return (dial, disconnect);

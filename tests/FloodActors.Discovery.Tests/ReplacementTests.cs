@@ -38,6 +38,23 @@ public sealed class ReplacementTests : IAsyncLifetime
     }
 
     [Fact]
+    public void Listed_node_keeps_no_link_to_a_member_that_its_lookup_never_returns()
+    {
+        var selector = new DiscoveredPeerSelector("self:1", new DiscoverySettings());
+        HashSet<string> members = ["near:1", "far:1"];
+        selector.OnFound(new HashSet<string> { "near:1" }, now: 0);
+        selector.OnMembers(members, now: 0);
+        Assert.Contains("far:1", selector.Reconcile(new HashSet<string>(), now: 0).Dial);
+        for (var now = 10_000; now <= 90_000; now += 10_000)
+        {
+            selector.OnFound(new HashSet<string> { "self:1", "near:1" }, now);
+            selector.OnMembers(members, now);
+            selector.Reconcile(members, now);
+        }
+        Assert.Equal(["near:1"], selector.Wanted);
+    }
+
+    [Fact]
     [Trait("Tier", "Integration")]
     public async Task Stranger_that_takes_an_address_between_two_lookups_is_not_linked()
     {

@@ -118,9 +118,11 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         }
         var sync = node.State.CatchUp;
         sync.Check(isWaiting);
-        _hasJoined |= _views.Count > 0 && sync.HasCaughtUp;
-        if (node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false }))
-            (_waitingSince, _isReadyAlone) = (node.At.Now, sync.HasCaughtUp);
+        var isLinked = node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false });
+        if (isLinked) (_waitingSince, _isReadyAlone) = (node.At.Now, sync.HasCaughtUp);
+        // A sync with a client that is not a member, such as `flood send`, does not bring the flood's data.
+        if (!_hasJoined && _views.Count > 0 && sync.HasCaughtUp)
+            _hasJoined = !isLinked || _views.Values.Any(view => view.MayStartAlone || view.Known.Any(IsMet));
     }
 
     private bool ExpectsOthers(MemberView view)

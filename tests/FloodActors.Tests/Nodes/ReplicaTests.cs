@@ -76,6 +76,18 @@ public sealed class ReplicaTests
     }
 
     [Fact]
+    public void Replica_that_has_met_only_a_client_still_waits_for_the_flood()
+    {
+        var replica = _network.StartReplica(1, Shop);
+        List(3);
+        _network.StartReplica(2, new FloodSettings { Peers = ["192.0.2.1:4053"] });
+        _network.Advance(5);
+        Assert.Equal([2], replica.Linked);
+        _network.Leave(2);
+        Assert.False(replica.Node.HasCaughtUp);
+    }
+
+    [Fact]
     public void Replica_that_finds_only_its_reused_address_in_an_old_answer_is_found_by_the_others()
     {
         Start(2);
