@@ -39,6 +39,8 @@ internal sealed class MemberDirectory
     public MemberDirectory(NodeContext node, IReadOnlySet<string> seeds)
     {
         (_node, _seeds, _ownKey) = (node, seeds, KeyOf(node.Address.Text));
+        foreach (var pattern in node.Settings.MemberHosts.Where(HostPatterns.IsMalformedAddress))
+            ReportOnce(pattern, "this entry of flood.member-hosts matches nothing; write a range as 10.0.0.0/24");
         foreach (var restored in node.State.Keys.Latest(Topic)) OnValue(restored);
         node.State.KeyReplicator.Received += OnValue;
     }

@@ -211,8 +211,14 @@ public sealed class ReplicaTests
 
     [Theory]
     [InlineData("192.0.2.1-192.0.2.9"), InlineData("192.0.2.1-9"), InlineData("192.0.2.300")]
-    public void IP_range_is_not_taken_for_a_member_host_name(string pattern) =>
-        Assert.Throws<FloodConfigurationException>((Shop with { MemberHosts = [pattern] }).Validate);
+    public void IP_range_in_the_member_hosts_is_reported_with_the_fix(string pattern)
+    {
+        var settings = Shop with { MemberHosts = ["192.0.2.1", "192.0.2.0/24", "node-1.invalid", pattern] };
+        settings.Validate();
+        var refused = Assert.Single(_network.StartReplica(1, settings).Events.OfType<PeerRefused>());
+        Assert.Equal(pattern, refused.Peer);
+        Assert.Contains("10.0.0.0/24", refused.Reason, StringComparison.Ordinal);
+    }
 
     private static IEnumerable<string> Refusals(InMemoryNodeNetwork.Instance node) =>
         node.Events.OfType<PeerRefused>().Select(refused => refused.Reason);

@@ -16,7 +16,7 @@ internal static class HostPatterns
     public static void Validate(string pattern)
     {
         var host = pattern.StartsWith("*.", StringComparison.Ordinal) ? pattern[2..] : pattern;
-        if (IPNetwork.TryParse(pattern, out _) || IsHost(host)) return;
+        if (IPNetwork.TryParse(pattern, out _) || Uri.CheckHostName(host) != UriHostNameType.Unknown) return;
         throw new FloodConfigurationException(
             $"flood.member-hosts: '{UntrustedTextSanitizer.Escape(pattern)}' is wrong: "
             + "write a network such as 10.0.0.0/16, a domain such as "
@@ -27,6 +27,6 @@ internal static class HostPatterns
         || (IPAddress.TryParse(host, out var address) && IPAddress.IsLoopback(address));
 
     /// <summary>A range such as 10.0.0.1-10.0.0.9 has the syntax of a name, but every domain has a letter.</summary>
-    private static bool IsHost(string host) => Uri.CheckHostName(host) is not UriHostNameType.Unknown and var kind
-        && (kind != UriHostNameType.Dns || !host.Contains('.') || host.Any(char.IsLetter));
+    public static bool IsMalformedAddress(string pattern) =>
+        Uri.CheckHostName(pattern) == UriHostNameType.Dns && pattern.Contains('.') && !pattern.Any(char.IsLetter);
 }
