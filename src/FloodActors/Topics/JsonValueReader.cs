@@ -12,13 +12,20 @@ namespace FloodActors.Topics;
 /// </summary>
 internal sealed class JsonValueReader<T>
 {
+    /// <summary>The number of reads after which the skipped fast paths are tried again.</summary>
+    private const int RetryIntervalReads = 1024;
+
     private readonly JsonMemberScanner _scanner;
 
     /// <summary>
     /// The fast paths, cheapest first: readers that throw for unknown or competing names, so a message that they
-    /// accept needs no scan. A reader is dropped at its first exception, because exceptions cost more than scans.
+    /// accept needs no scan. A reader that throws is skipped for a while, because exceptions cost more than scans.
     /// </summary>
-    private JsonBodyReader<T>[] _fastPaths = [];
+    private readonly JsonBodyReader<T>[] _fastPaths = [];
+
+    // Threads share these without a lock. A lost update changes only which path a read takes, and not its result.
+    private int _skippedPaths;
+    private int _readsSinceRetry;
 
     public JsonValueReader(JsonTypeInfo<T> type, bool isCaseSensitive, bool isHandBuilt)
     {
@@ -43,15 +50,16 @@ internal sealed class JsonValueReader<T>
     public T Read(ReadOnlySpan<byte> json, out JsonMemberScan scan)
     {
         scan = default;
-        var fastPaths = _fastPaths;
+        if (_skippedPaths > 0 && ++_readsSinceRetry >= RetryIntervalReads) (_skippedPaths, _readsSinceRetry) = (0, 0);
+        var path = _skippedPaths;
         try
         {
-            if (fastPaths.Length > 0) return fastPaths[0](json);
+            if (path < _fastPaths.Length) return _fastPaths[path](json);
         }
         catch (JsonException)
         {
             // If the message is invalid, the code below throws again.
-            _fastPaths = fastPaths[1..];
+            _skippedPaths = path + 1;
         }
         scan = Scan(json);
         return JsonSerializer.Deserialize(scan.Rewritten ?? json, (JsonTypeInfo<T>)_scanner.Contract)!;
