@@ -41,6 +41,18 @@ internal static class ConfigurationPrecedence
             .LastOrDefault(value => !string.IsNullOrEmpty(value));
     }
 
+    /// <summary>
+    /// Returns a setting's single value and the empty list element that replaces it; or null. List elements from a
+    /// later provider replace a single value, even if all of them are empty.
+    /// </summary>
+    public static (string Value, IConfigurationSection Element)? ErasedByElement(
+        IEnumerable<IConfigurationSection> spellings)
+    {
+        if (spellings.MaxBy(RankOf) is not { Value: { Length: > 0 } value } single) return null;
+        var later = Latest(spellings)!.GetChildren().Where(element => RankOf(element) > RankOf(single)).ToList();
+        return later.Count > 0 && later.All(element => element.Value is null or "") ? (value, later[0]) : null;
+    }
+
     private static IEnumerable<IConfigurationProvider> ProvidersOf(IConfigurationSection entry) =>
         entry is ConfigurationSection && RootField?.GetValue(entry) is IConfigurationRoot root ? Flatten(root) : [];
 

@@ -71,8 +71,9 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
             entry => ConfigurationToHoconConverter.WithoutSeparators(entry.Key), StringComparer.OrdinalIgnoreCase))
         {
             CheckEmptyValues(spellings.SelectMany(spelling => spelling.GetChildren()));
-            if (ConfigurationPrecedence.ErasedValueOf(spellings) is not { } erased) continue;
-            var empty = ConfigurationPrecedence.Latest(spellings)!;
+            var byElement = ConfigurationPrecedence.ErasedByElement(spellings);
+            if ((byElement?.Value ?? ConfigurationPrecedence.ErasedValueOf(spellings)) is not { } erased) continue;
+            var empty = byElement?.Element ?? ConfigurationPrecedence.Latest(spellings)!;
             _log.Warning(
                 "An empty {Key} overrides the value '{Value}', so {Effect}. Remove the empty environment variable or "
                     + "argument, or the value that it overrides",

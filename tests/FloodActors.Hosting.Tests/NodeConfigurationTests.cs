@@ -136,6 +136,8 @@ public sealed class NodeConfigurationTests : IDisposable
     [InlineData("Flood:MessageId", "sequence", "FLOOD:MESSAGE_ID"), InlineData("Flood:Label", "blue", "FLOOD:LABEL")]
     [InlineData("Flood:PublicHostname", "localhost", "FLOOD:PUBLIC_HOSTNAME")]
     [InlineData("Flood:Peers:0", "127.0.0.1:1", "FLOOD:PEERS:0")]
+    [InlineData("Flood:Peers", "127.0.0.1:1", "FLOOD:PEERS:0")]
+    [InlineData("Flood:Instances:prices:Topics", "a: keys = 1", "FLOOD:INSTANCES:PRICES:TOPICS:0")]
     [InlineData("Flood:Instances:prices:Store:KeepFor", "90d", "FLOOD:INSTANCES:PRICES:STORE:KEEP_FOR")]
     public async Task Empty_variable_that_overrides_a_value_logs_one_warning(string key, string value, string variable)
     {
