@@ -41,7 +41,7 @@ public sealed class RegisteredCodecTests
 
     [Theory]
     [InlineData("snake"), InlineData("strict"), InlineData("json"), InlineData("other")]
-    public async Task Topic_without_a_named_codec_reads_values_of_the_registered_and_of_the_built_in_codec(string kind)
+    public async Task Topic_without_a_named_codec_reads_default_JSON_unless_the_registered_codec_refuses(string kind)
     {
         var codec = FloodCodec.Json<Order>(new JsonSerializerOptions
         {
@@ -61,8 +61,10 @@ public sealed class RegisteredCodecTests
         await flood.Topic<JsonElement>("orders").AppendAsync(JsonElement.Parse("""{"id":1}"""), "partial").OrThrow();
 
         await using var map = await flood.MapAsync<Order>("orders");
-        Assert.Equal((order, order), (map["earlier"], map["later"]));
-        Assert.Equal(kind != "strict", map.ContainsKey("partial"));
+        // A codec's refusal of a current node's message stands. CodecFallbackTests covers earlier releases.
+        var isAccepted = kind is not ("strict" or "other");
+        Assert.Equal((isAccepted ? order : null, order), (map.GetValueOrDefault("earlier"), map["later"]));
+        Assert.Equal(isAccepted, map.ContainsKey("partial"));
         await host.StopAsync();
     }
 

@@ -61,10 +61,10 @@ public sealed partial class Flood
         var codec = _defaultCodecs.GetOrAdd(
             typeof(T),
             static (_, flood) => FloodCodecSetup.Find<T>(flood) is { } registered
-                ? new BuiltInCodecFallback<T>(registered, FloodCodec.DefaultOf<T>) : FloodCodec.DefaultOf<T>(),
+                ? new CodecFallback<T>(registered, FloodCodec.DefaultOf<T>) : FloodCodec.DefaultOf<T>(),
             this);
-        return codec is BuiltInCodecFallback<T> fallback
-            ? new(this, name, fallback.Registered, fallback: fallback) : new(this, name, (IFloodCodec<T>)codec);
+        return codec is CodecFallback<T> fallback
+            ? new(this, name, fallback.Configured, fallback: fallback) : new(this, name, (IFloodCodec<T>)codec);
     }
 
     /// <summary>Warns once for each base type whose readers cannot tell its derived types apart.</summary>

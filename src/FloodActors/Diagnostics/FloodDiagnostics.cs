@@ -126,6 +126,12 @@ public static class FloodDiagnostics
             "flood.messages.mismatched", () => Each(node => node.Mismatched()), "{message}",
             "JSON messages delivered with default values, because their members do not fit the subscriber's type.");
         Meter.CreateObservableCounter(
+            "flood.messages.fallback", () => Each(node => node.CodecFallbacks.Fallbacks()), "{message}",
+            "Messages read in the default format, because they were written without the subscriber's codec.");
+        Meter.CreateObservableCounter(
+            "flood.messages.ambiguous", () => Each(node => node.CodecFallbacks.Ambiguous()), "{message}",
+            "JSON messages that have one value with the subscriber's codec, and another in the default format.");
+        Meter.CreateObservableCounter(
             "flood.baggage.dropped", () => Each(node => node.BaggageDropped()), "{message}",
             "Messages published or forwarded without the members of their trace baggage that did not fit.");
         Meter.CreateObservableCounter(

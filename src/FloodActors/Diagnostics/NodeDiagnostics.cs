@@ -160,6 +160,9 @@ internal sealed class NodeDiagnostics(
 
     public IEnumerable<Measurement<long>> Mismatched() => [new(Volatile.Read(ref _mismatched), _tags)];
 
+    public CodecFallbackReporter CodecFallbacks =>
+        field ?? Interlocked.CompareExchange(ref field, new(_tags, log), null) ?? field;
+
     /// <summary>Warns the first time that headers, or baggage, are too large for an earlier release.</summary>
     private void LogFirstHeaderLimit()
     {

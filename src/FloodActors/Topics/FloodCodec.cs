@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using Akka.Actor;
 using FloodActors.Topics;
@@ -39,8 +40,9 @@ public static class FloodCodec
     /// public setter also round-trip, unless the options have custom contracts.
     /// </summary>
     /// <param name="options">
-    /// The serializer's options; null for the defaults. With any options, an exact name wins when a value is read, and
-    /// otherwise case is ignored. <see cref="CaseSensitiveJson"/> reads only exact names.
+    /// The serializer's options; null for the defaults. An exact name wins when a value is read, and otherwise case is
+    /// ignored. Only exact names are read by <see cref="CaseSensitiveJson"/>, and with the web defaults and
+    /// <c>PropertyNameCaseInsensitive = false</c>.
     /// </param>
     /// <exception cref="NotSupportedException">
     /// A value of this type would lose data. The message names the member.
@@ -48,8 +50,9 @@ public static class FloodCodec
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     public static IFloodCodec<T> Json<T>(JsonSerializerOptions? options = null) => JsonCodec<T>.Of(
-        (JsonTypeInfo<T>)LosslessJsonOptions.Of(options).GetTypeInfo(typeof(T)),
-        isCaseSensitive: options is not null && JsonCodec<T>.HasContextWithCaseRule(options));
+        options,
+        isCaseSensitive: options is not null
+            && (JsonCodec<T>.HasContextWithCaseRule(options) || IsCaseSensitiveWeb(options)));
 
     /// <summary>
     /// Like <see cref="Json{T}(JsonSerializerOptions?)"/>, but a name in another case never sets a member. Use this in
@@ -63,8 +66,7 @@ public static class FloodCodec
     public static IFloodCodec<T> CaseSensitiveJson<T>(JsonSerializerOptions? options = null) =>
         options is { PropertyNameCaseInsensitive: true }
             ? throw new ArgumentException("Set PropertyNameCaseInsensitive to false.", nameof(options))
-            : JsonCodec<T>.Of(
-                (JsonTypeInfo<T>)LosslessJsonOptions.Of(options).GetTypeInfo(typeof(T)), isCaseSensitive: true);
+            : JsonCodec<T>.Of(options, isCaseSensitive: true);
 
     /// <summary>
     /// Returns a codec that uses the Hyperion binary serializer, like <see cref="FloodPayload.Object"/>. The type must
@@ -94,6 +96,22 @@ public static class FloodCodec
     [RequiresDynamicCode(Reflects)]
     internal static IFloodCodec<T> DefaultOf<T>() =>
         Text as IFloodCodec<T> ?? Bytes as IFloodCodec<T> ?? Json<T>();
+
+    /// <summary>Returns the header fields for the values that a codec writes to a topic.</summary>
+    /// <inheritdoc cref="TopicCodecAndKey.Of(string, string)" path="/exception"/>
+    internal static TopicCodecAndKey SubjectOf<T>(string topic, IFloodCodec<T> codec)
+    {
+        ArgumentNullException.ThrowIfNull(topic);
+        // The formats of reserved topics are fixed.
+        var variant = topic.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal) ? CodecVariant.Unrecorded
+            : codec is JsonCodec<T> { IsDefault: true } ? CodecVariant.DefaultJson : CodecVariant.Other;
+        return TopicCodecAndKey.Of(topic, codec.Name, variant);
+    }
+
+    /// <summary>The web defaults ignore case, so such options are case-sensitive only on request.</summary>
+    private static bool IsCaseSensitiveWeb(JsonSerializerOptions options) =>
+        options is { PropertyNameCaseInsensitive: false, NumberHandling: JsonNumberHandling.AllowReadingFromString }
+        && options.PropertyNamingPolicy == JsonNamingPolicy.CamelCase;
 
     private sealed class TextCodec : IFloodCodec<string>
     {

@@ -30,11 +30,11 @@ public sealed partial class FloodTopic<T>
 
     internal FloodTopic(
         Flood flood, string name, IFloodCodec<T> codec, bool mayRepeat = false,
-        BuiltInCodecFallback<T>? fallback = null)
+        CodecFallback<T>? fallback = null)
     {
         ArgumentNullException.ThrowIfNull(codec);
         (Flood, Name, Codec) = (flood, name, codec);
-        _subject = TopicCodecAndKey.Of(name, codec.Name);
+        _subject = FloodCodec.SubjectOf(name, codec);
         _kind = TopicValueEncoder.KindOf(codec.Name);
         _mayRepeat = mayRepeat || TopicRules.Of(flood.Settings).MayRepeat(name);
         _isPattern = TopicPattern.HasWildcard(name);
@@ -44,7 +44,7 @@ public sealed partial class FloodTopic<T>
     }
 
     /// <inheritdoc cref="TopicMessageDecoder{T}.Fallback"/>
-    internal BuiltInCodecFallback<T>? Fallback => _reader.Fallback;
+    internal CodecFallback<T>? Fallback => _reader.Fallback;
 
     /// <summary>The flood that the topic belongs to.</summary>
     public Flood Flood { get; }

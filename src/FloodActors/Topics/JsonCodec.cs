@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -38,6 +39,32 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     public Type? AmbiguousBaseType => _risks.AmbiguousBaseType;
 
     public JsonValueReader<T> Reader => field ??= new JsonValueReader<T>(_type, _isCaseSensitive, _isHandBuilt);
+
+    /// <summary>True if the type is written as an object with named members.</summary>
+    public bool IsObject => _type.Kind == JsonTypeInfoKind.Object;
+
+    /// <summary>True if this codec is the <see cref="CodecVariant.DefaultJson"/> of its type.</summary>
+    public bool IsDefault { get; private set; }
+
+    /// <summary>Reads what earlier releases wrote with this codec's options; null if they wrote the same.</summary>
+    public CodecFallback<T>? Fallback { get; private set; }
+
+    /// <summary>Returns the codec of an application's options, or of the defaults for null.</summary>
+    /// <exception cref="NotSupportedException">A value of this type would not round-trip.</exception>
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    public static JsonCodec<T> Of(JsonSerializerOptions? options, bool isCaseSensitive)
+    {
+        var codec = Of((JsonTypeInfo<T>)LosslessJsonOptions.Of(options).GetTypeInfo(typeof(T)), isCaseSensitive);
+        // A type without a contract, such as JsonElement, holds JSON whose names the application has chosen.
+        if (options is null) codec.IsDefault = codec._type.Kind != JsonTypeInfoKind.None;
+        // Earlier releases mistook a subclass without modifiers for the default resolver, and replaced it.
+        else if (options.TypeInfoResolver is DefaultJsonTypeInfoResolver { Modifiers.Count: 0 } resolver
+            && resolver.GetType() != typeof(DefaultJsonTypeInfoResolver))
+            codec.Fallback ??= new CodecFallback<T>(
+                codec, () => Of(new JsonSerializerOptions(options) { TypeInfoResolver = null }, isCaseSensitive));
+        return codec;
+    }
 
     /// <summary>Returns the codec of a contract.</summary>
     /// <param name="type">The contract.</param>
@@ -80,12 +107,4 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     }
 
     public T Decode(ReadOnlyMemory<byte> body) => Reader.Read(body.Span, out _);
-
-    /// <summary>Decodes a message, and reports to the flood if it seems to be written for another type.</summary>
-    public T Decode(FloodMessage message, Flood? flood)
-    {
-        var value = Reader.Read(message.Body.Span, out var scan);
-        if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
-        return value;
-    }
 }

@@ -7,10 +7,9 @@ namespace FloodActors.Topics;
 
 /// <summary>The findings of <see cref="JsonMemberScanner.Scan"/>.</summary>
 /// <param name="HasExactName">True if any name in the message is that of a member, in the same case.</param>
-/// <param name="HasUnknownName">True if any name in the message belongs to no member.</param>
 /// <param name="Mismatch">Why the message seems to be written for another type; null if it fits.</param>
 /// <param name="Rewritten">A copy of the message to deserialize in its place; null to use the original.</param>
-internal record struct JsonMemberScan(bool HasExactName, bool HasUnknownName, string? Mismatch, byte[]? Rewritten);
+internal record struct JsonMemberScan(bool HasExactName, string? Mismatch, byte[]? Rewritten);
 
 /// <summary>
 /// Compares the names in a JSON message with the members of a contract, at every level. System.Text.Json does not
@@ -89,7 +88,6 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
             if (members[index].CustomConverter is not null) reader.Skip();
             else ScanValue(json, ref reader, members[index].PropertyType, ref scan);
         }
-        scan.HasUnknownName |= !unknown.IsEmpty;
         if (!unknown.IsEmpty && !shape.HasExtensionData) scan.Mismatch ??= FindMismatch(shape, found, unknown);
     }
 

@@ -20,8 +20,8 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <summary>Whether a message that decodes as null is delivered, instead of being undecodable.</summary>
     public bool AllowsNull { get; init; }
 
-    /// <summary>Reads the messages of the built-in codec, if a registered codec has replaced it.</summary>
-    public BuiltInCodecFallback<T>? Fallback { get; init; }
+    /// <summary>The fallback of a registered codec, or else that of the codec's own options; or null.</summary>
+    public CodecFallback<T>? Fallback { get; init => field = value ?? field; } = (codec as JsonCodec<T>)?.Fallback;
 
     /// <summary>Decodes a message, or reports why it is undecodable.</summary>
     public bool TryRead(
@@ -49,33 +49,43 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
     public T Decode(FloodMessage message)
     {
+        var writer = codec;
         if (message.Header != _checkedHeader)
         {
-            var hasCodec = HasCodec(message);
-            if (!hasCodec && Fallback?.Reads(message) != true)
-                throw new UnreadableMessageException(
+            if (!HasCodec(message))
+                writer = Fallback?.CodecNamedBy(message) ?? throw new UnreadableMessageException(
                     $"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
                     + $"'{message.Topic}' reads '{codec.Name}'.");
             if (message.IsRemoval) return default!;
             // Other kinds can name their codec in the body.
-            if (hasCodec && message.Kind is PayloadKind.Json or PayloadKind.Text) _checkedHeader = message.Header!;
+            if (writer == codec && message.Kind is PayloadKind.Json or PayloadKind.Text)
+                _checkedHeader = message.Header!;
         }
-        T value;
+        T value = default!;
+        JsonMemberScan scan = default;
+        Exception? refusal = null;
         try
         {
-            value = codec switch
+            value = writer switch
             {
-                _ when Fallback is not null && Fallback.TryDecode(message, out var decoded) => decoded,
-                JsonCodec<T> json => json.Decode(message, flood),
+                JsonCodec<T> json => json.Reader.Read(message.Body.Span, out scan),
                 HyperionMarkerCodec<T> => (T)message.AsObject(),
-                _ => codec.Decode(message.Body),
+                _ => writer.Decode(message.Body),
             };
         }
         // A codec is application code and may throw any exception.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw Unreadable(e.Message, e);
+            refusal = e;
         }
+        if (Fallback is { } fallback)
+        {
+            var (reporter, isRefused) = (flood?.NodeDiagnostics?.CodecFallbacks, refusal is not null || value is null);
+            if (writer != codec && !isRefused) reporter?.OnFallback(message, typeof(T));
+            else if (fallback.TryRead(message, isRefused, value, reporter, out var earlier)) return earlier;
+        }
+        if (refusal is not null) throw Unreadable(refusal.Message, refusal);
+        if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
         return value is not null || AllowsNull ? value : throw Unreadable("it is null");
     }
 

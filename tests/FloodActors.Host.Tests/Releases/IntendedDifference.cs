@@ -22,7 +22,7 @@ internal sealed record IntendedDifference(string[] Releases, string Probes, stri
         new([Main4], $"generated/written/{NestedNonPublicSetters}", null, "Nested read-only members are sent."),
         new([Main4], $"generated/{NestedNonPublicSetters}", "whole", "Nested read-only members are restored."),
         new([Main4], "rollback/stored/registered-", null, "A registered codec also writes the values of maps."),
-        new([Main4], "configuration/(argument|empty-id)/value", null, "The later provider wins in any spelling."),
+        new([Main4], "configuration/(argument|empty-(id|peer))/value", null, "The later provider wins in any form."),
         new([Main4], "log/.*/category", null, "Log lines have the library's categories."),
         new([Main4], "lifecycle/later stops/handler-runs", null, "A subscriber stops in its place among the services."),
 

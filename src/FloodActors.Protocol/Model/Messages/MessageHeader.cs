@@ -27,6 +27,7 @@ namespace FloodActors;
 ///                        ValueReissues
 ///            12 header   one field for each of the application's headers: the name's length (1), name, value; UTF-8
 ///            13 baggage  the members of the W3C baggage that fit
+///            14 variant  1, only with a codec: see CodecVariant; not part of the message's identity
 ///            15 headers  extension, instead of 12: each name and each value in UTF-8, followed by a zero byte
 ///            16 baggage  extension: the whole baggage, if 13 lacks members
 /// </code>
@@ -53,6 +54,7 @@ internal static partial class MessageHeader
     internal const byte LifetimeTag = 9;
     internal const byte AgeTag = 10;
     internal const byte OriginalAuthorTag = 11;
+    internal const byte VariantTag = 14;
     internal const int VersionLength = 9;
     internal const int LifetimeLength = 8;
 

@@ -25,24 +25,34 @@ internal sealed class TopicCodecAndKey
 
     private readonly byte[] _topic;
     private readonly byte[] _codec;
+    private readonly CodecVariant _variant;
     private readonly byte[]? _key;
     private readonly bool _removes;
     private readonly long _lifetimeMs; // TTL in milliseconds; 0 for no expiry
     private byte[]? _header;
     private byte[]? _paddedHeader;
 
-    private TopicCodecAndKey(byte[] topic, byte[] codec, byte[]? key, bool removes, long lifetime = 0) =>
-        (_topic, _codec, _key, _removes, _lifetimeMs) = (topic, codec, key, removes, lifetime);
+    private TopicCodecAndKey(
+        byte[] topic, byte[] codec, CodecVariant variant, byte[]? key, bool removes, long lifetime = 0) =>
+        (_topic, _codec, _variant, _key, _removes, _lifetimeMs) = (topic, codec, variant, key, removes, lifetime);
 
     /// <exception cref="ArgumentException">A name is too long, empty, or not printable; the message says
     /// which.</exception>
-    public static TopicCodecAndKey Of(string topic, string codec) =>
-        new(Checked("topic", topic, MaxTopic), Checked("codec", codec, MaxCodec), null, removes: false);
+    public static TopicCodecAndKey Of(string topic, string codec) => Of(topic, codec, CodecVariant.Unrecorded);
+
+    /// <inheritdoc cref="Of(string, string)"/>
+    public static TopicCodecAndKey Of(string topic, string codec, CodecVariant variant) =>
+        new(Checked("topic", topic, MaxTopic), Checked("codec", codec, MaxCodec), variant, null, removes: false);
+
+    /// <summary>Reads the variant of the writer's codec from a header. Safe for untrusted input.</summary>
+    public static CodecVariant VariantOf(ReadOnlySpan<byte> header) =>
+        MessageHeader.Field(header, MessageHeader.VariantTag) is [var variant, ..]
+            ? (CodecVariant)variant : CodecVariant.Unrecorded;
 
     /// <summary>Returns this subject with a key, for a value or a tombstone.</summary>
     /// <exception cref="ArgumentException">The key is too long, empty, or not printable.</exception>
     public TopicCodecAndKey WithKey(string key, bool removes) =>
-        new(_topic, _codec, Checked("key", key, MaxKey), removes);
+        new(_topic, _codec, _variant, Checked("key", key, MaxKey), removes);
 
     /// <summary>Returns this subject with a key and a TTL.</summary>
     /// <exception cref="ArgumentException">The key is too long, empty, or not printable.</exception>
@@ -53,7 +63,8 @@ internal sealed class TopicCodecAndKey
         if (milliseconds is <= 0 or > MaxLifetimeMs)
             throw new ArgumentOutOfRangeException(
                 nameof(lifetime), lifetime, "The lifetime must be positive and at most 100 years.");
-        return new TopicCodecAndKey(_topic, _codec, Checked("key", key, MaxKey), removes: false, milliseconds);
+        return new TopicCodecAndKey(
+            _topic, _codec, _variant, Checked("key", key, MaxKey), removes: false, milliseconds);
     }
 
     /// <summary>The topic's name. Each access decodes it from UTF-8.</summary>
@@ -69,12 +80,12 @@ internal sealed class TopicCodecAndKey
     /// A copy of this subject for messages that are wrapped in a <see cref="NonceEnvelope"/>. It has the same topic and
     /// the envelope's codec name.
     /// </summary>
-    public TopicCodecAndKey Enveloped => field ??= new(_topic, NonceEnvelope.Codec.ToArray(), null, false);
+    public TopicCodecAndKey Enveloped => field ??= new(_topic, NonceEnvelope.Codec.ToArray(), _variant, null, false);
 
     /// <summary>The encoded size in a header, in bytes.</summary>
     public int Length =>
         4 + _topic.Length + _codec.Length + (_key is null ? 0 : 4 + _key.Length + MessageHeader.VersionLength)
-            + (_lifetimeMs == 0 ? 0 : 2 + MessageHeader.LifetimeLength);
+            + (_lifetimeMs == 0 ? 0 : 2 + MessageHeader.LifetimeLength) + (_variant == CodecVariant.Unrecorded ? 0 : 3);
 
     /// <summary>Returns a header without a trace. Without a key, all calls return the same array.</summary>
     /// <param name="isPadded">Whether the payload ends with <see cref="PayloadPadding"/>.</param>
@@ -87,6 +98,7 @@ internal sealed class TopicCodecAndKey
     {
         var at = Write(header, MessageHeader.TopicTag, _topic);
         at += Write(header[at..], MessageHeader.CodecTag, _codec);
+        if (_variant != CodecVariant.Unrecorded) at += Write(header[at..], MessageHeader.VariantTag, [(byte)_variant]);
         if (_key is null) return at;
         at += Write(header[at..], MessageHeader.KeyTag, _key);
         Span<byte> version = stackalloc byte[MessageHeader.VersionLength];
