@@ -70,6 +70,7 @@ internal sealed class FakePeerActor(FloodSettings settings, IActorRef probe, ulo
     private ulong _sessions = incarnation * 31;
     private ulong _helloSession;
     private ulong _numbers;
+    private long _lastNonce = Random.Shared.NextInt64();
     private long _position;
     private bool _hasDemand;
     private bool _silent;
@@ -188,7 +189,11 @@ internal sealed class FakePeerActor(FloodSettings settings, IActorRef probe, ulo
     {
         if (!_codec.TryEncode(payload, out var encoded, out var rejection))
             throw new ArgumentException(rejection.Message, nameof(payload));
-        var header = payload.Subject is { } subject ? MessageHeader.Create(default, subject) : null;
+        var (subject, padding) = (payload.Subject, (byte)0);
+        if (payload.MayBeRepeated && _hash is not null && subject is { HasKey: false }
+            && !_codec.TryMakeUnique(++_lastNonce, ref encoded, ref subject, out padding, out rejection))
+            throw new ArgumentException(rejection.Message, nameof(payload));
+        var header = subject is null ? null : MessageHeader.Create(default, subject, padding);
         if (header is not null) MessageHeader.Stamp(header, Context.System.Scheduler.Now.UtcTicks);
         var message = new FloodMessage(
             IdOf(encoded, header), encoded.Kind, encoded.Body, _origin, 0, DateTime.UnixEpoch.Ticks, null, 0, _codec)

@@ -22,16 +22,16 @@ public sealed partial class FloodNetwork
     public Task AwaitConvergenceAsync(TimeSpan? within = null) => AwaitMessagesAsync(0, within);
 
     /// <summary>
-    /// Waits until all running nodes have the same messages, without duplicates, and there are at least
-    /// <paramref name="count"/> of them.
+    /// Waits until all running nodes have the same messages, without duplicates, and each node has at least
+    /// <paramref name="count"/> of them. For a restarted node, only those that it has received or loaded since count.
     /// </summary>
     /// <inheritdoc cref="AwaitConvergenceAsync"/>
     public Task AwaitMessagesAsync(int count, TimeSpan? within = null) => EventuallyAsync(
         async () =>
-            await IsAllDeliveredAsync().ConfigureAwait(false) && Running.All(node => CountOf(node) >= count)
+            await IsAllDeliveredAsync().ConfigureAwait(false) && Running.All(node => node.Messages.Count >= count)
                 && Differences() is null,
-        () => Differences() ?? (Running.FirstOrDefault(node => CountOf(node) < count) is { } lacking
-            ? $"{lacking.Name} has {CountOf(lacking)} of {count} messages"
+        () => Differences() ?? (Running.FirstOrDefault(node => node.Messages.Count < count) is { } lacking
+            ? $"{lacking.Name} has {lacking.Messages.Count} of {count} messages"
             : "a node has not delivered all its messages yet, or appends are still pending"),
         within);
 
@@ -104,9 +104,6 @@ public sealed partial class FloodNetwork
             .SelectMany(log => log.Node.Evicted.Where(message => message.Position < log.End))
             .Where(message => message.Key is null).Select(message => message.Id);
     }
-
-    private int CountOf(FloodNode node) =>
-        node.Messages.Select(message => message.Id).Union(BeyondCatchUp(node)).Count();
 
     /// <summary>Returns the ids of keyed values that a later value has superseded.</summary>
     private static HashSet<MessageId> Replaced(IEnumerable<FloodMessage> messages) =>

@@ -9,8 +9,8 @@ namespace FloodActors.TestKit;
 /// <typeparam name="T">The type of the values.</typeparam>
 /// <example><code>
 /// var prices = probe.Topic&lt;Price&gt;("prices");
-/// prices.Send(new Price("EUR/USD", 1.09m), key: "EUR/USD");
-/// await prices.ExpectAsync(price => price.Rate > 1.09m, key: "EUR/USD");
+/// prices.Publish(new Price("EUR/USD", 1.09m));
+/// await prices.ExpectAsync(price => price.Rate > 1.09m);
 /// </code></example>
 public sealed class FloodProbeTopic<T>
 {
@@ -23,14 +23,24 @@ public sealed class FloodProbeTopic<T>
     {
         ArgumentNullException.ThrowIfNull(codec);
         (_probe, _codec, Name) = (probe, codec, name);
-        _subject = TopicCodecAndKey.Of(name, codec.Name);
+        _subject = FloodCodec.SubjectOf(name, codec);
         _reader = new TopicMessageDecoder<T>(codec);
     }
 
     /// <summary>The topic's name.</summary>
     public string Name { get; }
 
-    /// <summary>Sends a value to the node under test, as if a peer node had published it to this topic.</summary>
+    /// <summary>
+    /// Sends a value to the node under test, as if a peer node had called <c>PublishAsync</c>. Every call creates a new
+    /// message, even if an equal value was sent before.
+    /// </summary>
+    /// <param name="value">The value.</param>
+    public void Publish(T value) => _probe.Send(TopicValueEncoder.Write(_codec, value, _subject).MayRepeat());
+
+    /// <summary>
+    /// Sends a value to the node under test, as if a peer node had called <c>AppendAsync</c>. With content ids, the
+    /// node drops a value without a key that equals an earlier one; <see cref="Publish"/> delivers every value.
+    /// </summary>
     /// <param name="value">The value.</param>
     /// <param name="key">
     /// The key, or null for none. The value replaces every value of this key that the probe has received.

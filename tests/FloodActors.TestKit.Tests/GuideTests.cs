@@ -24,7 +24,7 @@ public sealed partial class GuideTests : FloodActors.TestKit.Tests.LongTimeoutTe
         await peer.ConnectAsync(flood);
         var prices = peer.Topic<Price>("prices");
 
-        prices.Send(new Price("tea", 3));
+        prices.Publish(new Price("tea", 3));
         await AwaitConditionAsync(async () => await board.Ask<int>("tea") == 3);
 
         board.Tell(new Price("tea", 4));

@@ -91,8 +91,11 @@ public sealed class NodeLifecycleTests : LongTimeoutTestKit
 
         await network.RestartAsync(1);
 
-        await network.AwaitMessagesAsync(before);
+        await network.AwaitMessagesAsync(Math.Min(before, 100));
         Assert.InRange(network[1].Messages.Count, Math.Min(before, 100), before);
+        // The messages beyond catch-up have not arrived, so they do not count.
+        await Assert.ThrowsAsync<FloodNotConvergedException>(
+            () => network.AwaitMessagesAsync(Math.Min(before, 100) + 1, TimeSpan.FromMilliseconds(200)));
     }
 
     [Fact]
