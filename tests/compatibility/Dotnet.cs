@@ -9,7 +9,7 @@ internal static class Dotnet
     /// <summary>A program that runs longer than this is killed, so that the test fails instead of hanging.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
-    /// <summary>Runs a command and asserts that it succeeds.</summary>
+    /// <summary>Runs a command and throws unless it succeeds.</summary>
     /// <returns>The combined stdout and stderr.</returns>
     public static Task<string> RunAsync(
         string folder, string packageCache, string program, params string[] arguments) =>
@@ -20,8 +20,8 @@ internal static class Dotnet
         TimeSpan timeout, string folder, string packageCache, string program, params string[] arguments)
     {
         var (exitCode, output) = await TryRunAsync(timeout, folder, packageCache, program, arguments);
-        Assert.True(exitCode == 0, $"{program} {string.Join(' ', arguments)} ended with {exitCode}:\n{output}");
-        return output;
+        return exitCode == 0 ? output : throw new InvalidOperationException(
+            $"{program} {string.Join(' ', arguments)} ended with {exitCode}:\n{output}");
     }
 
     /// <summary>Runs a command that may fail.</summary>
@@ -30,7 +30,8 @@ internal static class Dotnet
         string folder, string packageCache, string program, params string[] arguments) =>
         TryRunAsync(s_timeout, folder, packageCache, program, arguments);
 
-    private static async Task<(int ExitCode, string Output)> TryRunAsync(
+    /// <inheritdoc cref="TryRunAsync(string, string, string, string[])"/>
+    public static async Task<(int ExitCode, string Output)> TryRunAsync(
         TimeSpan timeout, string folder, string packageCache, string program, string[] arguments)
     {
         var start = new ProcessStartInfo(program, arguments)
@@ -66,7 +67,8 @@ internal static class Dotnet
         catch (OperationCanceledException)
         {
             process.Kill(entireProcessTree: true);
-            Assert.Fail($"{program} {string.Join(' ', arguments)} did not end within {timeout}:\n{output}");
+            throw new TimeoutException(
+                $"{program} {string.Join(' ', arguments)} did not end within {timeout}:\n{output}");
         }
         return (process.ExitCode, output.ToString());
 

@@ -75,11 +75,8 @@ internal sealed class Release
         // Build in a sibling folder and rename it at the end, so that an interrupted build never looks complete.
         var making = $"{_folder}.making";
         if (Directory.Exists(making)) Directory.Delete(making, recursive: true);
-        var source = Directory.CreateDirectory(Path.Combine(making, "source")).FullName;
-        var archive = Path.Combine(making, "source.zip");
-        await Run(Root, "git", "archive", "--format=zip", "-o", archive, Commit);
-        await ZipFile.ExtractToDirectoryAsync(archive, source);
-        File.Delete(archive);
+        var source = Path.Combine(making, "source");
+        await ExtractAsync(source);
 
         var changelog = Path.Combine(source, "CHANGELOG.md");
         if (!Published.Contains(this)) await File.AppendAllTextAsync(changelog, $"\n## {Version}\n\nA build of main\n");
@@ -122,10 +119,32 @@ internal sealed class Release
         Directory.Move(making, _folder);
     }
 
+    /// <summary>Returns a cached copy of the release's files, in which its tests can be built.</summary>
+    public async Task<string> CheckOutAsync()
+    {
+        var folder = Path.Combine(Directory.CreateDirectory(Cache()).FullName, $"{Commit}-tests");
+        await using var alone = await Lock($"{folder}.lock");
+        if (Directory.Exists(folder)) return folder;
+        Delete($"{folder}.making");
+        await ExtractAsync($"{folder}.making");
+        Directory.Move($"{folder}.making", folder);
+        return folder;
+    }
+
     public override string ToString() => Version;
 
-    private static Task<string> Run(string folder, string program, params string[] arguments) => Dotnet.RunAsync(
+    /// <summary>Runs a build command with the user's package cache.</summary>
+    public static Task<string> Run(string folder, string program, params string[] arguments) => Dotnet.RunAsync(
         s_timeout, folder, Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "", program, arguments);
+
+    private async Task ExtractAsync(string folder)
+    {
+        Directory.CreateDirectory(folder);
+        var archive = $"{folder}.zip";
+        await Run(Root, "git", "archive", "--format=zip", "-o", archive, Commit);
+        await ZipFile.ExtractToDirectoryAsync(archive, folder);
+        File.Delete(archive);
+    }
 
     private static void Delete(string folder)
     {
@@ -133,7 +152,7 @@ internal sealed class Release
     }
 
     /// <summary>Acquires an exclusive file lock, waiting while another process holds it.</summary>
-    private static async Task<FileStream> Lock(string file)
+    public static async Task<FileStream> Lock(string file)
     {
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(200));
         while (true)

@@ -14,12 +14,12 @@ public sealed class BehaviourComparisonTests : IDisposable
 
     private readonly string _folder = Directory.CreateTempSubdirectory("flood-behaviour-").FullName;
 
-    public static TheoryData<string> LastTwoReleases => [.. Release.All.TakeLast(2).Select(release => release.Version)];
+    public static TheoryData<string> LastReleases => [.. Release.All.TakeLast(3).Select(release => release.Version)];
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [ReleaseTheory]
-    [MemberData(nameof(LastTwoReleases))]
+    [MemberData(nameof(LastReleases))]
     public async Task Program_of_a_release_behaves_the_same_on_the_current_build(string version)
     {
         Copy(ProbeSources(), _folder);

@@ -27,6 +27,7 @@ internal static class ConfigurationProbes
         await CheckAsync("empty-id", "MESSAGE_ID", "", s => s.MessageId);
         await CheckAsync("empty-label", "LABEL", "", s => s.Label);
         await CheckAsync("empty-element", "TOPICS__0", "", s => s.Topics);
+        await CheckAsync("empty-peer", "PEERS", "127.0.0.1:1", s => s.Peers, "--Flood:Peers:0=");
         await CheckAsync("quoted-topic", "TOPICS__0", "'sessions.*': keys = 3", s => s.Topics);
         foreach (var option in new[] { "keep-for = 12 hours", "keep-bytes = 100 MB", "may-repeat = true", "MayRepeat" })
             Probe.Run($"rule/{option}", () =>

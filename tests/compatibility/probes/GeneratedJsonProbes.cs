@@ -1,11 +1,14 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.RegularExpressions;
 using FloodActors;
 
 namespace Probes;
 
 /// <summary>Nests random member styles, and writes and reads the resulting types with random options.</summary>
-internal sealed class GeneratedJsonProbes(int seed)
+/// <param name="seed">The seed of the types and options.</param>
+/// <param name="stored">Receives the values in place of these probes, to store them; or null.</param>
+internal sealed class GeneratedJsonProbes(int seed, CodecProbes? stored = null)
 {
     private const int ShapeCount = 120;
 
@@ -54,7 +57,9 @@ internal sealed class GeneratedJsonProbes(int seed)
             case 6: Wrap($"{shape},tuple", (17, value), depth); break;
             case 7: Wrap($"{shape},list", new List<T> { value }, depth); break;
             case 8: Wrap($"{shape},map", new Dictionary<string, T> { ["k"] = value, ["K"] = value }, depth); break;
-            default: Check(shape, value); break;
+            case -1 when stored is null: Check(shape, value); break;
+            // Release main.4 cannot write nested members without a public setter.
+            case -1 when Regex.Count(shape, "private-set|get-only|view") < 2: stored.AddGenerated(shape, value); break;
         }
     }
 

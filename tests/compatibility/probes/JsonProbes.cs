@@ -16,6 +16,8 @@ internal static partial class JsonProbes
         Probe.Run("json/other-case/nested", () =>
             FloodCodec.Json<Receipt>(withConverter).Read("""{"Sale":{"orderId":17,"total":9.5}}"""));
         Probe.Run("json/competing-names", () => FloodCodec.Json<Sale>().Read("""{"Total":1,"total":2}"""));
+        var exactWeb = new JsonSerializerOptions(JsonSerializerOptions.Web) { PropertyNameCaseInsensitive = false };
+        Probe.Run("json/case-sensitive-web", () => FloodCodec.Json<Sale>(exactWeb).Read("""{"orderId":1,"Total":2}"""));
         RoundTrip("whole/no-domain-events", () => new Order { Id = 17 });
         RoundTrip("whole/constant-member", () => new Change { Id = 17 });
         RoundTrip("lossy/domain-events", () => new Order().Place());

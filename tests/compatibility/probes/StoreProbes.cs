@@ -14,9 +14,9 @@ internal static class StoreProbes
     private static readonly JsonSerializerOptions Snake =
         new() { PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower };
 
-    public static async Task WriteAsync(string store)
+    public static async Task WriteAsync(string store, CodecProbes codecs)
     {
-        await using var host = await StartAsync(store);
+        await using var host = await StartAsync(store, codecs);
         var flood = host.Flood;
         await SetAsync(flood.Topic<string>("text"), "note");
         await SetAsync(flood.Topic<Renamed>("json"), new(17, 99.5m));
@@ -24,11 +24,12 @@ internal static class StoreProbes
         await SetAsync(flood.Topic<Invoice>("registered-json"), new(17, 99.5m));
         await SetAsync(flood.Topic<Level>("registered-binary"), new(17));
         await SetAsync(flood.Topic("built-in-json", FloodCodec.Json<Invoice>()), new(17, 99.5m));
+        foreach (var pair in codecs.Pairs) await pair.WriteAsync(flood);
     }
 
-    public static async Task ReadAsync(string store)
+    public static async Task ReadAsync(string store, CodecProbes codecs)
     {
-        await using var host = await StartAsync(store);
+        await using var host = await StartAsync(store, codecs);
         var flood = host.Flood;
         await PrintAsync(flood.Topic<string>("text"));
         await PrintAsync(flood.Topic<Renamed>("json"));
@@ -36,12 +37,14 @@ internal static class StoreProbes
         await PrintAsync(flood.Topic<Invoice>("registered-json"));
         await PrintAsync(flood.Topic<Level>("registered-binary"));
         await PrintAsync(flood.Topic<Invoice>("built-in-json"));
+        foreach (var pair in codecs.Pairs) await pair.PrintAsync(flood);
     }
 
-    private static Task<ProbeHost> StartAsync(string store) => ProbeHost.StartAsync(builder =>
+    private static Task<ProbeHost> StartAsync(string store, CodecProbes codecs) => ProbeHost.StartAsync(builder =>
     {
         builder.Configuration["Flood:Store:Path"] = store;
         builder.Services.AddSingleton(FloodCodec.Json<Invoice>(Snake)).AddSingleton<IFloodCodec<Level>, LevelCodec>();
+        codecs.Codecs.ForEach(builder.Services.Add);
     });
 
     private static async Task SetAsync<T>(FloodTopic<T> topic, T value)

@@ -1,0 +1,49 @@
+namespace FloodActors.Host.Tests.Releases;
+
+/// <content>The tests of earlier releases that fail on purpose in <c>tests/compatibility/ReleaseTests</c>.</content>
+internal sealed partial record IntendedDifference
+{
+    /// <summary>
+    /// Here <see cref="Probes"/> matches the start of <c>Class.Method(arguments)</c>, the failure's message
+    /// must contain <see cref="Result"/>, and <see cref="Reason"/> names the wrong result that was corrected.
+    /// </summary>
+    public static IReadOnlyList<IntendedDifference> OfTests { get; } =
+    [
+        new([Main5], "FloodNodeTests.Consumer_without_a_store_or", "\"MessageId\"", "Groups refused content ids."),
+        new([Main5], "SharedWorkHostingTests.Consumer_group_without_sequence|ShareAsyncTests.ShareAsync_without_seq",
+            "message-id = sequence", "Groups refused content ids."),
+        new([Main5], "HostingTests.Quiet_option_applies|QuietNodeTests.Node_is_quiet_unless", "00:00:00.25",
+            "A quiet node ran the application's timers up to 250 ms late."),
+        new([Main5], "WebHostLifecycleTests.Handler_does_not_start_before", "during the migration",
+            "A handler lost the messages that were published before its service started."),
+        new([Main5], "CatchUpTests.Window_is_released_under_saturation", "Expected: 100",
+            "One short burst emptied the catch-up window."),
+        new([Main5], "LossNoticeTests.Only_durable_subscriptions", "2 items",
+            "A plain subscriber was not told of the messages that it had missed in a restart."),
+        new([Main5], "LossNoticeTests.Durable_subscriptions_are_notified_of_messages_that_a_peer", "Assert.Empty",
+            "A plain subscriber was not told of the messages that it had missed in a restart."),
+        new([Main5], "FloodDiagnosticsTests.Trace_context_propagates_through_relays", "Assert.Null",
+            "With an activity listener, a trace ended at the publisher unless flood.trace was set."),
+        new([Main5], "TopicRulesTests.Invalid_rule_fails.*= (yes|no)", "No exception",
+            "Topic rules refused yes and no, which other settings accept."),
+        new([Main5], "JsonCaseTests.(Explicit_case_sensitivity|Given_options_stay_case_sensitive)", "Values differ",
+            "Plain options, in which an explicit false looks like the default, read \"OrderID\" for OrderId as 0."),
+        new([Main5], "JsonContractTests.(Abstract|Derived)_type_without_(a_)?discriminator", "No exception",
+            "A derived value was refused, although a reader of its type gets it whole."),
+        new([Main6], "RegisteredCodecTests.Topic_without_a_named_codec.*\"(strict|other)\"", "'earlier'",
+            "A current node's message was delivered, although the registered codec refuses it."),
+        new([Main6], "NodeLifecycleTests.Restarted_node_without_a_store_converges", "has 100 of 150",
+            "AwaitMessagesAsync counted messages that had never arrived."),
+        new([Main5, Main6], "StopTests.Graceful_leave_may_outlast", null,
+            "The node had left before service-stop, so a publish in that phase could not reach it."),
+
+        // These tests record an inventory, to which later builds add.
+        new([Main5], "ApiSurfaceTests.Entry_point_types_stay", "Flood shows", "Flood has gained members."),
+        new([Main5], "LayeringTests.(Each_protocol_folder|InternalsVisibleTo)", null,
+            "Overlays have moved to the protocol, and more packages use its internals."),
+        new([Main5, Main6], "ProtocolFeatureCompatibilityTests.Handshake_feature_bits", "Strings differ",
+            "The handshake has gained feature bits."),
+        new([Main5, Main6], "DeploymentTests.Grafana_dashboard_shows_every", "Collection was not empty",
+            "The release's dashboard lacks the added metrics."),
+    ];
+}
