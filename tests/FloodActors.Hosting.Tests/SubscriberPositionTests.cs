@@ -142,6 +142,20 @@ public sealed class SubscriberPositionTests : IAsyncLifetime
         Assert.Empty(_recorder.Notices);
     }
 
+    [Fact]
+    public async Task Peer_with_a_store_keeps_the_positions_across_its_own_restart()
+    {
+        for (var run = 0; run < 2; run++)
+        {
+            using (_peer) await _peer!.StopAsync();
+            await (_peer = Build("peer", hasStore: true, _ => { })).StartAsync();
+            await RunAsync(
+                hasStore: false, ReceiveAsync, services => services.AddFloodSubscriber<Recorder, int>("numbers"));
+        }
+
+        Assert.Equal(Enumerable.Range(1, _published), _recorder.Handled);
+    }
+
     private static FloodTopic<int> Numbers(Flood flood) => flood.Topic<int>("numbers");
 
     private async Task SubscribeAsync(Flood flood, Form form)
@@ -202,8 +216,8 @@ public sealed class SubscriberPositionTests : IAsyncLifetime
     private IHost Build(string name, bool hasStore, Action<IServiceCollection> add)
     {
         List<(string, string)> settings = [("NodeName", name), ("PeerTimeout", "2m"), ("LeaveTimeout", "1m")];
-        if (_peer is not null) settings.Add(("Peers", TestHostHelpers.AddressOf(_peer)));
-        if (hasStore) settings.Add(("Store:Path", Path.Combine(_folder.FullName, "app.db")));
+        if (name == "app") settings.Add(("Peers", TestHostHelpers.AddressOf(_peer!)));
+        if (hasStore) settings.Add(("Store:Path", Path.Combine(_folder.FullName, $"{name}.db")));
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
         builder.Services.AddFloodNode(TestHostHelpers.Configuration([.. settings]));
         builder.Logging.AddProvider(_log);

@@ -27,9 +27,13 @@ internal readonly record struct PeerPosition(ulong Incarnation, long Position, l
 ///   window  8 bytes: the oldest position in the catch-up window
 ///   peers   for each: id (string), then incarnation, position and missed count (8 bytes each)
 /// </code>
+/// An entry whose position is -1 precedes the peers. Its id holds the subscriber positions of its incarnation, in
+/// Base64. Earlier releases take it for a peer that never returns.
 /// </remarks>
 internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerList peers, CatchUpWindow window)
 {
+    private const long SubscriberPositionsMarker = -1;
+
     private readonly OrderedDictionary<string, PeerPosition> _removed = [];
     private (long Ticks, long WindowStart)? _restored;
     private PeerPosition? _unknown;
@@ -77,7 +81,11 @@ internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerLi
         writer.Write(wallTicks);
         writer.Write(window.Oldest);
         var current = peers.All.Where(IsSaved).Select(peer => KeyValuePair.Create(peer.Id, PositionOf(peer)));
-        foreach (var (id, run) in _removed.Where(entry => !entry.Value.HasCheckpoint).Concat(current))
+        var runs = _removed.Where(entry => !entry.Value.HasCheckpoint).Concat(current).ToList();
+        var subscribers = runs.Select(entry => entry.Value).Where(run => run.SubscriberPositions is not null)
+            .Select(run => KeyValuePair.Create(
+                Convert.ToBase64String(run.SubscriberPositions!), run with { Position = SubscriberPositionsMarker }));
+        foreach (var (id, run) in subscribers.Concat(runs))
         {
             writer.Write(id);
             writer.Write(run.Incarnation);
@@ -93,15 +101,18 @@ internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerLi
     public void Restore(byte[] snapshot)
     {
         using var reader = new BinaryReader(new MemoryStream(snapshot));
+        Dictionary<ulong, byte[]> subscribers = [];
         try
         {
             _restored = (reader.ReadInt64(), reader.ReadInt64());
             while (reader.BaseStream.Position < snapshot.Length)
             {
-                var (id, incarnation) = (reader.ReadString(), reader.ReadUInt64());
-                var position = Math.Clamp(reader.ReadInt64(), 0, log.Next);
+                var (id, incarnation, position) = (reader.ReadString(), reader.ReadUInt64(), reader.ReadInt64());
                 var missed = Math.Clamp(reader.ReadInt64(), 0, int.MaxValue);
-                Add(id, new PeerPosition(incarnation, position, missed, HasCheckpoint: false));
+                var run = new PeerPosition(
+                    incarnation, Math.Clamp(position, 0, log.Next), missed, HasCheckpoint: false);
+                if (position == SubscriberPositionsMarker) subscribers[incarnation] = Convert.FromBase64String(id);
+                else Add(id, run with { SubscriberPositions = subscribers.GetValueOrDefault(incarnation) });
             }
         }
         catch (Exception e) when (e is IOException or FormatException)
