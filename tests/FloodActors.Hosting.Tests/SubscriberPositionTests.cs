@@ -142,6 +142,32 @@ public sealed class SubscriberPositionTests : IAsyncLifetime
         Assert.Empty(_recorder.Notices);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Call_that_is_running_at_the_stop_repeats_only_if_it_is_cancelled(bool isCancelled)
+    {
+        var entered = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var released = new TaskCompletionSource();
+        await RunAsync(hasStore: true, _ => Task.CompletedTask, services => services.AddStep(stop: async flood =>
+        {
+            var subscription = await Numbers(flood).SubscribeAsync(async context =>
+            {
+                entered.SetResult();
+                await Task.WhenAny(released.Task.WaitAsync(context.Cancellation));
+            });
+            await Numbers(flood).PublishAsync(++_published);
+            await entered.Task;
+            var stopped = subscription.StopAsync(new CancellationToken(isCancelled));
+            await flood.StatsAsync();
+            released.SetResult();
+            await stopped;
+        }));
+
+        await RunAsync(hasStore: true, flood => Numbers(flood).SubscribeAsync(_recorder.HandleAsync));
+
+        Assert.Equal(isCancelled ? [1] : [], _recorder.Handled.ToArray());
+    }
+
     [Fact]
     public async Task Peer_with_a_store_keeps_the_positions_across_its_own_restart()
     {

@@ -1,11 +1,14 @@
 namespace FloodActors.Subscriptions;
 
 /// <summary>
-/// Reports messages that a subscriber has acknowledged before the application finished them. The node's thread reads
+/// Reports where the application's progress differs from the subscriber's acknowledgements. The node's thread reads
 /// this when it records where the subscriber has stopped.
 /// </summary>
 internal interface IUnfinishedMessages
 {
+    /// <summary>The number of batches that were finished on delivery. A closed subscriber acknowledges none.</summary>
+    long FinishedBatches { get; }
+
     /// <summary>The start of the acknowledged messages that are known to be unfinished, or null.</summary>
     (long Position, long KeyChange)? UnfinishedFrom { get; }
 

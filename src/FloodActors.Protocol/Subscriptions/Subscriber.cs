@@ -145,6 +145,8 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>The number of messages that have been put into the subscriber's batches.</summary>
     public long DeliveredMessages { get; private set; }
 
+    public long DeliveredBatches { get; private set; }
+
     /// <summary>
     /// For a single-topic subscriber: a counter that increases whenever there is something new to deliver.
     /// </summary>
@@ -325,6 +327,7 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     public void Deliver(SubscriberBatchDemand demand)
     {
         Demand = null;
+        DeliveredBatches++;
         driver!.Deliver(demand);
     }
 

@@ -101,7 +101,8 @@ internal sealed partial class Subscribers
     private void Record(Subscriber subscriber, Dictionary<(string, string), SubscriberPosition> into)
     {
         var description = subscriber.Description;
-        var isBusy = PollDemand(subscriber, subscriber.Topic is null ? null : subscriber.Version) is null;
+        var isBusy = PollDemand(subscriber, subscriber.Topic is null ? null : subscriber.Version) is null
+            && subscriber.Unfinished?.FinishedBatches != subscriber.DeliveredBatches;
         var (next, keyChange) = (isBusy ? subscriber.BatchStart : null) ?? DeliveredUpTo(subscriber);
         var point = new ResumePoint(Math.Max(next, subscriber.Progress.Handled), keyChange);
         if (subscriber.Unfinished?.UnfinishedFrom is { } from) point = point.Min(new(from.Position, from.KeyChange));

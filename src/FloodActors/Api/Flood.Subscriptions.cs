@@ -185,11 +185,11 @@ public sealed partial class Flood
         {
             if (!ReferenceEquals(sink.Owner, own)) return;
             var closed = sink.Close();
-            // Wait for the message in progress, so that the committed offset includes it.
-            if (sink.Name is not null) await closed.ConfigureAwait(false);
-            // The application's callbacks on this token can run before the one that announces the shutdown.
-            if (flood.HostStopping.IsCancellationRequested)
-                flood.Tell((node, _) => node.State.Subscribers.BeginShutdown(hasStartFailed: false));
+            var isStopping = flood.HostStopping.IsCancellationRequested;
+            // Wait for the message in progress, so that the committed offset or the recorded position includes it.
+            if (sink.Name is not null || isStopping) await closed.ConfigureAwait(false);
+            // The application's callbacks on the stopping token can run before the one that announces the shutdown.
+            if (isStopping) flood.Tell((node, _) => node.State.Subscribers.BeginShutdown(hasStartFailed: false));
             flood.Actor.Tell(new FloodCommand.RemoveSubscription(sink), ActorRefs.NoSender);
             await closed.ConfigureAwait(false);
         }

@@ -55,6 +55,7 @@ public sealed class FloodSubscription : IAsyncDisposable
         await stopped.WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!stopped.IsCompleted)
         {
+            _sink.MarkInterrupted();
             _invoker?.Abort();
             // Wait with a timeout here too, because cancellation cannot interrupt a handler that blocks its thread.
             await stopped.WaitAsync(2 * HandlerInvoker.CancellationGrace, CancellationToken.None)

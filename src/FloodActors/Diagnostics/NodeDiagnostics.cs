@@ -120,8 +120,8 @@ internal sealed class NodeDiagnostics(
         if (_loggedSubscriberLag || counters.SubscriberSkipped + counters.EventsLost == 0) return;
         _loggedSubscriberLag = true;
         log.Warning(
-            "A callback or subscriber is too slow, and {Count} messages and events were skipped for it. Further "
-                + "occurrences are counted and reported to the subscriber, and not logged",
+            "A callback or subscriber is too slow or did not resume, and {Count} messages and events were skipped for "
+                + "it. Further occurrences are counted and reported to the subscriber, and not logged",
             counters.SubscriberSkipped + counters.EventsLost);
     }
 

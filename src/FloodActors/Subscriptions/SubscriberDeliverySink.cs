@@ -30,6 +30,8 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     private readonly HandlerFailureLog _failures = new();
     private bool _closed;
     private bool _busy;
+    private long _finishedBatches;
+    private volatile bool _wasInterrupted;
     private TaskCompletionSource? _idle;
     private Task? _call; // the handler call being awaited
     // the latest asynchronous handler call for the current message or event
@@ -76,6 +78,8 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
 
     /// <summary>The number of messages that have been handled, have failed or were filtered out.</summary>
     public long FinishedMessages { get; private set; }
+
+    public long FinishedBatches => Volatile.Read(ref _finishedBatches);
 
     public virtual bool MayHaveUnfinishedMessages => false;
 
@@ -177,6 +181,9 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     /// </summary>
     public virtual bool EndBatch() => true;
 
+    /// <summary>Leaves a closed non-durable subscription's last message to the next run, however it ends.</summary>
+    public void MarkInterrupted() => _wasInterrupted = true;
+
     /// <summary>Asks the node for the next batch, which also acknowledges the previous one.</summary>
     public void SignalDemand()
     {
@@ -223,6 +230,8 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
                 thread.Restore();
                 if (_call is null && AcksOnDelivery) AckLast();
             }
+            if (_call is null && AcksOnDelivery && DeliveredCount == notices.Count && !WasAbandoned && !_wasInterrupted)
+                Volatile.Write(ref _finishedBatches, _finishedBatches + 1);
             return _call;
         }
         finally
@@ -269,6 +278,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     {
         if (WasAbandoned || Batch.Notices[DeliveredCount - 1] is not { Message: { } message } notice) return;
         FinishedMessages++;
+        if (_wasInterrupted && Name is null) return;
         if (!notice.WasDeadLettered && message.Position >= 0) Batch.Handled = message.Position + 1;
     }
 
@@ -311,6 +321,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     /// <summary>Counts and logs an exception that application code threw for a given message.</summary>
     protected void OnFailure(Exception e, string consequence, FloodMessage? message)
     {
+        if (IsClosed) MarkInterrupted();
         _counters.CountCallbackFailure();
         _failures.Write(_log, e, this, message, consequence);
     }
