@@ -43,4 +43,25 @@ public sealed class LazyLinkTests
         Assert.InRange(backlogBytes, 0, 4 << 20);
         Assert.All(world.Alive, one => Assert.Equal(world.Options.Appends.Count, one.Node.State.Log.Next));
     }
+
+    [Theory]
+    [InlineData(3, 100), InlineData(4, 100), InlineData(3, 100_000), InlineData(4, 100_000)]
+    public void Message_behind_a_frozen_relay_is_requested_before_a_burst_evicts_it(int frozen, int size)
+    {
+        // Node 0 sends a burst to node 1, and node 2 reaches node 1 through the relays 3 and 4.
+        var burst = Enumerable.Range(3, 1000).Select(
+            i => new SimulatedAppend(s_start, 0, 60_000, i) { Publisher = PublisherKind.Paced });
+        var world = new SimWorld(new SimulationOptions
+        {
+            Topology = Topology.Custom(5, (0, 1), (1, 3), (1, 4), (2, 3), (2, 4)),
+            Settings = new() { Capacity = 4 },
+            Network = new() { Latency = TimeSpan.FromMicroseconds(100) },
+            Appends = [new(s_start / 2, 2, 100, 1), .. burst, new(s_start * 1.01, 2, size, 2)],
+            Faults = [new FreezeFault(s_start, TimeSpan.FromSeconds(4), frozen)],
+        });
+
+        world.Run().Verify();
+
+        Assert.Equal(world.Options.Appends.Count, world.Nodes[1]!.Node.State.Log.Next);
+    }
 }

@@ -12,16 +12,18 @@ internal sealed class InboundBacklogDetector
 
     internal const long IntervalMs = 250;
 
-    /// <summary>A link sends frames of this size only if that much is waiting.</summary>
+    /// <summary>One frame adds this much only if that much was waiting at the sender.</summary>
     private const int MinFrameBytes = 32 << 10;
 
     private const int MinBytesPerInterval = 256 << 10;
 
     private (long EndsAt, long Bytes) _interval;
     private long _backlogUntil;
+    private (long At, long LogBytes) _checkpoint;
+    private long _overdueBefore; // the time of the previous checkpoint
 
-    /// <summary>Counts a frame whose messages have extended the log without having been requested.</summary>
-    public void OnPushed(int frameBytes, long now)
+    /// <summary>Counts the accounted bytes that a frame has added to the log.</summary>
+    public void OnPushed(long frameBytes, long now)
     {
         if (frameBytes < MinFrameBytes) return;
         if (now >= _interval.EndsAt) _interval = (now + IntervalMs, 0);
@@ -29,6 +31,22 @@ internal sealed class InboundBacklogDetector
         if (_interval.Bytes >= MinBytesPerInterval) _backlogUntil = now + IntervalMs;
     }
 
-    /// <summary>Returns the earliest time at which to request a message that was announced at a given time.</summary>
-    public long EarliestRequestAt(long announcedAt) => Math.Min(_backlogUntil, announcedAt + MaxDeferralMs);
+    /// <summary>
+    /// Ends every wait once the log has grown by a sixth to a third of <c>max-lag</c>. The announcer's log grows as
+    /// fast, and must still have the message when it is requested. Returns true if a wait may have ended.
+    /// </summary>
+    public bool OnLogGrown(long logBytes, long maxLag, long now)
+    {
+        if (logBytes - _checkpoint.LogBytes < maxLag / 6) return false;
+        (_overdueBefore, _checkpoint) = (_checkpoint.At, (now, logBytes));
+        return now < _backlogUntil;
+    }
+
+    /// <summary>Returns when to request an announced message for the first time.</summary>
+    public long RequestTimeOf(in AnnouncedMessageFetchState announced, long now)
+    {
+        if (now >= _backlogUntil) return announced.RequestAt;
+        if (announced.Since < _overdueBefore) return now;
+        return Math.Max(announced.RequestAt, Math.Min(_backlogUntil, announced.Since + MaxDeferralMs));
+    }
 }

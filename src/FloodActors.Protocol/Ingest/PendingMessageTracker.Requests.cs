@@ -9,7 +9,14 @@ internal sealed partial class PendingMessageTracker
     /// <summary>The number of ids in a peer's queue that a scan for overdue messages always covers.</summary>
     internal const int MinScannedIds = 2_048;
 
-    public InboundBacklogDetector Backlog { get; } = new();
+    private readonly InboundBacklogDetector _backlog = new();
+
+    /// <inheritdoc cref="InboundBacklogDetector.OnPushed"/>
+    public void OnPushed(long frameBytes, long logBytes, long maxLag, long now)
+    {
+        _backlog.OnPushed(frameBytes, now);
+        if (_backlog.OnLogGrown(logBytes, maxLag, now)) NextRequestAt = 0;
+    }
 
     /// <summary>Requests messages that have been missing for too long.</summary>
     /// <param name="peers">The peers whose inbound queues are waiting for a missing message.</param>
@@ -69,10 +76,10 @@ internal sealed partial class PendingMessageTracker
             && now - Math.Max(announced.Since, announced.RequestedAt) < TransitTimeEstimator.MaxMsFor(
                 announced.Size)) announced.RequestAt = now + MinRequestDelayMs;
         // History, which has no size here, is not on its way over another link.
-        if (announced is { RequestAt: > 0, Size: > 0, Attempts: 0 })
-            announced.RequestAt = Math.Max(announced.RequestAt, Backlog.EarliestRequestAt(announced.Since));
-        if (announced.RequestAt <= now) return true;
-        NextRequestAt = Math.Min(NextRequestAt, announced.RequestAt);
+        var dueAt = announced is { RequestAt: > 0, Size: > 0, Attempts: 0 }
+            ? _backlog.RequestTimeOf(announced, now) : announced.RequestAt;
+        if (dueAt <= now) return true;
+        NextRequestAt = Math.Min(NextRequestAt, dueAt);
         return false;
     }
 

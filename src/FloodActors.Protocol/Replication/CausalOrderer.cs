@@ -65,10 +65,10 @@ internal sealed class CausalOrderer(
     {
         // Never pause an external stream, whose values must always be added to the log immediately.
         var mustWait = IsBlocked(from) || (IsPaused && !from.IsStream && batch.HasOrderedRecords);
-        var before = log.End;
+        var before = log.TotalBytes;
         var isProcessed = !mustWait && ProcessEntries(from, batch, at);
         ingest.Commit(at);
-        if (log.End > before && !from.IsStream) pending.Backlog.OnPushed(batch.Size, at.Now);
+        if (!from.IsStream) pending.OnPushed(log.TotalBytes - before, log.TotalBytes, call.MaxLag, at.Now);
         if (!isProcessed) Hold(from, batch);
         Continue(at);
         return isProcessed;

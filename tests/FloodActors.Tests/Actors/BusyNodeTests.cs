@@ -38,7 +38,7 @@ public sealed class BusyNodeTests
     [InlineData(60_000, 5000, InboundBacklogDetector.MaxDeferralMs)]
     public void Announced_message_is_requested_only_after_a_backlog_or_a_timeout(int frame, int forMs, long expectedMs)
     {
-        var node = new NodeStateHarness(_ => new FloodSettings());
+        var node = new NodeStateHarness(_ => new FloodSettings { MaxLag = 128 << 20 });
         var (eager, lazy) = (node.Connect("eager", 10), node.Connect("lazy", 11));
         lazy.InitialSync.IsDone = true;
         node.ReceiveControl(lazy, NodeStateHarness.Ids(RecordType.Ids, "missing"));
@@ -46,9 +46,8 @@ public sealed class BusyNodeTests
         var ms = 0;
         for (; ms < 5000 && lazy.Outbox.Wants.Count == 0; ms += 5)
         {
-            var batch = NodeStateHarness.Batch(
-                new ReceivedRecord(RecordType.Message, new MessageId(1, (ulong)ms), PayloadKind.Bytes, 1, default));
-            batch.Size = frame;
+            var batch = NodeStateHarness.Batch(new ReceivedRecord(
+                RecordType.Message, new MessageId(1, (ulong)ms), PayloadKind.Bytes, 1, new byte[frame]));
             if (ms < forMs) node.State.Receive(eager, batch, node.Time);
             node.Advance(TimeSpan.FromMilliseconds(5));
         }
