@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
-# Measures the tables of docs/benchmarks.md. Prints Markdown on stdout and progress on stderr. Run it on an otherwise
+# Runs the benchmarks of docs/benchmarks.md. Prints Markdown on stdout and progress on stderr. Run it on an otherwise
 # idle Linux machine.
 #
 #   bench/all.sh [OPTION...] [RUNS [SECTION...]]
 #
 #   RUNS             runs for each case, 3 by default; tables show the median and the range
 #   SECTION          the sections to measure, all by default
-#   --write          also replace each measured section in docs/benchmarks.md
+#   --write          also replace the summary (documented-path) in docs/benchmarks.md
 #   --no-build       use the existing Release build
 #   --timeout S      the time limit for each section in seconds, 600 for each run by default
 #   --list           print the names of the sections
@@ -17,9 +17,9 @@ script=$(realpath "$0")
 cd "$(dirname "$script")/.." || exit
 
 page=docs/benchmarks.md
-printed_only=(steady store-cost burst growth) # not on the page
-all_sections=(documented-path throughput latency start-up ready-to-run groups backlog transport store scaling signalr
-  fusioncache mediator "${printed_only[@]}")
+# Only the first section is on the page.
+all_sections=(documented-path cold throughput latency start-up ready-to-run groups backlog transport store scaling
+  signalr fusioncache mediator steady store-cost burst growth)
 
 # Prints a section's command: the project in bench/, followed by its arguments.
 command_of() {
@@ -28,6 +28,7 @@ command_of() {
   local saturated="--sizes 100 --warm-up 10 --seconds 2 $fleet"
   case $1 in
     documented-path) echo "DocumentedPath --runs $runs" ;;
+    cold) echo "DocumentedPath --runs $runs --cold FloodActors NATS.Net" ;;
     throughput) echo "FloodActors.Benchmarks processes --systems flood-star flood-complete $peers $saturated" ;;
     start-up) echo "FloodActors.Benchmarks startup --systems flood flood-dotnet-sockets bare-actor-system" \
       "empty-process zenoh nats pubsub $fleet" ;;
@@ -100,7 +101,7 @@ measure() {
 
 # Replaces the text between a section's markers. A run that produced no table row keeps the previous text.
 write_section() {
-  [[ " ${printed_only[*]} " != *" $1 "* ]] || return 0
+  [[ $1 == "${all_sections[0]}" ]] || return 0
   if (($(grep -c '^|' "$work/section") < 3)); then
     echo "Section $1 has no results, so $page is unchanged." >&2
     return 1

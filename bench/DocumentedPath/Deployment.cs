@@ -6,33 +6,22 @@ namespace DocumentedPath;
 
 /// <summary>The result of publishing for a while, and waiting for the deliveries.</summary>
 /// <param name="DeliveriesPerSecond">The total rate, from the first publish to the last delivery.</param>
-/// <param name="LostPercent">The share of the expected deliveries that did not happen.</param>
-/// <param name="CpuUs">The CPU time of all processes for each delivery.</param>
-/// <param name="AllocatedBytes">The bytes that the publisher's process allocated for each message.</param>
 /// <param name="LatenciesUs">The sorted latencies of messages with a timestamp.</param>
-internal sealed record PhaseResult(
-    double DeliveriesPerSecond, double LostPercent, double CpuUs, double AllocatedBytes, double[] LatenciesUs);
-
-/// <summary>The results of one run of one system.</summary>
-internal sealed record RunResult(
-    PhaseResult WarmUp, PhaseResult OneLoop, PhaseResult ManyLoops, PhaseResult Steady, double IdleCpuPercent,
-    double PeakMiB, double SustainedMiB);
+internal sealed record PhaseResult(double DeliveriesPerSecond, double[] LatenciesUs);
 
 /// <summary>One system's publisher, subscribers and broker. Disposing kills them.</summary>
 internal sealed class Deployment : IAsyncDisposable
 {
-    public const int ManyLoops = 64;
-    public const double WarmUpSeconds = 15;
-    public const int SustainedRate = 20_000;
+    public const int SubscriberCount = 3;
+    public const double MaxWarmUpSeconds = 75;
 
-    private const int SubscriberCount = 3;
-    private const double PhaseSeconds = 3;
+    /// <summary>The compiler counts as idle if it runs for less than this part of the average process's time.</summary>
+    private const double IdleCompilerShare = 0.03;
 
-    /// <summary>Enough time at the sustained rate to fill the catch-up window and the deduplication table.</summary>
-    private const double SustainedSeconds = 25;
+    private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(60);
 
     /// <summary>Missing messages count as lost when nothing has been delivered for this long.</summary>
-    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(3);
 
     private readonly IBroker? _broker;
     private readonly WorkerProcess _publisher;
@@ -47,34 +36,44 @@ internal sealed class Deployment : IAsyncDisposable
             [.. Enumerable.Range(0, SubscriberCount).Select(_ => new WorkerProcess(system, "subscriber", address))];
     }
 
+    /// <summary>The highest share of the expected deliveries that did not happen in any phase.</summary>
+    public double LostPercent { get; private set; }
+
+    /// <summary>The largest working set that the publisher or a subscriber has had.</summary>
+    public double PeakMiB => Workers.Max(worker => worker.Process.PeakWorkingSet64) / (1024.0 * 1024);
+
     private IEnumerable<WorkerProcess> Workers => _subscribers.Append(_publisher);
 
-    private IEnumerable<Process> Processes =>
-        Workers.Select(worker => worker.Process).Concat(_broker is null ? [] : [_broker.Process]);
-
-    /// <summary>Returns the largest working set of a process after steady traffic. Needs a new deployment.</summary>
-    public async Task<double> MeasureSustainedMiBAsync()
+    /// <summary>Publishes until every subscriber has a message, and returns their mean CPU time in seconds.</summary>
+    public async Task<double> ConnectAsync()
     {
         await Task.WhenAll(Workers.Select(worker => worker.ReadReplyAsync()));
-        await RunPhaseAsync(new(WorkerCommandKind.Sustain, SustainedSeconds));
-        return Processes.Max(process => process.WorkingSet64) / (1024.0 * 1024);
+        var watch = Stopwatch.StartNew();
+        while ((await AskSubscribersAsync(WorkerCommandKind.Count)).Any(reply => reply.Messages == 0))
+        {
+            if (watch.Elapsed > ConnectTimeout) throw new TimeoutException("A subscriber receives no messages.");
+            await _publisher.ExecuteAsync(new(WorkerCommandKind.Saturate));
+            await Task.Delay(200);
+        }
+        var cpuSeconds = CpuMicroseconds(_subscribers.Select(worker => worker.Process)) / 1e6 / SubscriberCount;
+        // Messages that are still in flight must not count for the first phase.
+        do await Task.Delay(300);
+        while ((await AskSubscribersAsync(WorkerCommandKind.Reset)).Any(reply => reply.Messages > 0));
+        return cpuSeconds;
     }
 
-    public async Task<RunResult> MeasureAsync(double sustainedMiB)
+    /// <summary>Repeats the workloads until the compiler is idle. Returns false at the time limit.</summary>
+    public async Task<bool> WarmUpAsync(WorkerCommand[] workloads)
     {
-        await Task.WhenAll(Workers.Select(worker => worker.ReadReplyAsync()));
-        var warmUp = await RunPhaseAsync(new(WorkerCommandKind.Saturate, WarmUpSeconds));
-        // On a small machine, the runtime is still compiling at the end of the first phase.
-        await RunPhaseAsync(new(WorkerCommandKind.Saturate, 2 * PhaseSeconds));
-        var oneLoop = await RunPhaseAsync(new(WorkerCommandKind.Saturate, PhaseSeconds));
-        await RunPhaseAsync(new(WorkerCommandKind.Saturate, PhaseSeconds, ManyLoops));
-        var manyLoops = await RunPhaseAsync(new(WorkerCommandKind.Saturate, PhaseSeconds, ManyLoops));
-        // Light load takes other code paths, so it has its own warm-up.
-        await RunPhaseAsync(new(WorkerCommandKind.PublishSteadily, PhaseSeconds));
-        var steady = await RunPhaseAsync(new(WorkerCommandKind.PublishSteadily, PhaseSeconds));
-        var peakMiB = Processes.Max(process => process.PeakWorkingSet64) / (1024.0 * 1024);
-        return new RunResult(
-            warmUp, oneLoop, manyLoops, steady, await MeasureIdleCpuPercentAsync(), peakMiB, sustainedMiB);
+        for (var total = Stopwatch.StartNew(); total.Elapsed.TotalSeconds < MaxWarmUpSeconds;)
+        {
+            var (before, round) = (await CompilationSecondsAsync(), Stopwatch.StartNew());
+            foreach (var workload in workloads) await RunPhaseAsync(workload with { Seconds = 1 });
+            var share = (await CompilationSecondsAsync() - before) / round.Elapsed.TotalSeconds;
+            BenchmarkOutput.Progress($"  warm-up: compiling {share:P0} of the time");
+            if (share < IdleCompilerShare) return true;
+        }
+        return false;
     }
 
     public async ValueTask DisposeAsync()
@@ -88,9 +87,8 @@ internal sealed class Deployment : IAsyncDisposable
     private static double CpuMicroseconds(IEnumerable<Process> processes) =>
         processes.Sum(process => ProcessCpuClock.ReadMicroseconds(process.Id));
 
-    private async Task<PhaseResult> RunPhaseAsync(WorkerCommand command)
+    public async Task<PhaseResult> RunPhaseAsync(WorkerCommand command)
     {
-        var cpuBefore = CpuMicroseconds(Processes);
         var published = await _publisher.ExecuteAsync(command);
         var expected = published.Messages * SubscriberCount;
         var (delivered, sinceProgress) = (0L, Stopwatch.StartNew());
@@ -101,24 +99,22 @@ internal sealed class Deployment : IAsyncDisposable
             if (count > delivered) sinceProgress.Restart();
             delivered = count;
         }
-        var cpu = CpuMicroseconds(Processes) - cpuBefore;
         var replies = await AskSubscribersAsync(WorkerCommandKind.Reset);
         var elapsed = Stopwatch.GetElapsedTime(published.Timestamp, replies.Max(reply => reply.Timestamp));
+        LostPercent = Math.Max(LostPercent, 100.0 * (expected - delivered) / expected);
         return new PhaseResult(
-            delivered / elapsed.TotalSeconds, 100.0 * (expected - delivered) / expected, cpu / delivered,
-            (double)published.AllocatedBytes / published.Messages,
-            [.. replies.SelectMany(reply => reply.LatenciesUs).Order()]);
+            delivered / elapsed.TotalSeconds, [.. replies.SelectMany(reply => reply.LatenciesUs).Order()]);
     }
 
     /// <summary>
     /// Returns the mean share of a core that a client process uses. The median of several seconds leaves out the
     /// runtime's remaining compilation.
     /// </summary>
-    private async Task<double> MeasureIdleCpuPercentAsync()
+    public async Task<double> MeasureIdleCpuPercentAsync()
     {
         Process[] clients = [.. Workers.Select(worker => worker.Process)];
         var samples = new List<double>();
-        for (var second = 0; second < 7; second++)
+        for (var second = 0; second < 3; second++)
         {
             var (before, watch) = (CpuMicroseconds(clients), Stopwatch.StartNew());
             await Task.Delay(TimeSpan.FromSeconds(1));
@@ -126,6 +122,10 @@ internal sealed class Deployment : IAsyncDisposable
         }
         return Statistics.Median(samples);
     }
+
+    private async Task<double> CompilationSecondsAsync() =>
+        (await Task.WhenAll(Workers.Select(worker => worker.ExecuteAsync(new(WorkerCommandKind.Count)))))
+            .Average(reply => reply.CompilationSeconds);
 
     private Task<WorkerReply[]> AskSubscribersAsync(WorkerCommandKind kind) =>
         Task.WhenAll(_subscribers.Select(subscriber => subscriber.ExecuteAsync(new WorkerCommand(kind))));

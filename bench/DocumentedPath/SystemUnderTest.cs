@@ -16,6 +16,10 @@ internal sealed record SystemUnderTest(string Name, Func<string, bool, IOrderCli
             DescribeBroker = NatsServer.Describe,
             StartBrokerAsync = async () => await NatsServer.Start(),
         },
+        new("DistributedPubSub", (address, isPublisher) => new PubSubOrderClient(address, isPublisher))
+        {
+            RunsAlone = true,
+        },
         new("StackExchange.Redis", (address, _) => new RedisOrderClient(address))
         {
             DescribeBroker = RedisServer.Describe,
@@ -23,6 +27,9 @@ internal sealed record SystemUnderTest(string Name, Func<string, bool, IOrderCli
         },
         new("NetMQ", (address, _) => new NetMQOrderClient(address)),
     ];
+
+    /// <summary>True if the system's idle processes use enough CPU to disturb another system's measurement.</summary>
+    public bool RunsAlone { get; private init; }
 
     /// <summary>Finds the installed broker. Returns null if the system has no broker.</summary>
     public Func<ThirdPartySoftware?> DescribeBroker { get; private init; } = () => null;

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime;
 using System.Text.Json;
 using DocumentedPath.Clients;
 
@@ -6,20 +7,17 @@ namespace DocumentedPath;
 
 /// <summary>A command to a <see cref="Worker"/>. Commands and replies are lines of JSON.</summary>
 /// <param name="Kind">The operation.</param>
-/// <param name="Seconds">How long to publish.</param>
-/// <param name="Loops">The number of concurrent publishing loops.</param>
-internal sealed record WorkerCommand(WorkerCommandKind Kind, double Seconds = 0, int Loops = 1);
+/// <param name="Seconds">How long to publish; 0 for a single message.</param>
+/// <param name="Bytes">The approximate size of each message.</param>
+internal sealed record WorkerCommand(WorkerCommandKind Kind, double Seconds = 0, int Bytes = Order.MinBytes);
 
 internal enum WorkerCommandKind
 {
-    /// <summary>Publishes as fast as each loop's awaited calls complete.</summary>
+    /// <summary>Publishes as fast as the awaited calls complete.</summary>
     Saturate,
 
     /// <summary>Publishes one message with a timestamp every millisecond.</summary>
     PublishSteadily,
-
-    /// <summary>Publishes at <see cref="Deployment.SustainedRate"/>, or as fast as a slower client can.</summary>
-    Sustain,
 
     /// <summary>Reports the deliveries since the last reset.</summary>
     Count,
@@ -33,7 +31,8 @@ internal enum WorkerCommandKind
 /// <param name="Timestamp">The <c>Stopwatch</c> timestamp of the first publish or of the last delivery.</param>
 internal sealed record WorkerReply(long Messages, long Timestamp)
 {
-    public long AllocatedBytes { get; init; }
+    /// <summary>The time that the process has spent in the JIT compiler since its start.</summary>
+    public double CompilationSeconds { get; init; } = JitInfo.GetCompilationTime().TotalSeconds;
 
     public double[] LatenciesUs { get; init; } = [];
 }
@@ -55,6 +54,7 @@ internal sealed class Worker(IOrderClient client)
         await app.StartAsync();
         await (isPublisher
             ? client.StartPublisherAsync(app.Services) : client.StartSubscriberAsync(app.Services, OnDelivered));
+        await client.WhenConnectedAsync(app.Services);
         // Reading the console blocks, so it must not occupy a thread of the pool.
         await Task.Factory.StartNew(
             Serve, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -70,30 +70,30 @@ internal sealed class Worker(IOrderClient client)
             {
                 WorkerCommandKind.Count => new WorkerReply(Volatile.Read(ref _delivered), _lastDeliveryAt),
                 WorkerCommandKind.Reset => Reset(),
-                _ => PublishAsync(command).GetAwaiter().GetResult(),
+                _ => Task.Run(() => PublishAsync(command)).GetAwaiter().GetResult(),
             }));
         }
     }
 
     private async Task<WorkerReply> PublishAsync(WorkerCommand command)
     {
-        var (start, allocated) = (Stopwatch.GetTimestamp(), GC.GetTotalAllocatedBytes());
+        var product = "espresso machine" + new string('x', command.Bytes - Order.MinBytes);
+        var (start, count) = (Stopwatch.GetTimestamp(), 0L);
         var end = start + (long)(command.Seconds * Stopwatch.Frequency);
         var isSteady = command.Kind == WorkerCommandKind.PublishSteadily;
-        var counts = await Task.WhenAll(Enumerable.Range(0, command.Loops).Select(_ => Task.Run(async () =>
+        for (var now = start; now <= end; now = Stopwatch.GetTimestamp())
         {
-            var count = 0L;
-            for (long now; (now = Stopwatch.GetTimestamp()) < end; count++)
+            await client.PublishAsync(new Order
             {
-                await client.PublishAsync(new Order(count, "Customer 4711", "espresso machine", 3, isSteady ? now : 0));
-                // Task.Delay is too coarse for one millisecond.
-                if (isSteady || (command.Kind == WorkerCommandKind.Sustain && IsAhead(count, now))) Thread.Sleep(1);
-            }
-            return count;
-        })));
-        return new WorkerReply(counts.Sum(), start) { AllocatedBytes = GC.GetTotalAllocatedBytes() - allocated };
-
-        bool IsAhead(long count, long now) => count > (now - start) * Deployment.SustainedRate / Stopwatch.Frequency;
+                Id = count++,
+                Customer = "Customer 4711",
+                Lines = [new OrderLine(product, 3, 249.9m)],
+                SentAt = isSteady ? now : 0,
+            });
+            // Task.Delay is too coarse for one millisecond.
+            if (isSteady) Thread.Sleep(1);
+        }
+        return new WorkerReply(count, start);
     }
 
     private void OnDelivered(Order order)

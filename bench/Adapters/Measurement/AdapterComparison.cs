@@ -20,7 +20,7 @@ internal sealed class ContestantResults
     public List<int> LostInCut { get; } = [];
 }
 
-/// <summary>Runs the measurements that the section "Adapters" of docs/benchmarks.md describes.</summary>
+/// <summary>Compares an adapter's latency, throughput, CPU time and losses with those of its alternative.</summary>
 internal static class AdapterComparison
 {
     public const int MessagesInCut = 1_000;

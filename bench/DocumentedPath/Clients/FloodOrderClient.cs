@@ -3,15 +3,15 @@ using FloodActors.Hosting;
 
 namespace DocumentedPath.Clients;
 
-/// <summary>A FloodActors node. The subscribers dial the publisher.</summary>
+/// <summary>A FloodActors node. The publisher is the seed, from which the nodes form a mesh.</summary>
 internal sealed class FloodOrderClient(string address, bool isPublisher) : IOrderClient
 {
     private FloodTopic<Order> _orders = null!;
 
     public void Configure(WebApplicationBuilder builder)
     {
-        if (isPublisher) builder.Configuration["Flood:Port"] = address.Split(':')[1];
-        else builder.Configuration["Flood:Peers"] = address;
+        builder.Configuration["Flood:Port"] = isPublisher ? address.Split(':')[1] : "0";
+        builder.Configuration["Flood:Seeds"] = address;
         builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood"));
     }
 
@@ -27,6 +27,9 @@ internal sealed class FloodOrderClient(string address, bool isPublisher) : IOrde
             handler(context.Value);
             return Task.CompletedTask;
         });
+
+    public Task WhenConnectedAsync(IServiceProvider services) =>
+        services.GetRequiredService<Flood>().WhenConnectedAsync(Deployment.SubscriberCount);
 
     public ValueTask PublishAsync(Order order) => new(_orders.PublishAsync(order));
 }

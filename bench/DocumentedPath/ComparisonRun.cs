@@ -1,0 +1,84 @@
+using DocumentedPath.Clients;
+
+namespace DocumentedPath;
+
+/// <summary>The figures of one run of one system, by the name of their row.</summary>
+internal sealed class RunResult : OrderedDictionary<string, double>
+{
+    /// <summary>The highest share of missing deliveries in any phase, including the warm-up.</summary>
+    public double LostPercent { get; set; }
+
+    /// <summary>True if the warm-up reached its time limit before the compiler was idle.</summary>
+    public bool WasCompiling { get; set; }
+}
+
+/// <summary>
+/// One run with new processes. The systems take turns at each workload, because the speed of a shared machine can
+/// change within a minute.
+/// </summary>
+internal static class ComparisonRun
+{
+    private const double ColdSeconds = 12;
+    private const double PhaseSeconds = 3;
+
+    private static readonly WorkerCommand s_steady = new(WorkerCommandKind.PublishSteadily, PhaseSeconds);
+
+    private static readonly WorkerCommand[] s_bursts =
+    [
+        .. new[] { Order.MinBytes, 2_000, 16_000, 200_000 }
+            .Select(bytes => new WorkerCommand(WorkerCommandKind.Saturate, PhaseSeconds, bytes)),
+    ];
+
+    public static async Task<RunResult[]> MeasureAsync(IEnumerable<SystemUnderTest> systems, bool isColdOnly)
+    {
+        var running = new List<(Deployment Deployment, RunResult Result)>();
+        try
+        {
+            foreach (var system in systems)
+            {
+                var deployment = new Deployment(system.Name, await system.StartBrokerAsync());
+                running.Add((deployment, []));
+                await MeasureColdAsync(deployment, running[^1].Result);
+                if (isColdOnly) continue;
+                running[^1].Result.WasCompiling = !await deployment.WarmUpAsync([.. s_bursts, s_steady]);
+            }
+            if (!isColdOnly) await MeasureWarmAsync(running);
+            foreach (var (deployment, result) in running) result.LostPercent = deployment.LostPercent;
+            return [.. running.Select(one => one.Result)];
+        }
+        finally
+        {
+            foreach (var (deployment, _) in running) await deployment.DisposeAsync();
+        }
+    }
+
+    private static async Task MeasureColdAsync(Deployment deployment, RunResult result)
+    {
+        var cpuSeconds = await deployment.ConnectAsync();
+        var burst = await deployment.RunPhaseAsync(s_bursts[0] with { Seconds = ColdSeconds });
+        result[$"deliveries/s, {Order.MinBytes} B, first {ColdSeconds} s"] = burst.DeliveriesPerSecond;
+        result["start-up CPU of a subscriber, s"] = cpuSeconds;
+    }
+
+    private static async Task MeasureWarmAsync(List<(Deployment Deployment, RunResult Result)> running)
+    {
+        foreach (var (row, burst) in s_bursts.Index())
+        {
+            var size = burst.Bytes < 1000 ? $"{burst.Bytes} B" : $"{burst.Bytes / 1000} kB";
+            foreach (var (deployment, result) in running)
+            {
+                var phase = await deployment.RunPhaseAsync(burst);
+                result.Insert(row, $"deliveries/s, {size}", phase.DeliveriesPerSecond);
+            }
+        }
+        foreach (var (deployment, result) in running)
+        {
+            var latencies = (await deployment.RunPhaseAsync(s_steady)).LatenciesUs;
+            result["p50 latency, us"] = Statistics.Percentile(latencies, 0.5);
+            result["p99 latency, us"] = Statistics.Percentile(latencies, 0.99);
+            result["peak memory of a process, MiB"] = deployment.PeakMiB;
+        }
+        await Task.WhenAll(running.Select(async one =>
+            one.Result["idle CPU of a process, % of a core"] = await one.Deployment.MeasureIdleCpuPercentAsync()));
+    }
+}
