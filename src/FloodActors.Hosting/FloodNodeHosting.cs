@@ -75,7 +75,9 @@ public static class FloodNodeHosting
             if (node.IsReplica) akka.AddSetup(new ReplicaSetup());
             configureAkka?.Invoke(akka);
             // The loopback address of an isolated node also overrides an address that configureAkka has set.
-            if (node.IsIsolated) akka.AddSetup(new IsolationSetup()).AddHocon(node.ToHocon(), HoconAddMode.Prepend);
+            if (node.IsIsolated)
+                akka.AddSetup(new IsolationSetup { Clock = provider.GetService<TimeProvider>() })
+                    .AddHocon(node.ToHocon(), HoconAddMode.Prepend);
             AddNamedFloods(akka, provider, node);
         });
         ActorSystemService.Decorate(services, stopsLast: true);

@@ -8,6 +8,10 @@ namespace FloodActors.Hosting;
 /// <summary>Lets a test wait for the message handlers of a running host.</summary>
 public static class FloodTestingExtensions
 {
+    private const string PostponedAdvice =
+        "Its handler has postponed a message with RetryAfterException. To run the message now, set Flood:Isolated, "
+        + "register a fake TimeProvider and advance it past the delay.";
+
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
 
@@ -30,19 +34,24 @@ public static class FloodTestingExtensions
         long? idleAt = null;
         while (true)
         {
-            var (end, topic) = await hosted.Read(node =>
-                (node.State.Log.Next, hosted.HandlerSubscriptions.Keys.FirstOrDefault(one => one.IsBusy)?.Topic))
+            var (end, busy) = await hosted.Read(node =>
+                (node.State.Log.Next, hosted.HandlerSubscriptions.Keys.FirstOrDefault(one => one.IsBusy)))
                 .WaitAsync(cancellation).ConfigureAwait(false);
-            var work = topic is not null ? $"a subscription to '{topic}' has unfinished messages"
-                : GroupRunner.FindBusy(hosted, end) is { } group ? $"the group '{group}' has unfinished messages"
+            var group = busy is null ? GroupRunner.FindBusy(hosted, end) : null;
+            var work = busy is not null ? $"a subscription to '{busy.Topic}' has unfinished messages"
+                : group is not null ? $"the group '{group}' has unfinished messages"
                 : null;
             // One idle check is not enough, because a handler may have published and finished during the check.
             if (work is null && idleAt == end) return;
             if ((work is not null || idleAt is not null) && limit != Timeout.InfiniteTimeSpan
                 && Stopwatch.GetElapsedTime(started) >= limit)
+            {
+                var isPostponed =
+                    group is null ? busy?.HasPostponed : GroupRunner.Find(hosted, group)?.HasPostponed;
                 throw new TimeoutException(
-                    $"The flood '{flood}' is not idle after {limit}: {work ?? "messages keep arriving"}. Check the "
-                    + "log for a failing handler.");
+                    $"The flood '{flood}' is not idle after {limit}: {work ?? "messages keep arriving"}. "
+                    + (isPostponed == true ? PostponedAdvice : "Check the log for a failing handler."));
+            }
             idleAt = work is null ? end : null;
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }

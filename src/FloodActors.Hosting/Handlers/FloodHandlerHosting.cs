@@ -105,6 +105,7 @@ public static class FloodHandlerHosting
     private static async Task HandleInScopeAsync<THandler, T>(IServiceProvider provider, MessageContext<T> context)
         where THandler : IFloodHandler<T>
     {
+        context = context with { HandlerType = typeof(THandler) };
         var scope = provider.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {

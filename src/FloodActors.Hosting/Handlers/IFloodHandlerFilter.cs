@@ -9,7 +9,10 @@ namespace FloodActors.Hosting;
 public interface IFloodHandlerFilter
 {
     /// <summary>Filters one attempt. An exception counts as a failed attempt.</summary>
-    /// <param name="context">The message.</param>
+    /// <param name="context">
+    /// The message. Each group and each handler gets it, so an inbox must include <see cref="MessageContext{T}.Group"/>
+    /// and <see cref="MessageContext{T}.HandlerType"/> in its key.
+    /// </param>
     /// <param name="handler">Creates and calls the handler. Without this call, the message counts as handled.</param>
     /// <typeparam name="T">The type of the topic's values.</typeparam>
     Task InvokeAsync<T>(MessageContext<T> context, Func<Task> handler);

@@ -30,6 +30,8 @@ internal static class ConsumerGroupKeyFormat
 
     public static string DeadLetter(string hash, MessageId message) => $"d:{hash}:{message}";
 
+    public static string Postponed(string hash, MessageId message) => $"p:{hash}:{message}";
+
     /// <summary>The key that marks a group as deleted for as long as the group has no checkpoint.</summary>
     public static string Deletion(string hash) => $"x:{hash}:deleted";
 
@@ -45,9 +47,10 @@ internal static class ConsumerGroupKeyFormat
         key is [_, ':', ..] && key.Length > 19 && key[18] == ':' ? key[2..18] : "";
 
     /// <summary>The message that a dead-letter key names; null for any other key.</summary>
-    public static MessageId? MessageIn(string key) =>
-        IsDeadLetter(key) && key.Length == 51 && TryParse(key, 19, out var high) && TryParse(key, 35, out var low)
-            ? new MessageId(high, low) : null;
+    public static MessageId? MessageIn(string key) => IsDeadLetter(key) ? IdIn(key) : null;
+
+    /// <summary>The message that a <see cref="Postponed"/> key names; null for any other key.</summary>
+    public static MessageId? PostponedIn(string key) => key is ['p', ':', ..] ? IdIn(key) : null;
 
     /// <summary>Extracts the id of the consumer group member from a checkpoint key; null for any other key.</summary>
     public static ulong? MemberIn(string key) =>
@@ -69,6 +72,10 @@ internal static class ConsumerGroupKeyFormat
         for (var i = 0; i < ids.Length; i++) ids[i] = MessageId.Read(packed.AsSpan(i * MessageId.Size));
         return ids;
     }
+
+    private static MessageId? IdIn(string key) =>
+        key.Length == 51 && TryParse(key, 19, out var high) && TryParse(key, 35, out var low)
+            ? new MessageId(high, low) : null;
 
     private static bool TryParse(string key, int start, out ulong number) =>
         ulong.TryParse(key.AsSpan(start, 16), NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out number);

@@ -22,6 +22,9 @@ internal record LogRangeQuery(long From, long Before)
     /// <summary>Restricts the result to one topic, given in UTF-8; null for all.</summary>
     public byte[]? Topic { get; init; }
 
+    /// <summary>The durable subscription whose <see cref="PostponedCopies"/> replace deleted messages.</summary>
+    public (string Name, string? Topic)? Subscription { get; init; }
+
     /// <summary>Restricts the result to these ids; null for all.</summary>
     public IReadOnlySet<MessageId>? Wanted { get; init; }
 

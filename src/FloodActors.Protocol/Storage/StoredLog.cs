@@ -189,6 +189,9 @@ internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext cal
     /// <inheritdoc cref="LogRangeQuery.Topic"/>
     public byte[]? Topic { get; init; }
 
+    /// <inheritdoc cref="LogRangeQuery.Subscription"/>
+    public (string Name, string? Topic)? Subscription { get; init; }
+
     /// <summary>
     /// The position at which the reader switches from the store to the in-memory log, after the current or pending
     /// page. <c>long.MaxValue</c> if another page must be read first.
@@ -207,8 +210,10 @@ internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext cal
         _page = null;
         if (_pending is not null || call.Now < _notBefore) return null;
         _before = before;
-        storedLog.RequestRead(
-            _pending = new PendingRangeRead(position, before, OnPage) { IdsOnly = IdsOnly, Topic = Topic });
+        storedLog.RequestRead(_pending = new PendingRangeRead(position, before, OnPage)
+        {
+            IdsOnly = IdsOnly, Topic = Topic, Subscription = Subscription,
+        });
         return null;
     }
 

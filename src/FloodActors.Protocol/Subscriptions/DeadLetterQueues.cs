@@ -113,7 +113,8 @@ internal sealed class DeadLetterQueues(
     {
         while (batch.DeadLetterUpdates.TryDequeue(out var update))
         {
-            if (subscriber.SkipsUnreadableWhenFull && update.Cause == DeadLetterCause.Unreadable
+            if (update.IsPostponement) CopyPostponed(subscriber.Key, update.Message, state: "");
+            else if (subscriber.SkipsUnreadableWhenFull && update.Cause == DeadLetterCause.Unreadable
                 && CountOf(subscriber.Key) >= MaxPerSubscription && !Has(subscriber.Key, update.Message))
                 OnSkipped(subscriber);
             else Apply(subscriber.Key, update, pausesWhenFull: !subscriber.SkipsUnreadableWhenFull);
@@ -144,6 +145,14 @@ internal sealed class DeadLetterQueues(
             Reason = $"Its dead-letter queue is full ({MaxPerSubscription} messages). Retry or discard some.",
         };
         raise(full, true);
+    }
+
+    /// <summary>Adds one of a group's <see cref="PostponedCopies"/>. Returns false while writes are behind.</summary>
+    public bool TryCopyPostponed((string Name, string? Topic) group, FloodMessage message, string state)
+    {
+        if (_unsavedBytes >= MaxUnsavedBytes / 2) return false;
+        CopyPostponed(group, message, state);
+        return true;
     }
 
     /// <summary>Removes a dead-lettered value whose key no longer exists.</summary>
@@ -200,6 +209,13 @@ internal sealed class DeadLetterQueues(
                 _commandsSeen, long.MaxValue, OnPollResult) { DeadLetters = new DeadLetterQuery(null, null) });
     }
 
+    private void CopyPostponed((string Name, string? Topic) owner, FloodMessage message, string state) => Add(
+        new DeadLetterEntry(
+            PostponedCopies.Prefix + owner.Name, owner.Topic, DeadLetterKey.Of(message), DeadLetterCause.Failed)
+        {
+            Message = message, Reason = state,
+        });
+
     private bool HasUnsaved((string Name, string? Topic) subscriber) =>
         _unsaved.Exists(aside => (aside.Name, aside.Topic) == subscriber && aside.Cause != DeadLetterCause.None);
 
@@ -242,7 +258,7 @@ internal sealed class DeadLetterQueues(
     {
         if (!_all.TryGetValue(subscriber, out var aside))
         {
-            if (cause == DeadLetterCause.None) return;
+            if (cause == DeadLetterCause.None || PostponedCopies.IsName(subscriber.Name)) return;
             _all.Add(subscriber, aside = []);
         }
         if (cause == DeadLetterCause.Doubted)

@@ -139,6 +139,9 @@ internal sealed partial class DurableSubscriptions
     public bool IsGroup(string name, string? topic) =>
         !_active.ContainsKey((name, topic)) && _offsets.GetValueOrDefault((name, topic)).KeyChange == GroupKeyChange;
 
+    /// <summary>The recorded offset of a subscription or group; 0 if there is none.</summary>
+    public long PositionOf(string name, string? topic) => _offsets.GetValueOrDefault((name, topic)).Position;
+
     /// <summary>True if the subscription has a recorded offset.</summary>
     public bool Knows(Subscriber subscriber) => _offsets.ContainsKey(subscriber.Key);
 

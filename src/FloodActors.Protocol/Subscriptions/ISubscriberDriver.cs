@@ -33,6 +33,7 @@ internal class SubscriberBatchDemand
 
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private long _handled;
+    private long _dueTicks;
     private FloodMessage? _current;
     private string? _lastError;
 
@@ -63,6 +64,16 @@ internal class SubscriberBatchDemand
     {
         get => Volatile.Read(ref _current);
         set => Volatile.Write(ref _current, value);
+    }
+
+    /// <summary>
+    /// When the latest delay that the handler requested ends, in UTC ticks; 0 if there was none. The messages behind
+    /// the postponed one are due no earlier, so the value outlasts the batch.
+    /// </summary>
+    public long DueTicks
+    {
+        get => Volatile.Read(ref _dueTicks);
+        set => Volatile.Write(ref _dueTicks, value);
     }
 
     /// <summary>The error from the last failed attempt at the current message, or null.</summary>
@@ -106,4 +117,7 @@ internal readonly record struct DeadLetterUpdate(
 {
     /// <inheritdoc cref="DeadLetterEntry.OnStored"/>
     public Action? OnStored { get; init; }
+
+    /// <summary>True if the update only adds the message to the <see cref="PostponedCopies"/>.</summary>
+    public bool IsPostponement { get; init; }
 }

@@ -198,7 +198,10 @@ internal sealed partial class Subscribers
     private bool NextFromStore(Subscriber subscriber, out SubscriberDeliveryItem notice)
     {
         notice = default;
-        subscriber.StoreReader ??= new StoredLogReader(_storedLog, _call) { Topic = subscriber.Topic?.ExactName };
+        subscriber.StoreReader ??= new StoredLogReader(_storedLog, _call)
+        {
+            Topic = subscriber.Topic?.ExactName, Subscription = subscriber.Name is null ? null : subscriber.Key,
+        };
         while (subscriber.Next < _log.First && subscriber.StoreReader.At(subscriber.Next, _log.First) is { } page)
         {
             if (page.From > subscriber.Next)

@@ -209,6 +209,8 @@ internal sealed class RetentionSweeper(
 
     private bool HasMore { get; set; }
 
+    private bool HasRoomForCopies => subscribers.Postponed.Bytes < PostponedCopies.MaxBytes(setup.KeepBytes);
+
     private void Compact(MonotonicAndWallTime at, long next, int max)
     {
         _compactor.UpdateWatermarks(at, next, _retentionClock!);
@@ -233,7 +235,7 @@ internal sealed class RetentionSweeper(
         if (group.End > _needed.From) return false;
         var isTooOld = group.End <= _retentionClock!.OlderThan(setup.KeepFor)
             && (group.End <= _retentionClock.OlderThan(setup.KeepUnhandled)
-                || !subscribers.AreWaitedFor(group.First, group.End));
+                || !subscribers.AreWaitedFor(group.First, group.End, HasRoomForCopies));
         return isTooOld || IsTooLarge();
     }
 
@@ -270,7 +272,7 @@ internal sealed class RetentionSweeper(
             connection.Cached("INSERT OR REPLACE INTO earlier_ids SELECT first, ids FROM messages WHERE first = ?")
                 .Set(1, group.First).Run();
         _dropIds.Set(1, neededIds - MessageGroupWriter.MaxCount).Run();
-        subscribers.OnDeleting(group.First, group.End);
+        subscribers.OnDeleting(group.First, group.End, HasRoomForCopies);
         connection.Cached("DELETE FROM messages WHERE first = ?").Set(1, group.First).Run();
         _retentionClock!.TrimBefore(group.End);
         _clockRegressions.DeleteUpTo(group.First);
@@ -311,7 +313,7 @@ internal sealed class RetentionSweeper(
             (_estimatedAt, _lastDeadLetterRow) = (connection.PagesWritten, 0);
         }
         AddDeadLetterBytes();
-        return used - _nonMessageBytes > setup.KeepBytes;
+        return used - _nonMessageBytes - subscribers.Postponed.Bytes > setup.KeepBytes;
     }
 
     /// <summary>

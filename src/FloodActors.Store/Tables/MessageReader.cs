@@ -30,7 +30,7 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
         try
         {
             var from = query.SinceTicks > 0 ? Math.Max(query.From, PositionAt(query.SinceTicks)) : query.From;
-            return Read(query, from);
+            return PostponedTable.FillGap(connection, query, Read(query, from), decoder);
         }
         finally
         {

@@ -1,5 +1,6 @@
 using FloodActors.Deduplication;
 using FloodActors.Storage;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Store;
 
@@ -50,6 +51,8 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     private bool _hasTable; // whether set_aside exists; a rollback can undo its creation
     private (long First, string Name, string Topic, long Last) _waiting = (-1, "", "", -1); // last match
 
+    public PostponedTable Postponed { get; } = new(connection);
+
     /// <summary>Adds the subscriptions' stored state to the recovered state.</summary>
     public static RecoveredState Load(SqliteStoreConnection connection, RecoveredState node)
     {
@@ -78,6 +81,11 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     /// <summary>Executes a dead-letter query.</summary>
     public static LogRangePage Read(SqliteStoreConnection connection, LogRangeQuery query, IPayloadDecoder? decoder)
     {
+        if (query.DeadLetters is { Name: { } name } copies && PostponedCopies.IsName(name))
+        {
+            if (copies.Position is { } at) query = query with { From = Math.Max(query.From, at), Before = at + 1 };
+            return PostponedTable.Read(connection, name[PostponedCopies.Prefix.Length..], copies.Topic, query, decoder);
+        }
         if (query.DeadLetters!.IsMetadataOnly)
         {
             return new LogRangePage(query.From, query.From)
@@ -96,16 +104,17 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
 
     /// <summary>
     /// Returns true if a durable subscription has not yet handled a message in the stored row that covers positions
-    /// <c>first</c> to <c>end</c> (exclusive).
+    /// <c>first</c> to <c>end</c> (exclusive). With <c>mayCopy</c>, ignores those that would get copies instead.
     /// </summary>
-    public bool AreWaitedFor(long first, long end)
+    public bool AreWaitedFor(long first, long end, bool mayCopy = false)
     {
         // First check the subscription that still needed this row of messages last time, because it usually still does.
-        if (_waiting.First == first
+        if (_waiting.First == first && !(mayCopy && GetsCopies(_waiting.Name, _waiting.Topic))
             && _offsetOf.Set(1, _waiting.Name).Set(2, _waiting.Topic).Number() <= _waiting.Last) return true;
         _waiting = default;
         foreach (var (name, topic, _, last) in WaitingFor(first, end))
         {
+            if (mayCopy && GetsCopies(name, topic)) continue;
             _waiting = (first, name, topic, last);
             return true;
         }
@@ -114,11 +123,16 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
 
     /// <summary>
     /// Called before retention deletes a row of messages. Counts each message as missed by the durable subscriptions
-    /// that have not handled it.
+    /// that have not handled it and have no copy of it.
     /// </summary>
-    public void OnDeleting(long first, long end)
+    public void OnDeleting(long first, long end, bool mayCopy)
     {
-        foreach (var (name, topic, count, _) in WaitingFor(first, end)) AddMissed(name, topic, count);
+        foreach (var (name, topic, count, _) in WaitingFor(first, end))
+        {
+            var from = Math.Max(first, _offsetOf.Set(1, name).Set(2, topic).Number() ?? 0);
+            if (mayCopy && GetsCopies(name, topic)) Postponed.CopyFromLog(name, topic, from, first);
+            if (count - Postponed.Count(name, topic, from, end) is > 0 and var missed) AddMissed(name, topic, missed);
+        }
     }
 
     /// <summary>Records that some messages before a position were never stored. Their topics are unknown.</summary>
@@ -143,6 +157,7 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         _missed.Clear();
         _mayHaveMissed = connection.HasTable("missed");
         _hasTable = connection.HasTable("set_aside");
+        Postponed.Refresh();
         _waiting = (-1, "", "", -1);
     }
 
@@ -170,7 +185,12 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
             connection.Cached("INSERT OR REPLACE INTO subscribers VALUES (?, ?, ?, ?, ?)").Set(1, name)
                 .Set(2, topic ?? "").Set(3, position).Set(4, keyChange).Set(5, usedTicks).Run();
         }
-        foreach (var deadLetter in writeBatch.DeadLetters) Write(deadLetter);
+        foreach (var deadLetter in writeBatch.DeadLetters)
+            if (PostponedCopies.IsName(deadLetter.Name)) Postponed.Write(deadLetter);
+            else Write(deadLetter);
+        foreach (var (name, topic, position, keyChange, usedTicks) in writeBatch.Subscribers)
+            if (keyChange != DurableSubscriptions.GroupKeyChange)
+                Postponed.Delete(name, topic ?? "", 0, usedTicks == 0 ? long.MaxValue : position);
         foreach (var command in writeBatch.DeadLetterCommands) ExecuteCommand(connection, command);
     }
 
@@ -191,6 +211,20 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         connection.Run(
             "INSERT INTO facts VALUES ('wishes', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1");
         return count;
+    }
+
+    /// <summary>
+    /// Returns true for a durable subscription that waits for a postponed message. After a loss it gets no more copies,
+    /// because it learns of the loss at the gap that follows its last copy.
+    /// </summary>
+    private bool GetsCopies(string name, string topic)
+    {
+        return Postponed.HasAny(name, topic)
+            && Select("SELECT key_change FROM subscribers") != DurableSubscriptions.GroupKeyChange
+            && (!_mayHaveMissed || Select("SELECT 1 FROM missed") is null);
+
+        long? Select(string sql) =>
+            connection.Cached($"{sql} WHERE name = ? AND topic = ?").Set(1, name).Set(2, topic).Number();
     }
 
     /// <summary>

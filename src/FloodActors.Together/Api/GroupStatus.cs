@@ -29,6 +29,12 @@ public sealed record GroupStatus(string Name, string? Topic)
     /// <summary>The state of the quorum; null if the group has none.</summary>
     public QuorumStatus? Quorum { get; init; }
 
+    /// <summary>
+    /// When the first unfinished message is or was due, in Unix milliseconds; <c>long.MaxValue</c> if there is none.
+    /// Null until the member has seen a postponement.
+    /// </summary>
+    internal long? DueUnixMs { get; init; }
+
     /// <summary>The reasons why work is stalled or at risk, as sentences for an operator.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 

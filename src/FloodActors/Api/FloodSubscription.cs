@@ -41,6 +41,9 @@ public sealed class FloodSubscription : IAsyncDisposable
         && (state.AwakeIndex >= 0 || _sink.FinishedMessages < state.DeliveredMessages
             || !_sink.Batch.DeadLetterUpdates.IsEmpty);
 
+    /// <summary>True while a message waits for a delay that the handler requested.</summary>
+    internal bool HasPostponed => _sink.Batch.DueTicks > DateTime.UtcNow.Ticks;
+
     /// <summary>
     /// Stops delivery and waits for the handler call in progress. No call starts after this method is invoked. When it
     /// is invoked from the handler itself, it does not wait.

@@ -28,6 +28,16 @@ public sealed record NamedSubscriber(string Name, string? Topic, bool IsPresent,
     /// <summary>The last error for the current message; null if it has not failed.</summary>
     public string? Trouble { get; init; }
 
+    /// <summary>If messages were postponed, no unhandled message is due before this time.</summary>
+    internal DateTimeOffset? DueAt { get; init; }
+
+    /// <summary>Returns the state for alerts and health checks, whose times start when a message is due.</summary>
+    internal NamedSubscriber SinceDue() => DueAt is not { } dueAt ? this : this with
+    {
+        Oldest = dueAt > Oldest ? dueAt : Oldest,
+        Running = TimeSpan.FromTicks(Math.Max(0, Math.Min((DateTimeOffset.UtcNow - dueAt).Ticks, Running.Ticks))),
+    };
+
     internal static IReadOnlyList<NamedSubscriber> AllOf(Node node)
     {
         var named = node.State.Subscribers.Durable;
@@ -47,6 +57,7 @@ public sealed record NamedSubscriber(string Name, string? Topic, bool IsPresent,
                 Oldest = named.OldestUnhandledTicks(offset, position) is { } ticks ? At(ticks) : null,
                 Running = TimeSpan.FromMilliseconds(subscriber?.MsOnCurrentMessage(node.At.Now) ?? 0),
                 Trouble = subscriber?.CurrentBatch?.LastError,
+                DueAt = (subscriber?.CurrentBatch ?? subscriber?.Demand)?.DueTicks is > 0 and var due ? At(due) : null,
             };
         }
     }

@@ -10,6 +10,12 @@ namespace FloodActors;
 /// </summary>
 internal sealed class IsolationSetup : Setup
 {
+    /// <summary>
+    /// The container's clock, unless it is the system's. A delay that a handler requests ends when it has elapsed on
+    /// this clock or in real time, so a clock that stands still blocks nothing.
+    /// </summary>
+    public TimeProvider? Clock { get; init => field = value == TimeProvider.System ? null : value; }
+
     public static bool IsIn(ActorSystem system) => system.Settings.Setup.Get<IsolationSetup>().HasValue;
 
     /// <summary>Returns settings without peers, and with a temporary store in place of a configured one.</summary>

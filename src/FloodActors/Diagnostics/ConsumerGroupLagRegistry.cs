@@ -8,6 +8,19 @@ internal sealed class ConsumerGroupLagRegistry
     private readonly ConcurrentDictionary<(string Name, string? Topic), Func<long>> _members = new();
 
     /// <summary>
+    /// For each group that has postponed messages, with or without a member on this node, the Unix time in
+    /// milliseconds at which its first unfinished message is due.
+    /// </summary>
+    public IReadOnlyDictionary<(string? Topic, string Group), long>? DueTimes { get; set; }
+
+    /// <summary>Returns the entry of <see cref="DueTimes"/> for a group's offset, or null.</summary>
+    public DateTimeOffset? DueAt(NamedSubscriber offset) =>
+        DueTimes?.TryGetValue((offset.Topic, ConsumerGroupOffsets.GroupOf(offset.Name)), out var unixMs) == true
+            ? DateTimeOffset.FromUnixTimeMilliseconds(
+                Math.Clamp(unixMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
+            : null;
+
+    /// <summary>
     /// Registers the function that returns a consumer group's lag. Disposing the result removes the function and also
     /// disposes <c>companion</c>.
     /// </summary>

@@ -60,9 +60,10 @@ internal sealed class SubscriberGauges(ConsumerGroupLagRegistry groupLags)
         IEnumerable<NamedSubscriber> subscribers, TagList tags, Func<NamedSubscriber, long> read) =>
         subscribers.Select(groupLags.Correct).Select(subscriber =>
         {
+            if (!subscriber.IsPresent) subscriber = subscriber with { DueAt = groupLags.DueAt(subscriber) };
             var own = tags;
             own.Add(FloodDiagnostics.SubscriberTag, subscriber.Name);
             own.Add(FloodDiagnostics.TopicTag, subscriber.Topic ?? "");
-            return new Measurement<long>(read(subscriber), own);
+            return new Measurement<long>(read(subscriber.SinceDue()), own);
         });
 }

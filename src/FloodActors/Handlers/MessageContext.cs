@@ -12,6 +12,12 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
     /// <inheritdoc cref="FloodMessage.Headers"/>
     public IReadOnlyDictionary<string, string> Headers => Message.Headers;
 
+    /// <summary>The name of the consumer group that handles the message; null in a subscription.</summary>
+    public string? Group { get; init; }
+
+    /// <summary>The registered handler class that gets the message; null for a function or an actor.</summary>
+    public Type? HandlerType { get; init; }
+
     /// <summary>The number of this attempt to handle the message, starting at 1.</summary>
     public int Attempt { get; init; } = 1;
 
@@ -29,7 +35,9 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
     IDeliverySurrogate IDelivery.ToSurrogate() =>
         new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, FencingToken);
 
-    /// <summary>The form in which Akka sends this record to a remote actor. It has no cancellation token.</summary>
+    /// <summary>
+    /// The form in which Akka sends this record to a remote actor. It has no cancellation token, group or handler.
+    /// </summary>
     private sealed record Surrogate(T Value, ForwardedMessage Message, int Attempt, long FencingToken)
         : IDeliverySurrogate
     {

@@ -124,6 +124,25 @@ internal sealed class ConsumerGroupRetentionGuard
                 ConsumerGroupOffsets.Prefix + key.Group, key.Topic, position)).ConfigureAwait(false);
             if (refusal is not null) Warn(refusal);
         }
+        await UpdateDueTimesAsync(logEnd).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Publishes the due time in each group's newest checkpoint. A message that has arrived since then is due at once,
+    /// so that the last checkpoint of a group without members hides no backlog.
+    /// </summary>
+    private async Task UpdateDueTimesAsync(long logEnd)
+    {
+        var dueTimes = new Dictionary<(string? Topic, string Group), long>();
+        foreach (var (key, progress) in _groups)
+        {
+            if (progress.Due is not (var checkpointedAt, { } dueMs, var scannedUpTo)) continue;
+            var later = new FloodRange { Topic = key.Topic, Since = checkpointedAt, From = scannedUpTo };
+            if (await _flood.ReadAsync(later).FirstOrDefaultAsync().ConfigureAwait(false) is { } first)
+                dueMs = Math.Min(dueMs, first.Received.ToUnixTimeMilliseconds());
+            progress.Due = (checkpointedAt, dueTimes[key] = dueMs, logEnd);
+        }
+        _flood.GroupLags.DueTimes = dueTimes;
     }
 
     /// <summary>
@@ -179,24 +198,28 @@ internal sealed class ConsumerGroupRetentionGuard
         var groups = new Dictionary<(string Topic, string Group), ConsumerGroupProgress>();
         foreach (var value in values.Where(value => ConsumerGroupKeyFormat.IsCheckpoint(value.Key!)))
         {
-            if (ReadCheckpoint(value) is not var (topic, group, finished, startFrom)) continue;
+            if (ReadCheckpoint(value) is not var (topic, group, finished, startFrom, dueMs)) continue;
             if (!groups.TryGetValue((topic, group), out var progress))
                 groups[(topic, group)] = progress = new ConsumerGroupProgress();
             progress.Done.UnionWith(finished);
             if (startFrom < progress.StartFrom) progress.StartFrom = startFrom;
+            if (value.Received > progress.Due.CheckpointedAt) progress.Due = (value.Received, dueMs, 0);
         }
         foreach (var (key, progress) in groups)
-            if (_groups.TryGetValue(key, out var earlier) && earlier.StartFrom == progress.StartFrom)
-                progress.Scanner = earlier.Scanner;
-        // Count dead-lettered messages as done. The group's dead-letter queue has its own copy, so the log need not
-        // retain them.
+        {
+            if (!_groups.TryGetValue(key, out var earlier)) continue;
+            if (earlier.StartFrom == progress.StartFrom) progress.Scanner = earlier.Scanner;
+            if (earlier.Due.CheckpointedAt == progress.Due.CheckpointedAt) progress.Due = earlier.Due;
+        }
+        // Count replicated dead letters and postponed messages as done, because the log need not retain them.
         var byHash =
             groups.ToLookup(one => ConsumerGroupKeyFormat.Hash(one.Key.Topic, one.Key.Group), one => one.Value);
         foreach (var key in values.Select(value => value.Key!))
         {
-            if (ConsumerGroupKeyFormat.MessageIn(key) is not { } id) continue;
+            if ((ConsumerGroupKeyFormat.MessageIn(key) ?? ConsumerGroupKeyFormat.PostponedIn(key)) is not { } id)
+                continue;
             foreach (var progress in byHash[ConsumerGroupKeyFormat.HashIn(key)])
-                if (progress.Done.Add(id)) progress.DeadLetters++;
+                if (progress.Done.Add(id) && ConsumerGroupKeyFormat.IsDeadLetter(key)) progress.DeadLetters++;
         }
         return groups;
     }
@@ -205,8 +228,8 @@ internal sealed class ConsumerGroupRetentionGuard
     /// Parses the replicated record of a consumer group's progress. Returns null if the record belongs to a singleton
     /// task, which consumes no topic. Also returns null for an invalid record, which the group's members report.
     /// </summary>
-    private static (string Topic, string Group, MessageIdRangeSet Finished, DateTimeOffset StartFrom)? ReadCheckpoint(
-        FloodMessage value)
+    private static (string Topic, string Group, MessageIdRangeSet Finished, DateTimeOffset StartFrom, long? DueMs)?
+        ReadCheckpoint(FloodMessage value)
     {
         try
         {
@@ -219,7 +242,8 @@ internal sealed class ConsumerGroupRetentionGuard
             var checkpoint = root.GetProperty("checkpoint");
             return (
                 topic, group, MessageIdRangeSet.Decode(checkpoint.GetProperty("finished").GetBytesFromBase64()),
-                checkpoint.TryGetProperty("startFrom", out var startFrom) ? startFrom.GetDateTimeOffset() : default);
+                checkpoint.TryGetProperty("startFrom", out var startFrom) ? startFrom.GetDateTimeOffset() : default,
+                checkpoint.TryGetProperty("dueAt", out var dueAt) ? dueAt.GetInt64() : null);
         }
         catch (Exception e) when (IsMalformedRecord(e))
         {
@@ -242,6 +266,9 @@ internal sealed class ConsumerGroupRetentionGuard
         public MessageIdRangeSet Done { get; } = new();
 
         public int DeadLetters { get; set; }
+
+        /// <summary>The due time by the newest checkpoint, and how far the log after it has been searched.</summary>
+        public (DateTimeOffset CheckpointedAt, long? UnixMs, long ScannedUpTo) Due { get; set; }
 
         public UnfinishedMessageScanner? Scanner { get; set; }
 

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using FloodActors.Storage;
 
 namespace FloodActors.Subscriptions;
 
@@ -8,7 +9,11 @@ namespace FloodActors.Subscriptions;
 /// </summary>
 internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptions options) : SubscriberDeliverySink
 {
+    private const int TestClockPollMs = 20;
+
     private readonly HandlerRetryState _retry = new(options.Attempts, BackoffOf(options), options.RetriesDeadLetters);
+    private DateTimeOffset? _dueByTestClock;
+    private long _postponedMs; // the sum of the delays that the handler has requested for the current message
 
     public override bool CommitsManually => options.SetsPlace;
 
@@ -48,6 +53,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     {
         var batch = Batch;
         _retry.Begin(notice, batch);
+        _postponedMs = 0;
         DeliveryAttemptJournal.MessageAttemptCounter? entry = null;
         while (_retry.Next is { } message)
         {
@@ -56,7 +62,13 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             {
                 entry?.Remove();
                 entry = Journal(message, _retry.IsRedelivery);
-                if (entry.RemainingDelayMs is { } delayMs) _retry.ResumeAfterFailure(entry.Attempts, delayMs);
+                if (entry.RemainingDelayMs is { } delayMs)
+                {
+                    _retry.ResumeAfterFailure(entry.Attempts, delayMs);
+                    // The journal does not record who chose the delay, but no backoff has these values.
+                    if (entry.Attempts == 0 || delayMs > _retry.NextWaitMs)
+                        OnDelayRequested(message, TimeSpan.FromMilliseconds(delayMs), testTime: null);
+                }
                 // Dead-letter the message if it used up its attempts before the process restarted. Keep its attempt
                 // count on disk until the dead letter is stored, because another crash would otherwise reset the count.
                 else if (entry.Attempts > 0 && _retry.ResumeAfterCrash(batch, entry.Attempts, onStored: entry.Remove))
@@ -65,8 +77,10 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
                     continue;
                 }
             }
-            if (await StopsWithinAsync(_retry.WaitMs).ConfigureAwait(false)) break;
+            if (await StopsBeforeNextCallAsync().ConfigureAwait(false)) break;
             if (options.Attempts is not null) entry?.RecordStart(_retry.Attempts + 1);
+            // Read a test's clock before the call, because the test may advance it as soon as the handler has run.
+            var testTime = invoker.TestClock?.GetUtcNow();
             try
             {
                 await invoker.InvokeAsync(WithDecodedObject(message), _retry.Attempts + 1).ConfigureAwait(false);
@@ -81,6 +95,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             {
                 _retry.Postponed(batch, e.Message, ToMilliseconds(e.Delay));
                 entry?.RecordFailure(_retry.Attempts, _retry.WaitMs);
+                OnDelayRequested(message, e.Delay, testTime);
                 OnPostponed?.Invoke();
             }
             catch (DeadLetterException e)
@@ -101,6 +116,8 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
                 long? retryAfterMs = e is RetryAfterException retry ? ToMilliseconds(retry.Delay) : null;
                 var isDeadLettered = _retry.Failed(batch, e.Message, hasWaited: isCancelled, retryAfterMs, e);
                 if (!isDeadLettered) entry?.RecordFailure(_retry.Attempts, _retry.WaitMs);
+                if (!isDeadLettered && e is RetryAfterException requested)
+                    OnDelayRequested(message, requested.Delay, testTime);
                 OnFailed(e, message, isDeadLettered);
             }
         }
@@ -122,6 +139,30 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             ? $"{which} was moved to the dead-letter queue"
             : $"attempt {_retry.Attempts} with {which}, the next one in {_retry.WaitMs / 1000.0:0.#} s";
         OnFailure(e, consequence, message);
+    }
+
+    /// <summary>Records when the message is due, and has the store copy it once its delays are long enough.</summary>
+    private void OnDelayRequested(FloodMessage message, TimeSpan delay, DateTimeOffset? testTime)
+    {
+        _dueByTestClock = testTime is { } start ? PostponedCopies.DueAt(start, delay) : null;
+        Batch.DueTicks = DateTime.UtcNow.AddMilliseconds(_retry.WaitMs).Ticks;
+        // Dead letters and keyed values already outlive retention.
+        if (_postponedMs >= PostponedCopies.MinDelayMs || _retry.IsRedelivery || message.Position < 0) return;
+        _postponedMs += _retry.WaitMs;
+        if (_postponedMs >= PostponedCopies.MinDelayMs)
+            Batch.DeadLetterUpdates.Enqueue(new(message, DeadLetterCause.Failed, "", 0) { IsPostponement = true });
+    }
+
+    private async Task<bool> StopsBeforeNextCallAsync()
+    {
+        if (_dueByTestClock is not { } dueAt) return await StopsWithinAsync(_retry.WaitMs).ConfigureAwait(false);
+        while (!await StopsWithinAsync(TestClockPollMs).ConfigureAwait(false))
+        {
+            if (invoker.TestClock!.GetUtcNow() < dueAt && DateTime.UtcNow.Ticks < Batch.DueTicks) continue;
+            (_dueByTestClock, Batch.DueTicks) = (null, DateTime.UtcNow.Ticks);
+            return false;
+        }
+        return true;
     }
 
     private async Task<bool> StopsWithinAsync(long waitMs)

@@ -1,5 +1,3 @@
-using System.Diagnostics;
-
 namespace FloodActors.Subscriptions;
 
 /// <summary>Decodes a message and passes it to the application. Every form of handler is adapted to this one.</summary>
@@ -42,6 +40,9 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
 
     public object Source => source;
 
+    /// <inheritdoc cref="Flood.TestClock"/>
+    public TimeProvider? TestClock { get; } = flood.TestClock;
+
     /// <summary>True if the subscription is stopping and has cancelled its handler.</summary>
     public bool IsAborted => _isAborted;
 
@@ -59,10 +60,13 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
 
     /// <exception cref="TimeoutException">The handler did not complete in time.</exception>
     /// <exception cref="OperationCanceledException">The call was aborted.</exception>
-    public async Task InvokeAsync(FloodMessage message, int attempt)
+    public Task InvokeAsync(FloodMessage message, int attempt) => flood.CallHandlerAsync(
+        message, attempt, groupTags: null, static call => call.Invoker.CallAsync(call.message, call.attempt),
+        (Invoker: this, message, attempt));
+
+    private async Task CallAsync(FloodMessage message, int attempt)
     {
         var token = _cancellation.Token;
-        var span = flood.StartProcessSpan(message, attempt);
         if (Timeout is { } limit)
         {
             var limitMs = (long)Math.Ceiling(limit.TotalMilliseconds);
@@ -75,11 +79,8 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
             if (!call.IsCompleted && IsCancellable) await WaitAsync(call, token).ConfigureAwait(false);
             await call.ConfigureAwait(false);
         }
-        catch (Exception e)
+        catch (OperationCanceledException e) when (token.IsCancellationRequested && !_isAborted)
         {
-            if (e is not RetryAfterException { CountsAsAttempt: false })
-                span?.SetStatus(ActivityStatusCode.Error, e.Message);
-            if (e is not OperationCanceledException || !token.IsCancellationRequested || _isAborted) throw;
             throw new TimeoutException(
                 $"The handler did not complete the message {message.Id} of the topic '{message.Topic}' within "
                     + $"{Timeout}. Raise HandlerTimeout if it needs longer.",
@@ -88,7 +89,6 @@ internal sealed class HandlerInvoker(Flood flood, MessageHandler handler, object
         finally
         {
             if (IsCancellable) ResetToken();
-            flood.EndSpan(span);
         }
     }
 

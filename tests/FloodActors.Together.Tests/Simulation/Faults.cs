@@ -84,13 +84,16 @@ public enum Faults
     /// </summary>
     ContentIds = 1 << 22,
 
-    /// <summary>A batch of messages fails for a long time, and healthy messages follow it.</summary>
+    /// <summary>A batch of messages fails for a long time, and healthy messages stand anywhere in it.</summary>
     BadBatch = 1 << 23,
 
     /// <summary>
     /// A configuration, not a fault: dead letters are retried after a success, and postponing spends no attempt.
     /// </summary>
     LenientRetries = 1 << 24,
+
+    /// <summary>Some messages are postponed for longer than the stores keep their logs.</summary>
+    LongDelays = 1 << 25,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.
@@ -114,4 +117,5 @@ public enum InjectedGroupDefect
     RetryDelaysAreDropped,
     CallsAreNotSupervised,
     ContentIdsAreDropped,
+    PostponedCopiesAreIgnored,
 }

@@ -5,7 +5,6 @@ namespace FloodActors.Together.Tests.Simulation;
 /// <content>The simulated handler.</content>
 internal sealed partial class GroupSimulation
 {
-    private const long RetryAfterMs = 1_500;
     private const int MaxSlowJobMs = 4_000;
     private const long LongJobMs = 75_000;
     private const long HotJobMs = 200;
@@ -15,6 +14,10 @@ internal sealed partial class GroupSimulation
 
     private readonly List<SimHandlerCall> _running = [];
     private readonly List<SimHandlerCall> _rounds = [];
+
+    public bool HasLongDelays => Has(Faults.LongDelays);
+
+    private long RetryAfterMs => HasLongDelays ? 25_000 : 1_500;
 
     public void OnStart(SimProcess process, MessageHandlerInvocation handlerCall)
     {

@@ -32,15 +32,20 @@ internal sealed partial class GroupSimulation
 
     private void PublishBadBatch()
     {
-        for (var i = 60 * _consumers.Length; i > 0; i--) Publish(Producer, 1_000 + i, SimHandlerBehavior.InBadBatch);
-        var firstHealthy = _jobs.Count;
-        // Let the batch spread first. A job that a member appends again could otherwise land inside the batch.
-        foreach (var key in Enumerable.Range(2_000, 15))
-            After(2 * PropagationMs, () => Publish(Producer, key, SimHandlerBehavior.Normal));
+        var (bad, first) = (60 * _consumers.Length, _jobs.Count);
+        var ahead = Random.Next(3) == 0 ? bad : Random.Next(bad);
+        for (var i = 0; i < bad + 15; i++)
+        {
+            var (key, isHealthy) = (1_000 + i, i >= ahead && i < ahead + 15);
+            After(
+                i < ahead ? 0 : 2 * PropagationMs,
+                () => Publish(Producer, key, isHealthy ? SimHandlerBehavior.Normal : SimHandlerBehavior.InBadBatch));
+        }
         Extend(MaxWaitBehindBadBatchMs);
         After(MaxWaitBehindBadBatchMs, () =>
         {
-            if (_jobs.Values.FirstOrDefault(job => job.Index >= firstHealthy && !job.HasSucceeded) is { } waiting)
+            if (_jobs.Values.FirstOrDefault(job => job.Index >= first
+                && job is { Kind: SimHandlerBehavior.Normal, HasSucceeded: false }) is { } waiting)
                 Fail($"{waiting} still waits behind a bad batch: {DescribeMembers()}");
         });
     }
@@ -98,8 +103,9 @@ internal sealed partial class GroupSimulation
     /// The first unfinished job of each of the process's ordering keys, unless the key is running or delayed. A call
     /// under another ordering key version may have any key.
     /// </summary>
-    private IEnumerable<SimWorkMessage> ReadyJobsOf(SimProcess process, View view) => process.Node.Store.Retained
-        .Select(stored => stored.Message.Body).OfType<SimWorkMessage>()
+    private IEnumerable<SimWorkMessage> ReadyJobsOf(SimProcess process, View view) => process.Node.Store.Postponed
+        .Values.OrderBy(copy => copy.Entry.Position).Select(copy => copy.Entry.Payload)
+        .Concat(process.Node.Store.Retained.Select(stored => stored.Message.Body)).OfType<SimWorkMessage>()
         .Where(job => job is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false }
             || (job is { MayBeForgotten: true, Calls: [.., { HasSucceeded: false }] } && MayBeInBackoff(job)))
         .DistinctBy(job => job.Key)
@@ -109,5 +115,6 @@ internal sealed partial class GroupSimulation
             && !MayBeInBackoff(job));
 
     private bool MayBeInBackoff(SimWorkMessage job) =>
-        job.Calls is [.., var last] && Now - last.EndedAt < _policy.Backoff.Max.TotalMilliseconds;
+        job.Calls is [.., var last] && Now - last.EndedAt < Math.Max(
+            _policy.Backoff.Max.TotalMilliseconds, last.Outcome == HandlerCallOutcome.Postponed ? RetryAfterMs : 0);
 }

@@ -45,6 +45,8 @@ internal sealed partial class GroupSimulation
         {
             WindowSize = Random.Next(2) == 0 && !Has(Faults.BadBatch) ? 12 : 20_000, CheckpointGraceMs = 8_000,
             HandoverGraceMs = mutation == InjectedGroupDefect.NoHandoverGrace ? 0 : 1_000,
+            // A message without a replica reaches an empty store only while a log has it.
+            KeepForMs = KeepForMs, KeepUnhandledMs = Has(Faults.LostStores) ? long.MaxValue : KeepForMs,
         };
     }
 
@@ -77,6 +79,7 @@ internal sealed partial class GroupSimulation
         {
             SimHandlerBehavior.Long => LongJobMs,
             SimHandlerBehavior.Hot => HotJobMs,
+            SimHandlerBehavior.Postpones when HasLongDelays => RetryAfterMs,
             SimHandlerBehavior.Slow when _policy.MaxConcurrency == 1 => MaxSlowJobMs,
             _ => 0,
         }));
@@ -100,6 +103,8 @@ internal sealed partial class GroupSimulation
         for (var i = Has(Faults.HotKey) ? HotJobs : 0; i > 0; i--)
             After(2_000 + i, () => Publish(Producer, key: 99, SimHandlerBehavior.Hot));
         for (var i = Random.Next(1, 6); i > 0; i--) After(Random.NextInt64(3_000, FaultPeriodMs), InjectFault);
+        // Stop members again after retention has deleted the first postponed messages.
+        if (HasLongDelays) After(_lastFaultEndsAt = FaultPeriodMs + KeepForMs, InjectFault);
         if (Has(Faults.BadBatch)) After(FaultPeriodMs, PublishBadBatch);
         if (Has(Faults.Retention)) After(1_000, ApplyRetention);
 
@@ -237,6 +242,7 @@ internal sealed partial class GroupSimulation
             8 when isStrict => SimHandlerBehavior.Unreadable,
             9 or 10 when Has(Faults.Hangs) => SimHandlerBehavior.HangsOnce,
             11 when Has(Faults.LongJobs) => SimHandlerBehavior.Long,
+            12 or 13 or 14 when HasLongDelays => SimHandlerBehavior.Postpones,
             _ => SimHandlerBehavior.Normal,
         };
     }
@@ -273,8 +279,9 @@ internal sealed partial class GroupSimulation
     private bool RepairDeadLetters()
     {
         if (HasDrained() && Members.All(process => process.Member!.Status is { DeadLetters: 0 }
-            && process.Node.Store.DeadLetters.Count == 0)
-            && Processes.All(process => !process.Node.Store.Values.Values.Any(one => one.Value.Body is SimDeadLetter)))
+            && process.Node.Store is { DeadLetters.Count: 0, Postponed.Count: 0 })
+            && Processes.All(process =>
+                !process.Node.Store.Values.Values.Any(one => one.Value.Body is SimDeadLetter or SimPostponed)))
             return true;
         // Two operators may act at once.
         foreach (var process in Members.OrderBy(_ => Random.Next()).Take(Random.Next(1, 3)).ToList())

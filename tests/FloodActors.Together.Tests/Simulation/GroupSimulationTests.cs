@@ -43,6 +43,8 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Workloads | Faults.Deployments | Faults.Quorum,
         Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation,
         Faults.BadBatch | Faults.Deployments,
+        Faults.LongDelays | Faults.Retention | Faults.Deployments | Faults.Kills,
+        Faults.LongDelays | Operations,
         Faults.LenientRetries | Faults.Outages | Faults.Deployments,
         Faults.LenientRetries | Faults.Outages | Operations | Failures,
     ];
@@ -132,6 +134,8 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(InjectedGroupDefect.RetryDelaysAreDropped, Faults.Deployments)]
     [InlineData(InjectedGroupDefect.CallsAreNotSupervised, Faults.Singleton | Faults.Quorum | Faults.Starvation)]
     [InlineData(InjectedGroupDefect.ContentIdsAreDropped, Faults.ContentIds | Faults.Deployments)]
+    [InlineData(
+        InjectedGroupDefect.PostponedCopiesAreIgnored, Faults.LongDelays | Faults.Retention | Faults.Deployments)]
     public void Group_simulation_detects_each_injected_defect_within_500_seeds(
         InjectedGroupDefect mutation, Faults faults) =>
         Assert.Contains(

@@ -97,6 +97,8 @@ internal sealed record SimDeadLetter(SimWorkMessage Job, string Reason, int Atte
     public ReplicatedDeadLetter Replicated { get; init; }
 }
 
+internal sealed record SimPostponed(LogEntry Entry, AttemptRecord Attempt);
+
 /// <summary>A version of a keyed value. A null body is a tombstone.</summary>
 internal sealed record SimKeyedValue(string Key, long Version, object? Body);
 
@@ -119,6 +121,8 @@ internal sealed class SimStore
 
     public Dictionary<MessageId, (SimDeadLetter Copy, long? Position)> DeadLetters { get; private init; } = [];
 
+    public Dictionary<MessageId, SimPostponed> Postponed { get; private init; } = [];
+
     /// <summary>The log position from which the node's group member still needs messages.</summary>
     public long? RetainFrom { get; set; }
 
@@ -127,11 +131,12 @@ internal sealed class SimStore
     public SimStore Snapshot() => new()
     {
         Log = [.. Log], First = First, Synced = Log.Count, Seen = [.. Seen], Values = new(Values),
-        DeadLetters = new(DeadLetters), RetainFrom = RetainFrom,
+        DeadLetters = new(DeadLetters), Postponed = new(Postponed), RetainFrom = RetainFrom,
     };
 
     public bool Holds(SimWorkMessage job) => Retained.Any(stored => stored.Message.Body == job)
-        || Values.Values.Any(one => one.Value.Body is SimDeadLetter dead && dead.Job == job);
+        || Values.Values.Any(one => one.Value.Body is SimDeadLetter dead && dead.Job == job)
+        || Values.Values.Any(one => one.Value.Body is SimPostponed replica && replica.Entry.Payload == job);
 
     /// <summary>
     /// Since when the store has recorded the completion of a job; null if it does not. A checkpoint must cover every

@@ -15,6 +15,8 @@ internal sealed partial class SimProcess : IGroupDriver
     {
         var job = (SimWorkMessage)payload;
         if (job.Kind == SimHandlerBehavior.Unreadable && !_world.IsRepaired) return null;
+        // Such a key belongs to a single job. Only messages without an ordering key get replicas.
+        if (_world.HasLongDelays && job.Key >= 100) return PartitionSet.KeyHashOf(job.Id);
         var key = (ulong)(Has(InjectedGroupDefect.OrderingKeysAreIgnored) ? job.Index + 1_000 : job.Key);
         return _world.HashOf(KeyVersion.Length > 0 ? key * 7919 : key);
     }
@@ -88,7 +90,8 @@ internal sealed partial class SimProcess : IGroupDriver
     {
         var job = _world.JobOf(copy.Id);
         var hasCopy = Store.DeadLetters.TryGetValue(copy.Id, out var existing);
-        if (!hasCopy && copy.Payload is null && !(copy.Position >= Store.First))
+        if (!hasCopy && copy.Payload is null && !(copy.Position >= Store.First)
+            && !Store.Postponed.ContainsKey(copy.Id))
         {
             Enter(member => member.OnDeadLetterMissing(copy.Id, isStoreFailing: false));
             return;

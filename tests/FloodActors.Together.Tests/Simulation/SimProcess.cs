@@ -74,6 +74,7 @@ internal sealed partial class SimProcess
             member.Resume(last.Author.Id, last.ResumePosition, last.IsCheckpointed || IsOldRelease);
             if (last.ViewPosition >= Store.First && last.ViewPosition < member.Head) PassRecord((int)last.ViewPosition);
         }
+        RestorePostponed();
         Store.RetainFrom = member.Head;
         foreach (var (id, (copy, position)) in Store.DeadLetters)
             member.RestoreDeadLetterCopy(id, copy.Reason, copy.Attempts, position, KeyHashOf(copy.Job));
@@ -211,7 +212,7 @@ internal sealed partial class SimProcess
         var isLate = ageMs >= 3_000 && !Has(InjectedGroupDefect.SyncIsIgnored);
         return new LogEntry(position, message.Id, from?.Name, isLate, message.Body as SimWorkMessage, 100)
         {
-            SequenceId = message.SequenceId,
+            SequenceId = message.SequenceId, ReceivedUnixMs = UnixTimeMs - _world.Now + receivedAt,
             AgeMs = Has(InjectedGroupDefect.AgesAreIgnored) ? position * 1_000 : ageMs,
         };
     }
@@ -253,6 +254,11 @@ internal sealed partial class SimProcess
             else if (value.Body is SimDeadLetter dead)
             {
                 member.OnDeadLetterValue(dead.Replicated, dead.Reason, dead.Attempts, dead.Job);
+            }
+            else if (ConsumerGroupKeyFormat.PostponedIn(key) is { } postponed)
+            {
+                if (value.Body is SimPostponed replica) member.Postponed.OnReplica(replica.Entry, replica.Attempt);
+                else member.Postponed.OnReplicaRemoved(postponed);
             }
             else if (ConsumerGroupKeyFormat.MessageIn(key) is { } id)
             {

@@ -173,7 +173,7 @@ internal static class GroupMessageCodec
             request.IsForwarded == true, request.Trigger);
     }
 
-    private static AttemptRecord Validate(AttemptRecord attempt)
+    public static AttemptRecord Validate(AttemptRecord attempt)
     {
         Require(
             attempt is { Count: >= 0 and <= MaxAttempts, Crashes: >= 0 and <= MaxAttempts },

@@ -3,8 +3,8 @@ using System.Text.Json.Serialization;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// A keyed value in <see cref="GroupMessageDto.Topic"/> that holds either a member's checkpoint or a dead-lettered
-/// message. Both are stored as keyed values because those reach every node and are not deleted by retention. Older
+/// A keyed value in <see cref="GroupMessageDto.Topic"/> that holds a checkpoint, a dead letter or a postponed
+/// message. All are stored as keyed values because those reach every node and are not deleted by retention. Older
 /// releases relay these values and otherwise ignore them.
 /// </summary>
 /// <param name="Group">The name of the group or singleton task.</param>
@@ -19,6 +19,9 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
 
     [JsonPropertyName("deadLetter")]
     public DeadLetterDto? DeadLetter { get; init; }
+
+    [JsonPropertyName("postponed")]
+    public PostponedDto? Postponed { get; init; }
 
     /// <summary>The finished messages of a deleted group, as an encoded <see cref="MessageIdRangeSet"/>.</summary>
     [JsonPropertyName("deleted")]
@@ -50,6 +53,13 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
             GroupMessageCodec.Require(
                 key == ConsumerGroupKeyFormat.DeadLetter(hash, dead.Id),
                 "the key does not match the dead-lettered message");
+        }
+        if (value.Postponed is { Attempt: var attempt })
+        {
+            GroupMessageCodec.Require(
+                key == ConsumerGroupKeyFormat.Postponed(hash, attempt.Id),
+                "the key does not match the postponed message");
+            GroupMessageCodec.Validate(attempt);
         }
         return value;
     }
@@ -84,6 +94,10 @@ internal sealed record CheckpointDto(
     /// <summary>The member that wrote this checkpoint skips messages published before this time.</summary>
     [JsonPropertyName("startFrom")]
     public DateTimeOffset? StartFrom { get; init; }
+
+    /// <inheritdoc cref="GroupStatus.DueUnixMs"/>
+    [JsonPropertyName("dueAt")]
+    public long? DueUnixMs { get; init; }
 }
 
 /// <summary>A dead-lettered message with its payload. It is void once a checkpoint lists the message as finished.
@@ -120,4 +134,26 @@ internal sealed record DeadLetterDto(
     /// <inheritdoc cref="ReplicatedDeadLetter.SequenceId"/>
     [JsonIgnore]
     public MessageId SequenceId => Sequence is [var origin, var number] ? new MessageId(origin, number) : Id;
+}
+
+/// <summary>The state of a postponed message, in its copy or its replica.</summary>
+/// <param name="Attempt">The message's id, attempt count and delay.</param>
+/// <param name="Sequence">The origin and number of the message, as two numbers.</param>
+internal sealed record PostponedDto(
+    [property: JsonPropertyName("attempt")] AttemptRecord Attempt,
+    [property: JsonPropertyName("sequence")] IReadOnlyList<ulong> Sequence)
+{
+    /// <summary>In a replica, the message as <see cref="Flood.ExportMessage"/> writes it.</summary>
+    [JsonPropertyName("message")]
+    public byte[]? Message { get; init; }
+
+    public static PostponedDto Of(WorkItem item, AttemptRecord attempt) =>
+        new(attempt, [item.SequenceId.High, item.SequenceId.Low]);
+
+    public LogEntry EntryOf(FloodMessage message) =>
+        new(message.Position, message.Id, From: null, IsLate: false, message, message.AccountedSize)
+        {
+            SequenceId = Sequence is [var origin, var number] ? new MessageId(origin, number) : message.Id,
+            ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(),
+        };
 }

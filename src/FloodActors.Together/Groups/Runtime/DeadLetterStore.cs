@@ -10,7 +10,7 @@ namespace FloodActors.Together.Groups;
 /// the node's local dead-letter table, which the CLI uses, and replicated as a keyed value. The class also
 /// polls the table for retries and discards that an operator has requested.
 /// </summary>
-internal sealed class DeadLetterStore(
+internal sealed partial class DeadLetterStore(
     Flood flood, GroupDefinition definition, GroupHandler handler, ILoggingAdapter log,
     Action<Action<GroupMemberStateMachine>> enter)
 {
@@ -53,14 +53,19 @@ internal sealed class DeadLetterStore(
     /// <paramref name="position"/> is null.
     /// </summary>
     /// <exception cref="InvalidDataException">The payload is not the message with the dead letter's id.</exception>
-    public static FloodMessage Import(Flood flood, DeadLetterDto value, long? position = null)
+    public static FloodMessage Import(Flood flood, DeadLetterDto value, long? position = null) =>
+        Import(flood, value.Id, value.Message, value.HeaderExtension, position);
+
+    /// <inheritdoc cref="Import(Flood, DeadLetterDto, long?)"/>
+    public static FloodMessage Import(
+        Flood flood, MessageId id, byte[] exported, byte[]? headerExtension = null, long? position = null)
     {
         var message = flood.ImportMessage(
-            value.Message, position ?? (SyntheticPositions | (long)(PartitionSet.KeyHashOf(value.Id) >> 3)));
-        if (value.HeaderExtension is { } end) message = message.WithHeader([.. message.Header ?? [], .. end]);
+            exported, position ?? (SyntheticPositions | (long)(PartitionSet.KeyHashOf(id) >> 3)));
+        if (headerExtension is { } end) message = message.WithHeader([.. message.Header ?? [], .. end]);
         GroupMessageCodec.Require(MessageHeader.Validate(message.Header) is null, "the header is malformed");
         GroupMessageCodec.Require(
-            message.Id == value.Id && message is { Key: null, Topic: not null }, "the payload is another message");
+            message.Id == id && message is { Key: null, Topic: not null }, "the payload is another message");
         return message;
     }
 
@@ -111,6 +116,8 @@ internal sealed class DeadLetterStore(
         {
             await Task.Delay(PollInterval, ended).ConfigureAwait(false);
             if (!_copyPositions.IsEmpty) Post(FindRequestsAsync);
+            if (!_postponed.IsEmpty)
+                LogStart = await flood.Read(node => node.State.StoredLog.First).ConfigureAwait(false);
             await DrainAsync().WaitAsync(ended).ConfigureAwait(false);
         }
     }
@@ -128,7 +135,7 @@ internal sealed class DeadLetterStore(
     /// </summary>
     public void OnReservedValue(string key, FloodMessage value)
     {
-        if (ConsumerGroupKeyFormat.IsDeadLetter(key))
+        if (ConsumerGroupKeyFormat.IsDeadLetter(key) || ConsumerGroupKeyFormat.PostponedIn(key) is not null)
             SetSize(key, value.IsRemoval ? null : value.Body.Length + ValueOverhead);
     }
 
@@ -197,20 +204,25 @@ internal sealed class DeadLetterStore(
         };
         var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
         var size = ((exported.Length + baggage.Length) * 4 / 3) + reason.Length + ValueOverhead;
-        lock (_valueSizes)
-            if (!_valueSizes.ContainsKey(key) && (_valueSizes.Count >= MaxValues || _valueBytes + size > MaxValueBytes))
-                return;
+        if (!HasRoom(key, size, MaxValues, MaxValueBytes)) return;
         var dto = new GroupValueDto(definition.Name) { Topic = definition.Topic, DeadLetter = value };
         if (await _values.AppendAsync(dto, key).ConfigureAwait(false) is Appended) SetSize(key, size);
     });
 
-    public void RemoveReplicated(MessageId id) => Post(async () =>
+    public void RemoveReplicated(MessageId id) => RemoveValue(ConsumerGroupKeyFormat.DeadLetter(_keyHash, id));
+
+    private void RemoveValue(string key) => Post(async () =>
     {
-        var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
         if (await _values.RemoveAsync(key).ConfigureAwait(false) is Appended) SetSize(key, null);
     });
 
     private void Post(Func<Task> operation) => _operations.Writer.TryWrite(operation);
+
+    private bool HasRoom(string key, int size, int maxCount, long maxBytes)
+    {
+        lock (_valueSizes)
+            return _valueSizes.ContainsKey(key) || (_valueSizes.Count < maxCount && _valueBytes + size <= maxBytes);
+    }
 
     private void SetSize(string key, int? size)
     {
@@ -230,6 +242,7 @@ internal sealed class DeadLetterStore(
                 if (message.Id == id) return message;
         }
         if (await FindCopyAsync(id).ConfigureAwait(false) is { } copy) return copy.Message;
+        if (await FindPostponedAsync(id).ConfigureAwait(false) is { } postponed) return postponed;
         // While writes are failing, a missing message may still be waiting to be written to the store.
         if ((await flood.StatsAsync().ConfigureAwait(false)).Store?.Failure is { } failure)
             throw new FloodStoreException($"Message {id} cannot be read while store writes are failing: {failure}");

@@ -15,6 +15,9 @@ internal abstract class GroupHandler : IDisposable
     /// </summary>
     public virtual bool IsCurrent => false;
 
+    /// <summary>The name of the group.</summary>
+    public string? Group { get; set; }
+
     /// <summary>The actor that handles the messages; null if the handler is a function.</summary>
     public virtual IActorRef? Actor => null;
 
@@ -76,7 +79,7 @@ internal abstract class DecodingGroupHandler<T>(
         FloodMessage message, MessageHandlerInvocation call, CancellationToken cancellation) =>
         new(Decode(message), message)
         {
-            Attempt = call.Attempt, FencingToken = call.FencingToken, Cancellation = cancellation,
+            Attempt = call.Attempt, FencingToken = call.FencingToken, Cancellation = cancellation, Group = Group,
         };
 
     private T Decode(FloodMessage message) =>

@@ -1,8 +1,20 @@
 namespace FloodActors.Together.Groups;
 
-/// <content>Tells a waiting test whether the members have work left.</content>
+/// <content>Tells a waiting test whether the members have work left, and follows its clock.</content>
 internal sealed partial class GroupRunner
 {
+    private readonly TimeProvider? _testClock;
+    private readonly PriorityQueue<(WorkItem Item, long RetryAt), DateTimeOffset> _dueByTestClock = new();
+
+    /// <summary>Whether a message waits on this member for a delay that the handler requested.</summary>
+    public bool HasPostponed
+    {
+        get
+        {
+            lock (_gate) return _member.Postponed.IsAnyWaiting;
+        }
+    }
+
     /// <summary>
     /// Returns the id of a group whose member on this node is still starting, has not read the log up to
     /// <paramref name="end"/>, or knows unfinished messages. Returns null if there is no such group.
@@ -10,6 +22,15 @@ internal sealed partial class GroupRunner
     public static string? FindBusy(Flood flood, long end) => Running
         .Where(entry => entry.Key.Flood.Equals(flood.Actor) && IfCreated(entry.Value)?.HasFinished(end) != true)
         .Select(entry => entry.Key.Group).FirstOrDefault();
+
+    private void ExpediteByTestClock()
+    {
+        while (_dueByTestClock.TryPeek(out var delayed, out var dueAt) && dueAt <= _testClock!.GetUtcNow())
+        {
+            _dueByTestClock.Dequeue();
+            _member.Postponed.Expedite(delayed.Item, delayed.RetryAt);
+        }
+    }
 
     private bool HasFinished(long end)
     {

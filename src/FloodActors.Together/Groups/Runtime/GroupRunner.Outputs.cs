@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using Akka.Event;
+using FloodActors.Storage;
 using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Groups;
@@ -40,6 +41,8 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     long IGroupDriver.UnixTimeMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
+    IPostponedMessageStore IGroupDriver.PostponedStore => _deadLetters;
+
     private bool IsInsideHandler
     {
         get
@@ -75,7 +78,7 @@ internal sealed partial class GroupRunner : IGroupDriver
             status.Members.Sum(member => member.IsSelf ? member.Partitions : 0), status.InFlight, status.Lag,
             _definition.Voters, status.Problems)
         {
-            StartFrom = _handler.StartFrom == default ? null : _handler.StartFrom,
+            StartFrom = _handler.StartFrom == default ? null : _handler.StartFrom, DueUnixMs = status.DueUnixMs,
         };
         var key = ConsumerGroupKeyFormat.Checkpoint(_keyHash, _self.Id);
         // A singleton task removes its checkpoint when it stops, because it has no progress to preserve.
@@ -265,15 +268,18 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     private async Task RetainFromAsync(long position)
     {
-        try
-        {
-            await _flood.SetPlaceAsync(_definition.Name, position, _definition.Topic).ConfigureAwait(false);
-        }
-        catch (InvalidOperationException e) when (e is not ObjectDisposedException)
-        {
-            _log.Warning("Failed to save the group's retention position in the store: {Reason}", e.Message);
-        }
+        if (await SetOffsetAsync(position).ConfigureAwait(false) is { } refusal)
+            _log.Warning("Failed to save the group's retention position in the store: {Reason}", refusal);
     }
+
+    /// <summary>Saves the position from which the store keeps the log. Returns the reason for a refusal.</summary>
+    private Task<string?> SetOffsetAsync(long position) => _flood.Read(node =>
+    {
+        var (durable, name, topic) = (node.State.Subscribers.Durable, _definition.Name, _definition.Topic);
+        // The offset may have passed postponed messages. Moving it back would report their part of the log as lost.
+        if (_deadLetters.HasCopiedPostponed) position = Math.Max(position, durable.PositionOf(name, topic));
+        return durable.SetOffset(name, topic, position, isGroup: true);
+    });
 
     /// <summary>Runs the application's handler on a dedicated thread, without holding the runner's lock.</summary>
     private void Run(MessageHandlerInvocation call) => _ = Guard(RunAsync(call));
@@ -282,6 +288,8 @@ internal sealed partial class GroupRunner : IGroupDriver
     {
         var (cancellation, started) = (((CancellationTokenSource)call.DriverState!).Token, Stopwatch.GetTimestamp());
         HandlerCallResult result = default;
+        // Read a test's clock before the call, because the test may advance it as soon as the handler has run.
+        var testTime = _testClock?.GetUtcNow();
         try
         {
             // Block on reading the message instead of awaiting it. The handler then starts on this dedicated thread,
@@ -300,6 +308,8 @@ internal sealed partial class GroupRunner : IGroupDriver
         {
             _running.Remove(call);
             member.OnCallEnded(call, result);
+            if (testTime is { } start && result.Error is RetryAfterException retry)
+                _dueByTestClock.Enqueue((call.Item, call.Item.RetryAt), PostponedCopies.DueAt(start, retry.Delay));
         });
         Telemetry.OnCallEnded(result.Outcome, cancellation.IsCancellationRequested, Stopwatch.GetElapsedTime(started));
     }
@@ -307,22 +317,21 @@ internal sealed partial class GroupRunner : IGroupDriver
     private async Task<HandlerCallResult> InvokeAsync(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation)
     {
-        Activity? span = null;
         try
         {
             var isConfirmed = Environment.TickCount64 - call.StartedAt < DelayedStartMs;
             if (!isConfirmed) Enter(member => isConfirmed = member.ConfirmStart(call));
             if (!isConfirmed) return new HandlerCallResult(HandlerCallOutcome.Failed);
             CurrentCall.Value = (this, call);
-            span = Telemetry.StartSpan(message, call);
-            await _handler.InvokeAsync(message, call, cancellation).ConfigureAwait(false);
+            await _flood.CallHandlerAsync(
+                message, call.Attempt, Telemetry.SpanTags,
+                static state => state.Handler.InvokeAsync(state.message, state.call, state.cancellation),
+                (Handler: _handler, message, call, cancellation)).ConfigureAwait(false);
             return new HandlerCallResult(HandlerCallOutcome.Succeeded);
         }
         // The handler is the application's code, and may throw anything.
         catch (Exception e)
         {
-            if (e is not RetryAfterException { CountsAsAttempt: false })
-                span?.SetStatus(ActivityStatusCode.Error, e.Message);
             return e switch
             {
                 RetryAfterException retry =>
@@ -332,10 +341,6 @@ internal sealed partial class GroupRunner : IGroupDriver
                     new HandlerCallResult(HandlerCallOutcome.Unreadable, e),
                 _ => new HandlerCallResult(HandlerCallOutcome.Failed, e),
             };
-        }
-        finally
-        {
-            span?.Dispose();
         }
     }
 }

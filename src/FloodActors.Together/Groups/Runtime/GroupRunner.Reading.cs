@@ -57,10 +57,10 @@ internal sealed partial class GroupRunner
         if (_definition.Topic is { } topic)
         {
             _subscriptions.Add(_flood.RegisterGroupMember(topic, _definition.Name, () => Status.Lag));
+            await _deadLetters.RestorePostponedAsync(_member).ConfigureAwait(false);
             // This call fails if a durable subscription on this node has the group's name, because the two would share
             // one dead-letter table.
-            var refusal = await _flood.Read(node => node.State.Subscribers.Durable.SetOffset(
-                _definition.Name, topic, _member.Head, isGroup: true)).ConfigureAwait(false);
+            var refusal = await SetOffsetAsync(_member.Head).ConfigureAwait(false);
             if (refusal is not null) throw new InvalidOperationException(refusal);
             await _deadLetters.RestoreAsync(_member).ConfigureAwait(false);
         }
@@ -205,6 +205,7 @@ internal sealed partial class GroupRunner
             isOfTopic && !isSkipped ? message : null, message.AccountedSize)
         {
             SequenceId = message.SequenceId(), IsSkipped = isSkipped,
+            ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(),
             AgeMs = (long)((message.Received - message.Appended)?.TotalMilliseconds ?? 0),
         };
     }
@@ -254,6 +255,8 @@ internal sealed partial class GroupRunner
                 _loadedValues.Remove(key);
                 if (ConsumerGroupKeyFormat.MessageIn(key) is { } id)
                     Enter(member => member.OnDeadLetterValueRemoved(id));
+                if (ConsumerGroupKeyFormat.PostponedIn(key) is { } postponed)
+                    Enter(member => member.Postponed.OnReplicaRemoved(postponed));
                 if (ConsumerGroupKeyFormat.MemberIn(key) is { } author)
                     Enter(member => member.OnCheckpointRemoved(author));
             }
@@ -278,6 +281,11 @@ internal sealed partial class GroupRunner
         {
             var finished = MessageIdRangeSet.Decode(progress);
             Enter(member => member.OnDeletedProgress(finished));
+        }
+        else if (value.Postponed is { Message: { } exported } replica && !_definition.IsSingleton)
+        {
+            var entry = replica.EntryOf(DeadLetterStore.Import(_flood, replica.Attempt.Id, exported));
+            Enter(member => member.Postponed.OnReplica(entry, replica.Attempt));
         }
         else if (value.DeadLetter is { } dead && !_definition.IsSingleton)
         {

@@ -52,6 +52,7 @@ internal sealed partial class GroupRunner
         PresenceService presence, Task<GroupRunner> creation)
     {
         (_flood, _definition, _handler, _presence, _creation) = (flood, definition, handler, presence, creation);
+        (_testClock, handler.Group) = (flood.TestClock, definition.Name);
         _self = new Member(Member.NewId(), presence.Present[0].Name);
         _member = new GroupMemberStateMachine(_self, definition, policy, timeouts, this, Environment.TickCount64);
         var system = BackgroundWork.SystemOf(flood);
@@ -99,6 +100,8 @@ internal sealed partial class GroupRunner
         timeouts ??= new GroupTimeouts
         {
             HeartbeatTimeoutMs = (long)flood.Settings.PeerTimeout.TotalMilliseconds,
+            KeepForMs = (long)flood.Settings.StoreKeepFor.TotalMilliseconds,
+            KeepUnhandledMs = (long)flood.Settings.StoreKeepUnhandled.TotalMilliseconds,
             ReadAheadBytes = Math.Min(
                 GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReadAheadHeapDivisor, GroupTimeouts.MaxReadAheadBytes),
         };
@@ -185,6 +188,7 @@ internal sealed partial class GroupRunner
                 var now = Environment.TickCount64;
                 _member.Advance(now);
                 input?.Invoke(_member);
+                ExpediteByTestClock();
                 _member.Tick();
                 DrainOutbox();
                 if (_member.HasJoined) _joined.TrySetResult();

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using FloodActors.Diagnostics;
 
@@ -53,9 +52,21 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
         Gauge("problems", "{problem}", "Reasons why this member is unhealthy.", status => status.Problems.Count);
     }
 
+    /// <summary>The attributes that a member adds to the span of a handler call.</summary>
+    public KeyValuePair<string, object?>[] SpanTags =>
+        field ??= definition.IsSingleton ? _tags : [.. _tags, new("messaging.consumer.group.name", definition.Name)];
+
     public void OnCallEnded(HandlerCallOutcome outcome, bool isCancelled, TimeSpan duration)
     {
-        Duration.Record(duration.TotalSeconds, _tags);
+        try
+        {
+            Duration.Record(duration.TotalSeconds, _tags);
+        }
+        // The application's meter listeners run here, and may throw anything.
+        catch (Exception e)
+        {
+            flood.OnListenerFailed(e);
+        }
         var name = outcome == HandlerCallOutcome.Succeeded ? "succeeded" : isCancelled ? "cancelled"
             : outcome == HandlerCallOutcome.Postponed ? "postponed" : "failed";
         Interlocked.Increment(ref _calls[Array.IndexOf(Outcomes, name)]);
@@ -64,15 +75,6 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
     public void OnDeadLettered() => Interlocked.Increment(ref _deadLettered);
 
     public void OnKeyedValue() => Interlocked.Increment(ref _keyedValues);
-
-    /// <summary>
-    /// Starts the span of a handler call, in the publisher's trace and linked to the publisher's span.
-    /// </summary>
-    public Activity? StartSpan(FloodMessage? message, MessageHandlerInvocation call) => FloodDiagnostics.IsTraced
-        ? MessagingSpans.StartProcess(
-            message, call.Attempt,
-            message is null ? _tags : [.. _tags, new("messaging.consumer.group.name", definition.Name)])
-        : null;
 
     private static void Counter(string name, string description, Func<GroupTelemetry, long> read) =>
         Meter.CreateObservableCounter(

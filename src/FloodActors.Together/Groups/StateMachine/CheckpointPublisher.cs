@@ -95,7 +95,7 @@ internal sealed class CheckpointPublisher(
         if (elapsed < spacing || context.Definition.IsSingleton) return false;
         // Other nodes show the highest lag that any member reports, so only the members with work report a rise.
         return progress.HasOwnProgress || context.Now - progress.UncoveredSince >= spacing + (2 * interval)
-            || status.InFlight != written.InFlight || status.Lag < written.Lag
+            || status.InFlight != written.InFlight || status.Lag < written.Lag || status.DueUnixMs != written.DueUnixMs
             || (status.Lag > written.Lag && hasOwnWork);
     }
 

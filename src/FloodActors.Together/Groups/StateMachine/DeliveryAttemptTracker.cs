@@ -15,6 +15,12 @@ internal sealed class AttemptHistory
     /// </summary>
     public long? InheritedRetryAt { get; set; }
 
+    /// <summary>The latest attempt after which the handler requested a delay, on any member.</summary>
+    public AttemptRecord? Postponement { get; set; }
+
+    /// <summary>The sum of the delays that the handler has requested.</summary>
+    public double PostponedMs { get; set; }
+
     public bool HasFailedHere { get; set; }
 
     public bool HasFailedElsewhere { get; set; }
@@ -48,6 +54,9 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
     private readonly Dictionary<MessageId, AttemptHistory> _histories = [];
     private readonly int[] _startsToRecord = new int[PartitionSet.Capacity];
     private long _recordBeforePosition;
+
+    /// <summary>Whether any message has had a <see cref="AttemptHistory.Postponement"/>.</summary>
+    public bool HasPostponed { get; private set; }
 
     public AttemptHistory? Find(MessageId id) => _histories.GetValueOrDefault(id);
 
@@ -97,11 +106,23 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         var remainingMs = Math.Min(record.RetryAtUnixMs - context.Driver.UnixTimeMs, record.DelayMs);
         (history.Count, history.State) = (record.Count, record.State);
         history.InheritedRetryAt = remainingMs > 0 ? context.Now + remainingMs : null;
+        NotePostponement(history, record);
     }
 
-    public void Publish(MessageId id, AttemptHistory history, long delayMs = 0) =>
-        context.Outbox.AddAttempt(new AttemptRecord(id, history.Count, history.State, history.Crashes)
+    public void Publish(MessageId id, AttemptHistory history, long delayMs = 0)
+    {
+        var record = new AttemptRecord(id, history.Count, history.State, history.Crashes)
         {
             DelayMs = delayMs, RetryAtUnixMs = delayMs > 0 ? Math.Max(0, context.Driver.UnixTimeMs + delayMs) : 0,
-        });
+        };
+        context.Outbox.AddAttempt(record);
+        NotePostponement(history, record);
+    }
+
+    private void NotePostponement(AttemptHistory history, AttemptRecord record)
+    {
+        if (record is not { State: AttemptState.Ended, DelayMs: > 0 }) return;
+        (history.Postponement, HasPostponed) = (record, true);
+        history.PostponedMs += record.DelayMs;
+    }
 }

@@ -75,8 +75,10 @@ internal sealed partial class GroupDeadLetterTracker
             }
             else if (entry is { IsDead: true, HasCopy: true })
             {
-                context.Queues.Add(
-                    new WorkItem(id, all[0].Position, keyHash) { IsDeadLetterRetry = true, AdmittedAt = context.Now });
+                context.Queues.Add(new WorkItem(id, all[0].Position, keyHash)
+                {
+                    IsDeadLetterRetry = true, AdmittedAt = context.Now, ReceivedUnixMs = context.Driver.UnixTimeMs,
+                });
             }
             else if (isOwn && context.Now - all[^1].ReadAt >= context.Timeouts.AckTimeoutMs)
             {

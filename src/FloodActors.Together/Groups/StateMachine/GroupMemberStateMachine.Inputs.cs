@@ -231,7 +231,7 @@ internal sealed partial class GroupMemberStateMachine
 
         // An attempt shows that the owner has the message. With content ids, however, the owner may since have finished
         // it under another number, and retention may have deleted the record.
-        bool IsUnexplained(WorkItem item) => _attempts.Find(item.Id) is not { } history
+        bool IsUnexplained(WorkItem item) => _attempts.Find(item.Id) is not { } history || Postponed.IsOverdue(item)
             || (item.SequenceId != item.Id && !(history.InheritedRetryAt > now));
     }
 

@@ -67,12 +67,17 @@ internal sealed partial class GroupMemberStateMachine
             _context, _coordinator, _attempts, _failures,
             new RetryOrDeadLetterDecider(_context, _progress, _deadLetters, _attempts, _failures));
         _checkpoints = new CheckpointPublisher(_context, _progress, _directory);
-        _status = new GroupStatusReporter(_context, _directory, _coordinator, _intake, _calls, _failures, _deadLetters);
+        Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _intake);
+        _status = new GroupStatusReporter(
+            _context, _directory, _coordinator, _intake, _calls, _failures, _deadLetters, Postponed);
         (_hasReplacement, _isRunning) = (_coordinator.HasReplacement, _calls.IsRunning);
         // A singleton task (one that runs on one member at a time) is modelled as a single message in partition 0 that
         // is never finished.
         if (definition.IsSingleton) _context.Queues.Add(new WorkItem(default, long.MaxValue, keyHash: 0));
     }
+
+    /// <summary>Takes the inputs that concern postponed messages.</summary>
+    public PostponedMessageKeeper Postponed { get; }
 
     public bool HasJoined => _coordinator.HasJoined;
 
@@ -123,6 +128,8 @@ internal sealed partial class GroupMemberStateMachine
         }
     }
 
+    private long RetainPosition => Postponed.RetainFrom ?? ResumePosition;
+
     private bool HasOwnWork => _context.Queues.WithWork.Overlaps(_coordinator.Owned);
 
     /// <summary>
@@ -169,6 +176,7 @@ internal sealed partial class GroupMemberStateMachine
             if (!_intake.IsSyncing && !_intake.IsReplaying) TickDeadLetters();
             if (!_coordinator.HasLeft) TickFailures();
             _calls.Tick();
+            Postponed.Tick(View);
             Advertise();
         }
         _context.Outbox.Tick();
@@ -276,9 +284,9 @@ internal sealed partial class GroupMemberStateMachine
                 _context.Finished.Ranges.Trim();
             _checkpoints.Write(Status, OldestNeededPosition(), isFinal: false, HasOwnWork);
         }
-        if (_context.Now < _nextRetainAt || ResumePosition == _retainedFrom || _context.Definition.IsSingleton) return;
-        (_retainedFrom, _nextRetainAt) = (ResumePosition, _context.Now + RetainIntervalMs);
-        _context.Driver.RetainFrom(ResumePosition);
+        if (_context.Now < _nextRetainAt || RetainPosition == _retainedFrom || _context.Definition.IsSingleton) return;
+        (_retainedFrom, _nextRetainAt) = (RetainPosition, _context.Now + RetainIntervalMs);
+        _context.Driver.RetainFrom(RetainPosition);
     }
 
     private void TickLeaving()
@@ -288,13 +296,14 @@ internal sealed partial class GroupMemberStateMachine
         if (HasJoined && !_hasWrittenFinalCheckpoint)
         {
             _hasWrittenFinalCheckpoint = true;
+            Postponed.Tick(View, isFinal: true);
             _context.Outbox.SendPending();
             _checkpoints.Write(Status with { State = GroupState.Stopped }, OldestNeededPosition(), isFinal: true);
             return;
         }
         _status.IsStopped = true;
         if (!HasJoined) return;
-        if (!_context.Definition.IsSingleton) _context.Driver.RetainFrom(ResumePosition);
+        if (!_context.Definition.IsSingleton) _context.Driver.RetainFrom(RetainPosition);
         // The flush writes a last log record, which stores the position from which a restarted member reads.
         _context.Outbox.Flush();
     }

@@ -6,7 +6,8 @@ namespace FloodActors.Together.Groups;
 /// </summary>
 internal sealed class GroupStatusReporter(
     GroupContext context, GroupFailureDetector directory, GroupCoordinator coordinator, UnfinishedMessageLoader intake,
-    HandlerCallScheduler calls, HandlerCircuitBreaker failures, GroupDeadLetterTracker deadLetters)
+    HandlerCallScheduler calls, HandlerCircuitBreaker failures, GroupDeadLetterTracker deadLetters,
+    PostponedMessageKeeper postponed)
 {
     private const long CheckIntervalMs = 1_000;
 
@@ -82,6 +83,7 @@ internal sealed class GroupStatusReporter(
             Lag = definition.IsSingleton ? 0 : context.Queues.Count + intake.Pending,
             InFlight = calls.Count,
             DeadLetters = deadLetters.Count,
+            DueUnixMs = postponed.DueUnixMs,
             Members = members,
             Quorum = coordinator.Quorum is null ? null : new QuorumStatus(definition.Voters, MissingVoters),
             Problems = [.. Checks.Select(check => check.Reported).OfType<string>()],
@@ -161,6 +163,9 @@ internal sealed class GroupStatusReporter(
         new(() => deadLetters.UnreplicatedCount > 0, CheckIntervalMs,
             () => $"{deadLetters.UnreplicatedCount} dead-lettered messages are too large or too many to be replicated. "
                 + "They are kept only in the members' stores and in the log. Retry or discard them."),
+        new(() => postponed.IsRefused, stallMs,
+            () => "Some postponed messages cannot be copied, so retention may delete them before they are due. Check "
+                + "the store, and raise flood.store.keep-bytes: the copies may take a quarter of that size."),
         new(() => IsStoreFailing, 0, () => "This member takes no part, because its store cannot be written."),
         new(() => context.Now < _missedUntil, 0,
             () => $"This member's node may have missed {Plural.Count(_missedCount, "message")} of unknown topics, the "

@@ -77,6 +77,12 @@ internal sealed record GroupTimeouts
     /// </summary>
     public long StandbyMs { get; init; } = 30_000;
 
+    /// <summary>The store's <c>keep-for</c>.</summary>
+    public long KeepForMs { get; init; } = long.MaxValue;
+
+    /// <summary>The store's <c>keep-unhandled</c>.</summary>
+    public long KeepUnhandledMs { get; init; } = long.MaxValue;
+
     /// <summary>
     /// The number of unfinished messages that a member holds in memory. The rest of a backlog stays in the store.
     /// </summary>

@@ -43,7 +43,8 @@ internal sealed class HandlerCallScheduler(
 
     /// <summary>The suspected poison message that runs alone, or that waits for the running calls to end.</summary>
     public WorkItem? Isolated => Oldest is { RunsAlone: true } alone ? alone.Item
-        : Oldest is not null && NextReady() is { } next && attempts.Find(next.Id)?.WasInterrupted == true ? next : null;
+        : Oldest is not null && !failures.IsPaused && NextReady() is { } next
+            && attempts.Find(next.Id)?.WasInterrupted == true ? next : null;
 
     /// <summary>
     /// How long every handler call has failed; null if the last one succeeded. The time of the calls that are still
@@ -168,11 +169,8 @@ internal sealed class HandlerCallScheduler(
     {
         var (first, retry) = (Queues.PeekFirstAttempt(), Queues.PeekRetry());
         if (!failures.IsPaused) return retry is null || first?.Position < retry.Position ? first : retry;
-        if (first is not null && failures.MayProbe(isRetry: false))
-        {
-            var target = failures.ProbePosition(first.Position, Queues.FirstAttempts.Max(item => item.Position));
-            return Queues.FirstAttempts.MinBy(item => Math.Abs(item.Position - target));
-        }
+        if (first is not null && failures.MayProbe(isRetry: false)) return failures.ChooseProbe();
+        if (first is not null && failures.Allows(first)) return first;
         return retry is not null && failures.MayProbe(isRetry: true) ? retry : null;
     }
 

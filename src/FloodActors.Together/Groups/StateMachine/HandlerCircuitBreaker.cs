@@ -17,12 +17,18 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     /// <summary>The multiples of the golden ratio, modulo 1, always fall into the largest gap that is left.</summary>
     private const double ProbeStride = 0.618_033_988_75;
 
+    /// <summary>How many untried messages one successful probe lets through, although delivery pauses again.</summary>
+    private const int FirstAttemptsPerSuccess = 1_000;
+
     private readonly HashSet<MessageId> _failing = [];
     private readonly HashSet<MessageId> _failingOnlyHere = [];
     private int _failuresOnlyHere;
     private long _firstFailureOnlyHereAt;
     private long _lastProbeAt;
     private int _probes;
+    private long _spreadProbes; // never reset, so that a new pause does not search the same places again
+    private long _newestAtProbe = -1; // the position of the newest untried message when probes last looked
+    private (long UpTo, int Count) _allowance;
     private long? _resumedAtPosition; // of the message whose success ended the last pause, until the next probe
     private long _standbyUntil;
     private long _noStandbyBefore = long.MinValue;
@@ -43,11 +49,22 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     public void OnSuccess(long position)
     {
         if (IsPaused) _resumedAtPosition = position;
+        // With a single attempt, a wrong guess would dead-letter every message that it lets through.
+        if (IsPaused && context.Policy.MaxAttempts != 1) _allowance = (_newestAtProbe, FirstAttemptsPerSuccess);
         Successes++;
         OnIdle();
         ClearEvidence();
         _stays = 0;
     }
+
+    /// <summary>Notes that a failed message has succeeded, so the cause was an outage and not the message.</summary>
+    public void OnRecovered() => _allowance = default;
+
+    /// <summary>
+    /// Whether an untried message may start although delivery is paused. If a probe succeeds while the failed messages
+    /// keep failing, those are bad and there is no outage. Each message that was waiting then gets its first attempt.
+    /// </summary>
+    public bool Allows(WorkItem item) => !item.IsRetry && _allowance.Count > 0 && item.Position <= _allowance.UpTo;
 
     public void OnFailure(MessageId id, AttemptHistory history, string reason)
     {
@@ -84,17 +101,30 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     }
 
     /// <summary>
-    /// Returns the log position near which to try a new message while delivery is paused. A batch of bad messages looks
-    /// like an outage at the head of the queue, so half of the probes take the newest message and half spread out. If
-    /// the batch pauses delivery again, the first probe returns at once to the place where a message succeeded.
+    /// Chooses the untried message to probe with. A batch of bad messages looks like an outage, so the probes take the
+    /// newest message and the oldest, and then spread evenly over the queue. Every fourth takes a new arrival, if there
+    /// is one. If the batch pauses delivery again, the first probe returns to the place where a message succeeded.
     /// </summary>
-    /// <param name="oldest">The position of the oldest ready message.</param>
-    /// <param name="newest">The position of the newest ready message.</param>
-    public long ProbePosition(long oldest, long newest) =>
-        _resumedAtPosition ?? newest - (long)(_probes % 2 == 0 ? 0 : _probes / 2 * ProbeStride % 1 * (newest - oldest));
+    public WorkItem ChooseProbe()
+    {
+        var untried = context.Queues.FirstAttempts.ToList();
+        if (_resumedAtPosition is { } success) return untried.MinBy(item => Math.Abs(item.Position - success))!;
+        var newest = untried.MaxBy(item => item.Position)!;
+        var hasArrived = newest.Position > _newestAtProbe;
+        if (_probes % 4 == 0) _newestAtProbe = newest.Position;
+        if (_probes == 0 || (_probes % 4 == 0 && hasArrived)) return newest;
+        var fraction = _probes == 1 ? 0 : ++_spreadProbes * ProbeStride % 1;
+        return untried.OrderBy(item => item.Position).ElementAt((int)(fraction * untried.Count));
+    }
 
+    /// <summary>Notes that a message starts while delivery is paused.</summary>
     public void OnProbe(bool isRetry)
     {
+        if (!MayProbe(isRetry))
+        {
+            _allowance.Count--;
+            return;
+        }
         _resumedAtPosition = null;
         if (!isRetry || !context.Policy.DeadLettersOnlyAfterSuccess)
             (_lastProbeAt, _probes) = (context.Now, _probes + 1);

@@ -8,9 +8,12 @@ namespace FloodActors.Together.Groups;
 internal interface IGroupDriver
 {
     /// <summary>
-    /// The wall clock. It is used only to number partition assignments, and to pass a retry delay to another process.
+    /// The wall clock. It is used only to number partition assignments, and for times that other processes must share.
     /// </summary>
     long UnixTimeMs { get; }
+
+    /// <summary>Null if the driver keeps postponed messages only in the log.</summary>
+    IPostponedMessageStore? PostponedStore => null;
 
     /// <summary>The hash of a message's ordering key; null if this program cannot decode the message.</summary>
     ulong? KeyHashOf(object payload);

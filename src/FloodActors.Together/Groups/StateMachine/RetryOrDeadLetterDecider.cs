@@ -122,6 +122,7 @@ internal sealed class RetryOrDeadLetterDecider(
     {
         var item = call.Item;
         failures.OnSuccess(item.Position);
+        if (item.IsRetry) failures.OnRecovered();
         deadLetters.OnSuccess(call.StartedAt);
         if (context.Definition.IsSingleton)
         {

@@ -25,6 +25,9 @@ internal readonly record struct LogEntry(
     /// The time from publication to arrival on this node. It includes the difference between the two nodes' clocks.
     /// </summary>
     public long AgeMs { get; init; }
+
+    /// <summary>When the message arrived on this node, by the wall clock.</summary>
+    public long ReceivedUnixMs { get; init; }
 }
 
 /// <summary>The state of the node's links while the log was read.</summary>
@@ -83,6 +86,9 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// The number of the group's messages that are in the log but have not been queued for delivery yet.
     /// </summary>
     public long Pending => _buffer.Count + _unbuffered;
+
+    /// <summary>When the first <see cref="Pending"/> message arrived; <c>long.MaxValue</c> if none is read.</summary>
+    public long PendingSinceUnixMs => _buffer.TryPeek(out var first) ? first.ReceivedUnixMs : long.MaxValue;
 
     public bool IsSyncing { get; private set; }
 
@@ -202,7 +208,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
             if (!context.Finished.Match(entry.Id, entry.SequenceId))
             {
                 if (!IsCompletionKnown(entry)) break;
-                if (!tryDismiss(entry))
+                if (!tryDismiss(entry) && context.Queues.Find(entry.Id) is null)
                 {
                     if (context.Queues.Count >= limit) break;
                     Admit(entry);
@@ -235,7 +241,8 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         return true;
     }
 
-    private void Admit(in LogEntry entry)
+    /// <summary>Queues a message for delivery, unless it is queued already.</summary>
+    public void Admit(in LogEntry entry)
     {
         if (context.Queues.Find(entry.Id) is not null) return;
         var keyHash = context.Driver.KeyHashOf(entry.Payload!);
@@ -250,6 +257,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         var item = new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))
         {
             SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
+            ReceivedUnixMs = entry.ReceivedUnixMs,
         };
         // A message that is read ahead may wait for long, so it leaves room for the payloads that are needed sooner.
         var keepsPayload = queues.Count < context.Timeouts.WindowSize

@@ -34,6 +34,12 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
 
     public long AdmittedAt { get; init; }
 
+    /// <inheritdoc cref="LogEntry.ReceivedUnixMs"/>
+    public long ReceivedUnixMs { get; init; }
+
+    /// <summary>The message's arrival, or the end of the latest requested delay that has held it back.</summary>
+    public long DueUnixMs { get => Math.Max(field, ReceivedUnixMs); set; }
+
     /// <summary>The message itself, if there is room for it in memory. Otherwise the driver reads it again.</summary>
     public object? Payload { get; set; }
 

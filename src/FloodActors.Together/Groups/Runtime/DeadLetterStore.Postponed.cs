@@ -1,0 +1,103 @@
+using System.Collections.Concurrent;
+using System.Text;
+using System.Text.Json;
+using FloodActors.Storage;
+
+namespace FloodActors.Together.Groups;
+
+/// <content>
+/// Persists postponed messages. They share the dead letters' queue of operations, because one kind of copy can be the
+/// source of the other, and their quota of keyed values.
+/// </content>
+internal sealed partial class DeadLetterStore : IPostponedMessageStore
+{
+    /// <summary>Postponed messages are replicated only below these totals, to leave room for dead letters.</summary>
+    private const int MaxValuesForPostponed = MaxValues / 4;
+
+    private const long MaxValueBytesForPostponed = MaxValueBytes / 6;
+
+    private readonly ConcurrentDictionary<MessageId, (long Position, int Bytes)> _postponed = new();
+    private long _postponedBytes;
+
+    public long LogStart { get; private set; }
+
+    /// <summary>Whether this member has had a copy of a postponed message at any time.</summary>
+    public bool HasCopiedPostponed { get; private set; }
+
+    private string PostponedName => PostponedCopies.Prefix + definition.Name;
+
+    public async Task RestorePostponedAsync(GroupMemberStateMachine member)
+    {
+        await foreach (var copy in flood.ReadPostponedAsync(definition.Name, definition.Topic).ConfigureAwait(false))
+        {
+            // A durable subscription that had the group's name leaves copies without a state.
+            if (copy.Reason.Length == 0) continue;
+            var state = GroupMessageCodec.Parse(
+                Encoding.UTF8.GetBytes(copy.Reason), GroupMessageJsonContext.Default.PostponedDto);
+            var entry = state.EntryOf(copy.Message!);
+            OnPostponedSaved(copy.Message!);
+            // The rest of the delay counts from the member's clock, and many copies take seconds to load.
+            member.Advance(Environment.TickCount64);
+            member.Postponed.Restore(
+                entry.Position < SyntheticPositions ? entry : entry with { Position = member.Head }, state.Attempt);
+        }
+    }
+
+    public void Save(WorkItem item, AttemptRecord attempt, MessageId? after) => Post(async () =>
+    {
+        var isSaved = false;
+        try
+        {
+            var hasCopy = _postponed.ContainsKey(item.Id);
+            if (!hasCopy && (_postponedBytes >= PostponedCopies.MaxBytes(flood.Settings.StoreKeepBytes)
+                || (after is { } previous && !_postponed.ContainsKey(previous)))) return;
+            if ((item.Payload as FloodMessage ?? await ReadAsync(item).ConfigureAwait(false)) is not { } message)
+                return;
+            var state = JsonSerializer.Serialize(
+                PostponedDto.Of(item, attempt), GroupMessageJsonContext.Default.PostponedDto);
+            isSaved = await flood.Read(node => node.State.Subscribers.Durable.DeadLetters.TryCopyPostponed(
+                (definition.Name, definition.Topic), message, state)).ConfigureAwait(false);
+            if (isSaved && !hasCopy) OnPostponedSaved(message);
+        }
+        finally
+        {
+            enter(member => member.Postponed.OnSaved(item.Id, isSaved));
+        }
+    });
+
+    public void Delete(MessageId id) => Post(() =>
+    {
+        if (!_postponed.TryRemove(id, out var copy)) return Task.CompletedTask;
+        _postponedBytes -= copy.Bytes;
+        return flood.RemoveSetAsideAsync(PostponedName, copy.Position, definition.Topic);
+    });
+
+    public void Replicate(WorkItem item, AttemptRecord attempt) => Post(async () =>
+    {
+        var key = ConsumerGroupKeyFormat.Postponed(_keyHash, item.Id);
+        var size = (_postponed.GetValueOrDefault(item.Id).Bytes * 4 / 3) + ValueOverhead;
+        if (!HasRoom(key, size, MaxValuesForPostponed, MaxValueBytesForPostponed)
+            || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return;
+        var value = PostponedDto.Of(item, attempt) with { Message = Flood.ExportMessage(message) };
+        // The TTL only removes the values of a group that was abandoned.
+        var lifetimeMs = attempt.DelayMs + GroupAdministration.CheckpointLifetime(flood.Settings).TotalMilliseconds;
+        var lifetime = TimeSpan.FromMilliseconds(Math.Min(lifetimeMs, TopicCodecAndKey.MaxLifetimeMs));
+        var result = await _values.AppendAsync(
+            new GroupValueDto(definition.Name) { Topic = definition.Topic, Postponed = value },
+            new AppendOptions { Key = key, Lifetime = lifetime }).ConfigureAwait(false);
+        if (result is Appended) SetSize(key, size);
+    });
+
+    public void RemoveReplica(MessageId id) => RemoveValue(ConsumerGroupKeyFormat.Postponed(_keyHash, id));
+
+    private void OnPostponedSaved(FloodMessage message)
+    {
+        var bytes = message.Encoded.Length + (message.Header?.Length ?? 0) + PostponedCopies.RowBytes;
+        (_postponed[message.Id], HasCopiedPostponed) = ((message.Position, bytes), true);
+        _postponedBytes += bytes;
+    }
+
+    private async Task<FloodMessage?> FindPostponedAsync(MessageId id) => _postponed.TryGetValue(id, out var copy)
+        ? (await flood.FindSetAsideAsync(PostponedName, copy.Position, definition.Topic).ConfigureAwait(false))?.Message
+        : null;
+}

@@ -1,0 +1,23 @@
+namespace FloodActors.Together.Groups;
+
+/// <summary>The part of an <see cref="IGroupDriver"/> that keeps postponed messages outside the log.</summary>
+internal interface IPostponedMessageStore
+{
+    /// <summary>Retention has deleted the log before this position. The value may be a few seconds old.</summary>
+    long LogStart { get; }
+
+    /// <summary>
+    /// Copies a message in the node's store, and then calls <see cref="PostponedMessageKeeper.OnSaved"/>.
+    /// </summary>
+    /// <param name="item">The message.</param>
+    /// <param name="attempt">The attempt count and the delay to restore.</param>
+    /// <param name="after">The previous message of the ordering key. If that has no copy, this one gets none.</param>
+    void Save(WorkItem item, AttemptRecord attempt, MessageId? after);
+
+    void Delete(MessageId id);
+
+    /// <summary>Writes a message as a keyed value, if the size limits allow it.</summary>
+    void Replicate(WorkItem item, AttemptRecord attempt);
+
+    void RemoveReplica(MessageId id);
+}

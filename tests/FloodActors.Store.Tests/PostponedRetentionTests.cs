@@ -1,0 +1,74 @@
+namespace FloodActors.Store.Tests;
+
+/// <summary>Tests what retention does to a durable subscription that waits for a postponed message.</summary>
+public sealed class PostponedRetentionTests : StoreTestBase
+{
+    private const int Row = 10;
+
+    private readonly TestClock _clock = new();
+    private readonly SampleData _data = new(1);
+
+    [Fact]
+    public void Log_is_deleted_after_keep_for_and_the_copies_last_until_the_offset_passes_them()
+    {
+        var setup = Setup with { Recent = Row, KeepFor = TimeSpan.FromHours(1), KeepUnhandled = TimeSpan.FromDays(30) };
+        using (var store = SqliteStore.Open(setup))
+        {
+            WriteBehindPostponed(store, rows: 3, size: 7_000);
+            var state = Age(store, days: 1);
+            Assert.Equal((2 * Row, 0), (state.First, state.Missed!.Count));
+            Assert.Empty(Age(store, days: 90).Missed!);
+        }
+        using var reopened = SqliteStore.Open(setup);
+        Assert.Equal([0, 2, 4, 6, 8, 10, 12, 14, 16, 18], CopiesBefore(reopened, 2 * Row));
+        Assert.Empty(reopened.Load().DeadLetters.Metadata!);
+
+        reopened.Write(new WriteBatch { At = _clock.Now, Subscribers = [new("send", "jobs", 15, 0, 1)] });
+        Assert.Equal([16, 18], CopiesBefore(reopened, 2 * Row));
+        reopened.Write(new WriteBatch { At = _clock.Now, Subscribers = [new("send", "jobs", 0, 0, UsedTicks: 0)] });
+        Assert.Empty(CopiesBefore(reopened, 2 * Row));
+    }
+
+    [Fact]
+    public void Messages_beyond_the_space_for_copies_are_reported_as_missed()
+    {
+        using var store = SqliteStore.Open(Setup with { Recent = Row, KeepBytes = 1 << 20 });
+        WriteBehindPostponed(store, rows: 16, size: 500_000);
+        var first = Age(store, days: 0).First;
+
+        var copies = CopiesBefore(store, first);
+        Assert.InRange(copies.Count * 500_000L, 31 << 20, 33 << 20);
+        Assert.Equal((first + 1) / 2, copies.Count + Assert.Single(store.Load().Missed).Count);
+    }
+
+    private static List<long> CopiesBefore(IMessageStore store, long before)
+    {
+        var query = new LogRangeQuery(0, before) { Subscription = ("send", "jobs"), MaxBytes = int.MaxValue };
+        return [.. store.Read(query).Messages.Select(message => message.Position)];
+    }
+
+    /// <summary>Writes messages that alternate between two topics. The first one is postponed.</summary>
+    private void WriteBehindPostponed(IMessageStore store, int rows, int size)
+    {
+        for (var from = 0; from < rows * Row; from += Row)
+        {
+            var messages = Enumerable.Range(from, Row).Select(at => at % 2 == 0
+                ? _data.Message(at, size: size, topic: "jobs") : _data.Message(at, size: 7_000, topic: "x")).ToArray();
+            var copy = new DeadLetterEntry(PostponedCopies.Prefix + "send", "jobs", new(0, ""), DeadLetterCause.Failed);
+            store.Write(new WriteBatch
+            {
+                At = _clock.Now, From = from, Messages = messages, Subscribers = [new("send", "jobs", 0, 0, 1)],
+                DeadLetters = from == 0 ? [copy with { Message = messages[0] }] : [],
+            });
+        }
+    }
+
+    private StoreExtentAndSize Age(IMessageStore store, int days)
+    {
+        store.Write(new WriteBatch { At = _clock.Now });
+        _clock.Pass(TimeSpan.FromHours(1));
+        store.Write(new WriteBatch { At = _clock.Now });
+        _clock.Pass(TimeSpan.FromDays(days));
+        return store.Write(new WriteBatch { At = _clock.Now });
+    }
+}

@@ -1,0 +1,161 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+
+namespace FloodActors.Together.Tests;
+
+/// <summary>Tests postponed jobs against retention and the supplied alerts, on real nodes.</summary>
+[Trait("Tier", "Integration")]
+public sealed class PostponedJobTests : InFolder
+{
+    private static readonly TimeSpan Quarter = TimeSpan.FromDays(90);
+    private static readonly PublishOptions OnDisk = new() { Durability = DurabilityLevel.OnDisk };
+
+    private readonly ConcurrentQueue<int> _handled = new();
+    private readonly ConcurrentQueue<FloodEvent> _losses = new();
+    private int _postponed;
+
+    [Fact]
+    public async Task Postponed_jobs_and_those_behind_them_run_in_order_after_retention_and_a_restart()
+    {
+        const int Jobs = 600;
+        var (byGroup, bySubscription) = (new ConcurrentQueue<int>(), new ConcurrentQueue<int>());
+        var keyed = new ConsumerOptions<Order> { OrderingKey = order => order.Customer };
+        var durable = new SubscriptionOptions { DurableName = "audit", OnMessagesLost = _losses.Enqueue };
+        await using (var node = Start("one"))
+        {
+            await using var subscription = await node.Orders.SubscribeAsync(Postpone(TimeSpan.FromSeconds(5)), durable);
+            for (var number = 0; number < Jobs; number++)
+                await node.Orders.PublishAsync(new Order(number, $"{number % 10}"));
+            await using (await node.Orders.ConsumeAsync("send", Postpone(TimeSpan.FromSeconds(5)), keyed))
+                await Eventually.Holds(() => _postponed >= 11, "the first job of each key is postponed");
+            await FillStoreAsync(node);
+        }
+
+        await using var restarted = Start("one");
+        await using var resumed = await restarted.Orders.SubscribeAsync(AddTo(bySubscription), durable);
+        await using var consumer = await restarted.Orders.ConsumeAsync("send", AddTo(byGroup), keyed);
+
+        await Eventually.Holds(
+            () => consumer.Status.Lag == 0 && (bySubscription.Count == Jobs || !_losses.IsEmpty), "no job is left");
+        Assert.Equal((Jobs, Jobs, 0), (byGroup.Count, bySubscription.Count, _losses.Count));
+        Assert.Equal(Enumerable.Range(0, Jobs), bySubscription);
+        Assert.All(byGroup.GroupBy(number => number % 10), key => Assert.Equal(key.Order(), key));
+    }
+
+    [Theory, InlineData("orders"), InlineData("orders.*")]
+    public async Task Running_subscription_gets_each_job_once_after_retention_has_deleted_it(string pattern)
+    {
+        await using var node = Start("one");
+        var (topic, deleted) = (pattern.Replace('*', 'a'), new TaskCompletionSource());
+        await using var subscription = await node.Flood.Topic(pattern, OrderJson.Default.Order).SubscribeAsync(
+            job => _postponed == 0 ? Postpone(TimeSpan.FromSeconds(5))(job)
+                : Task.WhenAll(AddTo(_handled)(job), deleted.Task),
+            new SubscriptionOptions { DurableName = "audit", OnMessagesLost = _losses.Enqueue });
+        var orders = node.Flood.Topic(topic, OrderJson.Default.Order);
+        for (var number = 0; number < 600; number++) await orders.PublishAsync(new Order(number, ""));
+        await Eventually.Holds(() => _postponed == 1, "the first job is postponed");
+        await FillStoreAsync(node, topic);
+        await orders.PublishAsync(new Order(600, ""));
+        deleted.SetResult();
+
+        await Eventually.Holds(() => _handled.Contains(600), "the last job is handled");
+        Assert.Equal(Enumerable.Range(0, 601), _handled);
+        Assert.Empty(_losses);
+    }
+
+    [Fact]
+    public async Task Quarterly_job_releases_the_log_and_reaches_a_member_with_an_empty_store()
+    {
+        await using var producer = Start("producer");
+        await using (var node = Start("one", producer.Address))
+        {
+            await using var consumer = await node.Orders.ConsumeAsync("send", Postpone(Quarter));
+            await producer.Orders.PublishAsync(new Order(1, ""), OnDisk);
+            await Eventually.Holds(() => _postponed == 1, "the job is postponed");
+            foreach (var one in new[] { node, producer })
+            {
+                await Eventually.HoldsAsync(
+                    async () => await one.Flood.ReadAsync(new() { Topic = "orders" }).ToListAsync() is [var job]
+                        && await one.Flood.Read(state =>
+                            state.State.Subscribers.Durable.Offsets.Any(offset => offset.Position > job.Position)),
+                    "the group's offset has passed the job");
+            }
+        }
+        await FillStoreAsync(producer);
+
+        await using var replacement = Start("two", producer.Address);
+        await using var successor = await replacement.Orders.ConsumeAsync("send", AddTo(_handled));
+
+        await Eventually.Holds(() => successor.Status is { Lag: 1, State: GroupState.Active }, "the job is waiting");
+        Assert.Empty(_handled);
+    }
+
+    [Fact]
+    public async Task Age_counts_from_when_a_job_is_due_on_members_producers_and_durable_subscriptions()
+    {
+        var name = $"{Guid.NewGuid():N}";
+        await using var producer = Start("producer");
+        await using var node = Start("one", producer.Address);
+        await using var consumer = await node.Orders.ConsumeAsync(name, Postpone(TimeSpan.FromHours(1)));
+        await using var subscription =
+            await node.Orders.SubscribeAsync(Postpone(Quarter), new SubscriptionOptions { DurableName = $"{name}-d" });
+        await using var failing = await node.Orders.ConsumeAsync($"{name}-failing", _ => throw new IOException());
+        await producer.Orders.PublishAsync(new Order(1, ""));
+
+        await Eventually.Holds(
+            () => AgesOf(name) is { Count: 5 } ages && ages.All(
+                age => age.Key.EndsWith("failing", StringComparison.Ordinal) ? age.Value > 1 : age.Value == 0),
+            "only the failing job has an age");
+        Assert.Equal(0, AgesOf(name, "flood.subscriber.running")[$"one {name}-d"]);
+
+        await consumer.DisposeAsync();
+        await producer.Orders.PublishAsync(new Order(2, ""));
+        await Eventually.Holds(() => AgesOf(name)[$"producer $group:{name}"] > 0, "an unseen job has an age");
+    }
+
+    private static Dictionary<string, long> AgesOf(string name, string gauge = "flood.subscriber.age")
+    {
+        var ages = new Dictionary<string, long>();
+        using var listener = new MeterListener();
+        listener.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Name == gauge) listener.EnableMeasurementEvents(instrument);
+        };
+        listener.SetMeasurementEventCallback<long>((_, age, tags, _) =>
+        {
+            var all = tags.ToArray().ToDictionary();
+            var series = $"{all["flood.node"]} {all["flood.subscriber"]}";
+            if (series.Contains(name, StringComparison.Ordinal)) ages[series] = age;
+        });
+        listener.Start();
+        listener.RecordObservableInstruments();
+        return ages;
+    }
+
+    private static Task FillStoreAsync(TogetherNode node, string topic = "orders") => Eventually.HoldsAsync(
+        async () =>
+        {
+            for (var i = 0; i < 20; i++)
+                await node.Flood.Topic<byte[]>("other").PublishAsync(new byte[100_000], OnDisk);
+            return !await node.Flood.ReadAsync(new() { Topic = topic }).AnyAsync();
+        },
+        "retention has deleted the jobs");
+
+    private static Func<MessageContext<Order>, Task> AddTo(ConcurrentQueue<int> handled) => job =>
+    {
+        handled.Enqueue(job.Value.Number);
+        return Task.CompletedTask;
+    };
+
+    private Func<MessageContext<Order>, Task> Postpone(TimeSpan delay) => _ =>
+    {
+        Interlocked.Increment(ref _postponed);
+        throw new RetryAfterException(delay) { CountsAsAttempt = false };
+    };
+
+    private TogetherNode Start(string name, params string[] peers) => new TogetherNode(name, Folder, peers)
+    {
+        KeepBytes = 1 << 20, IdMode = MessageIdMode.Content,
+        Configure = settings => settings with { Capacity = 1, CatchUpWindow = TimeSpan.Zero },
+    }.Start();
+}
