@@ -130,7 +130,7 @@ internal static class FloodHealthChecks
                     + $"messages; list them with: flood dead-letters {subscriber.Name}"
                     + (subscriber.Topic is { } topic ? $" --topic {topic}" : "")
                     + $" --store \"{Path.GetFullPath(flood.Settings.StorePath)}\"";
-            if (subscriber.Running > StallThreshold)
+            if (subscriber.SinceDue().Running > StallThreshold)
                 return $"the durable subscription '{subscriber.Name}' has been processing one message for "
                     + $"{subscriber.Running.TotalMinutes:F0} minutes"
                     + (subscriber.Trouble is { } why ? $": {why}" : "");

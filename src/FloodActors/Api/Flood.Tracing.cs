@@ -6,12 +6,6 @@ namespace FloodActors;
 /// <content>Traces appends and handler calls with <see cref="Activity"/>.</content>
 public sealed partial class Flood
 {
-    /// <summary>Starts the span of a handler call, if the message carries its publisher's trace.</summary>
-    internal Activity? StartProcessSpan(FloodMessage message, int attempt) =>
-        FloodDiagnostics.IsTraced && message.Trace is not null && !ReservedTopics.Has(message.Header)
-            ? StartSpan(static call => MessagingSpans.StartProcess(call.message, call.attempt, []), (message, attempt))
-            : null;
-
     /// <summary>Starts the span of an append, unless its topic is one of the library's own.</summary>
     private Activity? StartAppendSpan(TopicCodecAndKey? subject) =>
         FloodDiagnostics.IsTraced && subject?.Topic is var topic

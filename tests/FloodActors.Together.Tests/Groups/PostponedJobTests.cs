@@ -93,6 +93,8 @@ public sealed class PostponedJobTests : InFolder
     [Fact]
     public async Task Age_counts_from_when_a_job_is_due_on_members_producers_and_durable_subscriptions()
     {
+        // Nodes refresh their gauges only while a listener is attached.
+        using var exporter = ListenTo("flood.subscriber.age");
         var name = $"{Guid.NewGuid():N}";
         await using var producer = Start("producer");
         await using var node = Start("one", producer.Address);
@@ -113,21 +115,27 @@ public sealed class PostponedJobTests : InFolder
         await Eventually.Holds(() => AgesOf(name)[$"producer $group:{name}"] > 0, "an unseen job has an age");
     }
 
-    private static Dictionary<string, long> AgesOf(string name, string gauge = "flood.subscriber.age")
+    private static MeterListener ListenTo(string gauge)
     {
-        var ages = new Dictionary<string, long>();
-        using var listener = new MeterListener();
+        var listener = new MeterListener();
         listener.InstrumentPublished = (instrument, _) =>
         {
             if (instrument.Name == gauge) listener.EnableMeasurementEvents(instrument);
         };
+        listener.Start();
+        return listener;
+    }
+
+    private static Dictionary<string, long> AgesOf(string name, string gauge = "flood.subscriber.age")
+    {
+        var ages = new Dictionary<string, long>();
+        using var listener = ListenTo(gauge);
         listener.SetMeasurementEventCallback<long>((_, age, tags, _) =>
         {
             var all = tags.ToArray().ToDictionary();
             var series = $"{all["flood.node"]} {all["flood.subscriber"]}";
             if (series.Contains(name, StringComparison.Ordinal)) ages[series] = age;
         });
-        listener.Start();
         listener.RecordObservableInstruments();
         return ages;
     }

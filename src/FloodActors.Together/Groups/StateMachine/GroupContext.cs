@@ -40,6 +40,9 @@ internal sealed class GroupContext
     /// <summary>The monotonic time in milliseconds, as last passed to <c>GroupMemberStateMachine.Advance</c>.</summary>
     public long Now { get; set; }
 
+    /// <summary>The log position of the message that any member has last finished in a single attempt.</summary>
+    public long LastFinishedPosition { get; set; }
+
     public bool IsOnStandby { get; set; }
 
     public void Report(GroupDiagnosticEventKind kind, string text, Exception? error = null) =>

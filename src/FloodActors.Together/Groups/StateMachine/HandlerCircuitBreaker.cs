@@ -20,6 +20,8 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     /// <summary>How many untried messages one successful probe lets through, although delivery pauses again.</summary>
     private const int FirstAttemptsPerSuccess = 1_000;
 
+    private const int ProbesNearSuccess = 8;
+
     private readonly HashSet<MessageId> _failing = [];
     private readonly HashSet<MessageId> _failingOnlyHere = [];
     private int _failuresOnlyHere;
@@ -29,7 +31,8 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     private long _spreadProbes; // never reset, so that a new pause does not search the same places again
     private long _newestAtProbe = -1; // the position of the newest untried message when probes last looked
     private (long UpTo, int Count) _allowance;
-    private long? _resumedAtPosition; // of the message whose success ended the last pause, until the next probe
+    private bool _probesAtOnce; // from the success that ended the last pause until the next probe
+    private (long Position, int Probes) _nearSuccess;
     private long _standbyUntil;
     private long _noStandbyBefore = long.MinValue;
     private int _stays;
@@ -48,7 +51,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
 
     public void OnSuccess(long position)
     {
-        if (IsPaused) _resumedAtPosition = position;
+        if (IsPaused) (_probesAtOnce, context.LastFinishedPosition) = (true, position);
         // With a single attempt, a wrong guess would dead-letter every message that it lets through.
         if (IsPaused && context.Policy.MaxAttempts != 1) _allowance = (_newestAtProbe, FirstAttemptsPerSuccess);
         Successes++;
@@ -57,8 +60,8 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         _stays = 0;
     }
 
-    /// <summary>Notes that a failed message has succeeded, so the cause was an outage and not the message.</summary>
-    public void OnRecovered() => _allowance = default;
+    /// <summary>Notes that a failed message has succeeded, which suggests an outage and not bad messages.</summary>
+    public void OnRecovered() => _allowance.Count /= 2;
 
     /// <summary>
     /// Whether an untried message may start although delivery is paused. If a probe succeeds while the failed messages
@@ -94,7 +97,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     public bool MayProbe(bool isRetry)
     {
         var policy = context.Policy;
-        if (!isRetry && _resumedAtPosition is not null) return true;
+        if (!isRetry && _probesAtOnce) return true;
         if (policy.DeadLettersOnlyAfterSuccess) return isRetry || context.Now - _lastProbeAt >= FirstProbeIntervalMs;
         var limit = isRetry ? (long)policy.Backoff.Max.TotalMilliseconds : MaxFirstAttemptProbeIntervalMs;
         return context.Now - _lastProbeAt >= Math.Min(limit, FirstProbeIntervalMs << Math.Min(_probes, 20));
@@ -103,16 +106,19 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     /// <summary>
     /// Chooses the untried message to probe with. A batch of bad messages looks like an outage, so the probes take the
     /// newest message and the oldest, and then spread evenly over the queue. Every fourth takes a new arrival, if there
-    /// is one. If the batch pauses delivery again, the first probe returns to the place where a message succeeded.
+    /// is one. After a message inside the queue has succeeded on any member, a few probes try its neighbours.
     /// </summary>
     public WorkItem ChooseProbe()
     {
         var untried = context.Queues.FirstAttempts.ToList();
-        if (_resumedAtPosition is { } success) return untried.MinBy(item => Math.Abs(item.Position - success))!;
         var newest = untried.MaxBy(item => item.Position)!;
         var hasArrived = newest.Position > _newestAtProbe;
         if (_probes % 4 == 0) _newestAtProbe = newest.Position;
-        if (_probes == 0 || (_probes % 4 == 0 && hasArrived)) return newest;
+        if (!_probesAtOnce && (_probes == 0 || (_probes % 4 == 0 && hasArrived))) return newest;
+        var success = context.LastFinishedPosition;
+        if (success != _nearSuccess.Position) _nearSuccess = (success, ProbesNearSuccess);
+        if (_probesAtOnce || (untried.Exists(item => item.Position < success) && _nearSuccess.Probes-- > 0))
+            return untried.MinBy(item => Math.Abs(item.Position - success))!;
         var fraction = _probes == 1 ? 0 : ++_spreadProbes * ProbeStride % 1;
         return untried.OrderBy(item => item.Position).ElementAt((int)(fraction * untried.Count));
     }
@@ -125,7 +131,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
             _allowance.Count--;
             return;
         }
-        _resumedAtPosition = null;
+        _probesAtOnce = false;
         if (!isRetry || !context.Policy.DeadLettersOnlyAfterSuccess)
             (_lastProbeAt, _probes) = (context.Now, _probes + 1);
     }

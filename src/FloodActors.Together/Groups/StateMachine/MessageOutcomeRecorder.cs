@@ -113,6 +113,7 @@ internal sealed class MessageOutcomeRecorder(
         {
             // This node's copy may have another number than the one that was reported.
             if (item.SequenceId != id && item.SequenceId.Low != 0) AddProgress(item.SequenceId, isOwn);
+            if (attempts.Find(id) is null) context.LastFinishedPosition = item.Position;
             context.Queues.Close(item);
         }
         attempts.Remove(id);
