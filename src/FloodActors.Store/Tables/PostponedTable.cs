@@ -1,5 +1,6 @@
 using FloodActors.Deduplication;
 using FloodActors.Storage;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Store;
 
@@ -75,8 +76,19 @@ internal sealed class PostponedTable(SqliteStoreConnection connection)
     public void Refresh() =>
         Bytes = connection.HasTable("postponed") ? connection.Run("SELECT sum(bytes) FROM postponed") ?? 0 : 0;
 
-    public bool HasAny(string name, string topic) =>
-        Run($"SELECT 1 {InRange} LIMIT 1", name, topic, 0, long.MaxValue) > 0;
+    /// <summary>
+    /// Returns true for a durable subscription that waits for a postponed message. After a loss it gets no more copies,
+    /// because it learns of the loss at the gap that follows its last copy.
+    /// </summary>
+    public bool Covers(string name, string topic, bool hasMissedTable)
+    {
+        return Run($"SELECT 1 {InRange} LIMIT 1", name, topic, 0, long.MaxValue) > 0
+            && Select("SELECT key_change FROM subscribers") != DurableSubscriptions.GroupKeyChange
+            && (!hasMissedTable || Select("SELECT 1 FROM missed") is null);
+
+        long? Select(string sql) =>
+            connection.Cached($"{sql} WHERE name = ? AND topic = ?").Set(1, name).Set(2, topic).Number();
+    }
 
     public long Count(string name, string topic, long from, long before) =>
         Run($"SELECT count(*) {InRange}", name, topic, from, before);

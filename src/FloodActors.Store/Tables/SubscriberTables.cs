@@ -213,19 +213,7 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         return count;
     }
 
-    /// <summary>
-    /// Returns true for a durable subscription that waits for a postponed message. After a loss it gets no more copies,
-    /// because it learns of the loss at the gap that follows its last copy.
-    /// </summary>
-    private bool GetsCopies(string name, string topic)
-    {
-        return Postponed.HasAny(name, topic)
-            && Select("SELECT key_change FROM subscribers") != DurableSubscriptions.GroupKeyChange
-            && (!_mayHaveMissed || Select("SELECT 1 FROM missed") is null);
-
-        long? Select(string sql) =>
-            connection.Cached($"{sql} WHERE name = ? AND topic = ?").Set(1, name).Set(2, topic).Number();
-    }
+    private bool GetsCopies(string name, string topic) => Postponed.Covers(name, topic, _mayHaveMissed);
 
     /// <summary>
     /// Clears the missed-message counts of subscriptions whose offsets have moved past the deleted messages. Those

@@ -27,7 +27,8 @@ internal sealed partial class GroupSimulation
         if (job.Calls.Find(earlier => earlier.HasSucceeded) is { } success) CheckRepeatIsExcused(call, success);
         if (!Has(Faults.Overflow) && !job.WasDeadLettered && job.Kind != SimHandlerBehavior.Unreadable
             && job.Predecessor is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false } previous
-            && previous.Kind != SimHandlerBehavior.Unreadable && !MayBePassed(previous) && !HasExpiredUnseen(previous, call))
+            && previous.Kind != SimHandlerBehavior.Unreadable && !MayBePassed(previous)
+            && !HasExpiredUnseen(previous, call))
             Fail($"{call} overtakes {previous}");
 
         // Attempts that were in flight or unreported at a failure cannot be counted.
@@ -54,9 +55,13 @@ internal sealed partial class GroupSimulation
         && (job.Calls.Count >= _policy.MaxAttempts
             || job.Calls.Exists(one => one.Call.Attempt >= _policy.MaxAttempts));
 
-    /// <summary>Whether the caller's node was away for all of the <c>keep-unhandled</c> of a postponed job.</summary>
+    /// <summary>
+    /// Whether a postponed job reached the caller's node late or never, because a peer's <c>keep-unhandled</c> was up.
+    /// </summary>
     private bool HasExpiredUnseen(SimWorkMessage job, SimHandlerCall call) =>
-        HasLongDelays && _timeouts.KeepUnhandledMs == KeepForMs && !call.Process.Node.Store.Seen.Contains(job.Id);
+        HasLongDelays && _timeouts.KeepUnhandledMs == KeepForMs
+        && call.Process.Node.Store.Log.Select(stored => stored.Message.Body)
+            .FirstOrDefault(body => body == job || body == call.Job) != job;
 
     private bool IsOutOfOrder(SimWorkMessage? job) =>
         job is not null && (job.Kind == SimHandlerBehavior.Unreadable || MayBePassed(job));
