@@ -65,13 +65,16 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>Repeats the workloads until the compiler is idle. Returns false at the time limit.</summary>
     public async Task<bool> WarmUpAsync(WorkerCommand[] workloads)
     {
+        var idleRounds = 0;
         for (var total = Stopwatch.StartNew(); total.Elapsed.TotalSeconds < MaxWarmUpSeconds;)
         {
             var (before, round) = (await CompilationSecondsAsync(), Stopwatch.StartNew());
             foreach (var workload in workloads) await RunPhaseAsync(workload with { Seconds = 1 });
             var share = (await CompilationSecondsAsync() - before) / round.Elapsed.TotalSeconds;
             BenchmarkOutput.Progress($"  warm-up: compiling {share:P0} of the time");
-            if (share < IdleCompilerShare) return true;
+            // One idle round proves nothing, because the runtime postpones optimization while new code starts to run.
+            idleRounds = share < IdleCompilerShare ? idleRounds + 1 : 0;
+            if (idleRounds == 2) return true;
         }
         return false;
     }
