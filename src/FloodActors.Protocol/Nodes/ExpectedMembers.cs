@@ -80,18 +80,20 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
     public LinkCloseReason? CheckIdentity(Link link)
     {
         if (link is not { Target.IsLearned: true, Node: { } peer, Where: var address }) return null;
-        // Two labels decide by themselves; LinkAdmissionPolicy compares them.
-        if (peer.Label.Length > 0 && node.Self.Label.Length > 0) return null;
+        var areLabelled = peer.Label.Length > 0 && node.Self.Label.Length > 0;
+        if (areLabelled && peer.Label != node.Self.Label) return null; // LinkAdmissionPolicy refuses the link
         var wasMet = _met.TryGetValue(address, out var met);
         if (peer.Incarnation == met.Incarnation || peer.Incarnation == Directory!.IncarnationAt(address)) return null;
         // Equal seeds identify a member that has restarted, except that a service name may exist in every environment.
+        // A replica therefore also needs the label, and an address that no other member has advertised.
         if (peer.SeedsHash != 0 && peer.SeedsHash == node.Self.SeedsHash
-            && _views.Values.All(view => view.Listed.Count == 0)) return null;
+            && (_views.Values.All(view => view.Listed.Count == 0)
+                || (areLabelled && Directory.IncarnationAt(address) == 0))) return null;
         if (!_views.Values.Any(view => view.Listed.Contains(address)))
             return new LinkCloseReason(
                 LinkEnd.OtherFlood,
-                $"{peer.NodeName} is not the member that {node.Name} remembers at this address. If both belong to "
-                    + "one flood, give them the same flood.label");
+                $"{peer.NodeName} is not the member that {node.Name} remembers at this address. If it belongs to this "
+                    + "flood, it joins through its own seeds or discovery");
         if (!wasMet) return null;
         // The latest lookup may be older than this process.
         _unconfirmed[address] = peer.Incarnation;

@@ -126,12 +126,15 @@ public sealed class ReplicaTests
 
     [Theory]
     [InlineData("192.0.2.1:4053", "192.0.2.3:4053"), InlineData("shop.invalid:4053", "shop.invalid:4053")]
-    public void Stranger_at_the_address_of_a_killed_member_is_not_linked(string seed, string strangerSeed)
+    [InlineData("192.0.2.1:4053", "192.0.2.3:4053", "copied")]
+    [InlineData("shop.invalid:4053", "shop.invalid:4053", "copied")]
+    public void Stranger_at_the_address_of_a_killed_member_is_not_linked(
+        string seed, string strangerSeed, string label = "")
     {
-        Start(3, Unlabelled with { Seeds = [seed] });
+        Start(3, new FloodSettings { Seeds = [seed], Label = label });
         _network.Kill(3);
         _network.Dns = (node, _) => node.Id == 3 ? [3] : [1, 2];
-        var stranger = _network.StartReplica(3, Unlabelled with { Seeds = [strangerSeed] });
+        var stranger = _network.StartReplica(3, new FloodSettings { Seeds = [strangerSeed], Label = label });
         _network.Advance(30);
         Assert.Empty(stranger.Events.OfType<PeerConnected>());
         Assert.Contains("is not the member", Assert.Single(Refusals(_network.Running[1])), StringComparison.Ordinal);
