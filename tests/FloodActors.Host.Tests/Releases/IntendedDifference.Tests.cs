@@ -36,6 +36,10 @@ internal sealed partial record IntendedDifference
             "AwaitMessagesAsync counted messages that had never arrived."),
         new([Main5, Main6], "StopTests.Graceful_leave_may_outlast", null,
             "The node had left before service-stop, so a publish in that phase could not reach it."),
+        new([Main6], "PublishHeadersTests.Publish_above_the_limit", "No exception",
+            "Headers above 256 bytes were refused."),
+        new([Main6], "FlowControlTests.Frozen_peer_delays_an_adapter", "Assert.InRange",
+            "An adapter stopped waiting for a stalled link, and lost the rest of its burst."),
 
         // These tests record an inventory, to which later builds add.
         new([Main5], "ApiSurfaceTests.Entry_point_types_stay", "Flood shows", "Flood has gained members."),
