@@ -1,54 +1,50 @@
 using System.Globalization;
 
-[assembly: CollectionBehavior(MaxParallelThreads = FloodActors.Deployments.DeploymentTests.Shards)]
-
 namespace FloodActors.Deployments;
 
 /// <summary>
-/// Checks the pairwise sample, or the seeds in <c>FLOOD_DEPLOYMENTS</c>, such as <c>17,5000-5199</c>. Deployments spend
-/// much of their time waiting, and xUnit runs only classes in parallel, so three classes share the seeds.
+/// Checks the sample, or the seeds and <see cref="ContainerScenario.Named"/> scenarios in <c>FLOOD_DEPLOYMENTS</c>,
+/// such as <c>17,5000-5199,five</c>.
 /// </summary>
 [Trait("Tier", "Integration")]
-public abstract class DeploymentTests
+public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<DeploymentPool>
 {
-    public const int Shards = 3;
+    private static readonly string[] s_names =
+        Environment.GetEnvironmentVariable("FLOOD_DEPLOYMENTS") is { Length: > 0 } names
+            ? [.. names.Split(',').SelectMany(ParseRange)]
+            : [.. Sample()];
 
-    private static readonly int[] s_seeds =
-        Environment.GetEnvironmentVariable("FLOOD_DEPLOYMENTS") is { Length: > 0 } seeds
-            ? [.. seeds.Split(',').SelectMany(ParseRange)]
-            : [.. Scenario.PairwiseSample().Select(scenario => scenario.Seed)];
+    public static TheoryData<string> Names(bool inContainers) =>
+        new(s_names.Where(one => IsContainer(one) == inContainers));
 
-    /// <summary>Returns a shard's seeds. A theory needs data, so a shard without any repeats the first seed.</summary>
-    public static TheoryData<int> SeedsOf(int shard) =>
-        new(s_seeds.Where((_, index) => index % Shards == shard).DefaultIfEmpty(s_seeds[0]));
+    [DeploymentTheory(inContainers: false), MemberData(nameof(Names), false, DisableDiscoveryEnumeration = true)]
+    public Task Every_message_is_handled_or_reported(string seed) => CheckAsync(seed);
 
-    protected static async Task CheckAsync(int seed)
+    [DeploymentTheory(inContainers: true), MemberData(nameof(Names), true, DisableDiscoveryEnumeration = true)]
+    public Task Every_message_is_handled_while_containers_are_replaced(string scenario) => CheckAsync(scenario);
+
+    private Task CheckAsync(string name) => pool.CheckAsync(
+        name, s_names.Where(one => new DeploymentTheoryAttribute(IsContainer(one)).Skip is null), CreateRunner);
+
+    /// <summary>Spreads the container scenarios over the sample, because they need the most CPU time.</summary>
+    private static List<string> Sample()
     {
-        await using var runner = new ScenarioRunner(Scenario.Draw(seed));
-        if (await runner.RunAsync() is { } report) Assert.Fail(report);
+        var names = Scenario.Sample().Select(scenario => $"{scenario.Seed}").ToList();
+        foreach (var (index, name) in ContainerScenario.Named.Keys.Index()) names.Insert(5 * index, name);
+        return names;
     }
 
-    private static IEnumerable<int> ParseRange(string range)
-    {
-        var bounds = range.Split('-').Select(bound => int.Parse(bound, CultureInfo.InvariantCulture)).ToList();
-        return Enumerable.Range(bounds[0], bounds[^1] - bounds[0] + 1);
-    }
-}
+    private static Runner CreateRunner(string name) =>
+        ContainerScenario.Named.TryGetValue(name, out var named) ? new ContainerRunner(named)
+        : IsContainer(name) ? new ContainerRunner(ContainerScenario.Draw(Parse(name)))
+        : new ScenarioRunner(Scenario.Draw(Parse(name)));
 
-public sealed class FirstShardDeploymentTests : DeploymentTests
-{
-    [UnixTheory, MemberData(nameof(SeedsOf), 0, MemberType = typeof(DeploymentTests))]
-    public Task Every_message_is_handled_or_reported(int seed) => CheckAsync(seed);
-}
+    private static bool IsContainer(string name) =>
+        ContainerScenario.Named.ContainsKey(name) || ContainerScenario.IsDrawnBy(Parse(name));
 
-public sealed class SecondShardDeploymentTests : DeploymentTests
-{
-    [UnixTheory, MemberData(nameof(SeedsOf), 1, MemberType = typeof(DeploymentTests))]
-    public Task Every_message_is_handled_or_reported(int seed) => CheckAsync(seed);
-}
+    private static IEnumerable<string> ParseRange(string range) => range.Split('-') is [var first, var last]
+        ? Enumerable.Range(Parse(first), Parse(last) - Parse(first) + 1).Select(seed => $"{seed}")
+        : [range];
 
-public sealed class ThirdShardDeploymentTests : DeploymentTests
-{
-    [UnixTheory, MemberData(nameof(SeedsOf), 2, MemberType = typeof(DeploymentTests))]
-    public Task Every_message_is_handled_or_reported(int seed) => CheckAsync(seed);
+    private static int Parse(string seed) => int.Parse(seed, CultureInfo.InvariantCulture);
 }

@@ -7,7 +7,12 @@ public sealed class LedgerTests
     [InlineData("1 2 3", null)]
     [InlineData("1 3", "did not handle 1 of shop (2 to 2)")]
     [InlineData("1 restart 3", "did not handle 1 of shop (2 to 2)")]
-    [InlineData("1 2 restart 2 3", null)]
+    [InlineData("1 2 restart 2 3", "repeated 1 of shop")]
+    [InlineData("1 2 kill 2 3", null)]
+    [InlineData("1 restart notice 2 3", "has no cause")]
+    [InlineData("1 2altered 3", "1 of shop (2 to 2) with another topic, body or headers")]
+    [InlineData("1 retire", null)]
+    [InlineData("2 retire", "did not handle 1 of shop (1 to 1)")]
     [InlineData("1 kill 3", null)]
     [InlineData("2 kill 3", "did not handle 1 of shop (1 to 1)")]
     [InlineData("1 2 2 3", "twice")]
@@ -17,45 +22,88 @@ public sealed class LedgerTests
     [InlineData("overload 1 3", "did not handle")]
     [InlineData("overload 1 3 notice", null)]
     public void Plain_subscriber_is_judged_across_its_runs(string history, string? problem) =>
-        AssertVerdict(Consumption.Plain, history, problem);
+        AssertVerdict(SubscriberOf(Consumption.Plain), history, problem);
 
     [Theory]
     [InlineData("1 kill 3", "did not handle")]
     [InlineData("1 2 kill 2 3", null)]
     [InlineData("1 2 restart 2 3", "repeated 1 of shop")]
     public void Durable_subscriber_loses_nothing_and_repeats_only_after_a_kill(string history, string? problem) =>
-        AssertVerdict(Consumption.Durable, history, problem);
+        AssertVerdict(SubscriberOf(Consumption.Durable), history, problem);
 
     [Theory]
     [InlineData("1 2 restart 2 3", "repeated 1 of shop")]
     [InlineData("failure 1 2 kill 2 3", null)]
     public void Group_repeats_a_message_only_during_a_failure(string history, string? problem) =>
-        AssertVerdict(Consumption.Group, history, problem);
+        AssertVerdict(SubscriberOf(Consumption.Group), history, problem);
+
+    [Theory]
+    [InlineData("1 restart notice 3", null)]
+    [InlineData("1 restart 3", "did not handle")]
+    [InlineData("1 restart warning 3", "did not handle")]
+    [InlineData("1 3 restart notice", "did not handle")]
+    [InlineData("1 2 3 notice", "has no cause")]
+    public void Late_subscriber_resumes_or_gets_a_notice(string history, string? problem) =>
+        AssertVerdict(SubscriberOf(Consumption.Plain) with { MayBeTold = true }, history, problem);
+
+    [Theory]
+    [InlineData("1 warning restart 3", null)]
+    [InlineData("1 restart 3", "did not handle")]
+    public void Form_without_notices_resumes_or_causes_a_warning(string history, string? problem) => AssertVerdict(
+        SubscriberOf(Consumption.Plain) with
+        {
+            MayBeTold = true, Form = ReceivingForms.Actor with { Traits = Traits.WarningOnly },
+        },
+        history, problem);
+
+    [Theory]
+    [InlineData("1 2 restart 2 3", null)]
+    [InlineData("1 2 restart 1 2 3", "repeated 2 of shop")]
+    public void Repeats_after_a_graceful_restart_are_counted(string history, string? problem) =>
+        AssertVerdict(SubscriberOf(Consumption.Plain) with { MaxRepeats = 1 }, history, problem);
+
+    [Theory]
+    [InlineData(true, "stopping 1 2 restart 2 3", null)]
+    [InlineData(true, "1 2 restart 2 3", "repeated 1 of shop")]
+    [InlineData(false, "stopping 1 2 restart 2 3", "repeated 1 of shop")]
+    public void Calls_during_a_stop_may_repeat_only_if_nothing_ends_them(bool runs, string history, string? problem) =>
+        AssertVerdict(SubscriberOf(Consumption.Plain) with { RunsDuringLeave = runs }, history, problem);
+
+    [Fact]
+    public void Digest_covers_the_body_and_each_header()
+    {
+        var body = new OrderBody("orders", "shop", 1, "note");
+        Dictionary<string, string>[] headers = [[], new() { ["a"] = "b" }, new() { ["a"] = "" }, new() { ["ab"] = "" }];
+
+        Assert.Distinct(headers.Select(body.Digest).Append((body with { Note = "" }).Digest(headers[0])));
+    }
 
     [Fact]
     public void Reply_must_not_precede_its_request()
     {
-        var ledger = new Ledger(Scenario.Draw(1).Deployment with { Consumption = Consumption.Plain });
-        var (server, observer) = (new NodeRun(0, "server"), new NodeRun(1, "observer"));
+        var (ledger, main) = (new Ledger(), SubscriberOf(Consumption.Plain));
+        var (server, observer) = (new NodeRun(0, "server", [main]), new NodeRun(1, "observer", [main]));
         ledger.Runs.AddRange(server, observer);
-        observer.Record("@ 1 subscribed");
-        observer.Record("@ 2 published request 1");
-        server.Record("@ 3 handled request 1 False");
-        server.Record("@ 4 published reply 1");
-        observer.Record("@ 5 handled reply 1 False");
-        observer.Record("@ 6 handled request 1 False");
+        observer.Record("@ 1 subscribed main");
+        observer.Record("@ 2 published orders request 1 digest");
+        server.Record("@ 3 handled main request 1 digest False");
+        server.Record("@ 4 published orders reply 1 digest");
+        observer.Record("@ 5 handled main reply 1 digest False");
+        observer.Record("@ 6 handled main request 1 digest False");
 
         Assert.Contains("1 of request (1 to 1) after", Assert.Single(ledger.FindViolations()));
     }
 
+    private static Subscriber SubscriberOf(Consumption consumption) =>
+        new("main", Order.Topic, ReceivingForms.Of(HandlerKind.Lambda, consumption), StartTime.BeforeHost);
+
     /// <summary>Publishes three orders, and replays one node's history, in which a number is a handler call.</summary>
-    private static void AssertVerdict(Consumption consumption, string history, string? problem)
+    private static void AssertVerdict(Subscriber subscriber, string history, string? problem)
     {
-        var ledger = new Ledger(
-            Scenario.Draw(1).Deployment with { Consumption = consumption, Stores = StorePlacement.AllNodes });
-        ledger.Runs.AddRange(new NodeRun(Deployment.JobNode, "job"), new NodeRun(0, "first"));
-        ledger.Runs[1].Record("@ 1 subscribed");
-        for (var number = 1; number <= 3; number++) ledger.Runs[0].Record($"@ 2 published shop {number}");
+        var ledger = new Ledger();
+        ledger.Runs.AddRange(new NodeRun(Deployment.JobNode, "job", []), new NodeRun(0, "first", [subscriber]));
+        ledger.Runs[1].Record("@ 1 subscribed main");
+        for (var number = 1; number <= 3; number++) ledger.Runs[0].Record($"@ 2 published orders shop {number} intact");
 
         foreach (var step in history.Split(' '))
         {
@@ -63,11 +111,18 @@ public sealed class LedgerTests
             if (step == "kill") run.Kill = (0, 3);
             switch (step)
             {
-                case "kill" or "restart": ledger.Runs.Add(new NodeRun(0, "second")); break;
+                case "kill" or "restart":
+                    ledger.Runs.Add(new NodeRun(0, "second", [subscriber]));
+                    ledger.Runs[^1].Record("@ 3 subscribed main");
+                    break;
+                case "stopping": run.Record("@ 2 stopping"); break;
+                case "retire": run.RetiredAfter = 0; break;
+                case "warning": run.Record("warn: The subscription may have missed messages"); break;
+                case "2altered": run.Record("@ 3 handled main shop 2 altered False"); break;
                 case "overload": ledger.Overloads.Add(new Period(From: 0)); break;
                 case "failure": ledger.Failures.Add(new Period(From: 0)); break;
-                case "notice": run.Record("@ 3 notice MessagesMissed"); break;
-                default: run.Record($"@ 3 handled shop {step[0]} {step.EndsWith("late")}"); break;
+                case "notice": run.Record("@ 3 notice main MessagesMissed"); break;
+                default: run.Record($"@ 3 handled main shop {step[0]} intact {step.EndsWith("late")}"); break;
             }
         }
 

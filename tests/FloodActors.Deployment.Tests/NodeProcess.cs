@@ -3,65 +3,80 @@ using System.Text.Json;
 
 namespace FloodActors.Deployments;
 
-/// <summary>Runs <see cref="OrderApplication"/> in a child process, and passes its output to the ledger.</summary>
+/// <summary>Controls one run of a node in a <see cref="Worker"/>, and passes its output to the ledger.</summary>
 internal sealed class NodeProcess : IAsyncDisposable
 {
-    private readonly Process _process;
+    private readonly TaskCompletionSource _idle = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Worker _worker;
+    private readonly bool _isReusable;
+    private readonly TaskCompletionSource _killRequested = new();
+    private int _exitCode;
 
-    public NodeProcess(NodeIdentity identity, string folder, bool limitMemory)
+    /// <summary>Runs <see cref="OrderApplication"/>.</summary>
+    public NodeProcess(NodeRun run, NodeIdentity identity, bool limitMemory)
     {
-        Run = new NodeRun(identity.Node, identity.RunName);
-        var application = typeof(OrderApplication).Assembly.Location;
-        var start = new ProcessStartInfo("dotnet", [application, JsonSerializer.Serialize(identity)])
-        {
-            WorkingDirectory = folder,
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
-        };
-        // Many short-lived processes share few cores, so they do not spin, recompile or remap compiled code.
-        start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
-        start.Environment["DOTNET_TC_CallCountingDelayMs"] = $"{600_000:X}";
-        start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
-        // This is the heap limit that .NET sets in a container with 256 MiB.
-        if (limitMemory) start.Environment["DOTNET_GCHeapHardLimit"] = $"{192 << 20:X}";
-        _process = Process.Start(start)!;
-        Exited = Task.WhenAll(
-            ReadAsync(_process.StandardOutput), ReadAsync(_process.StandardError), _process.WaitForExitAsync());
+        (Run, _isReusable) = (run, Worker.IsReused);
+        _worker = Worker.Rent(Record, limitMemory);
+        _worker.Process.Input.WriteLine(JsonSerializer.Serialize(identity));
+        Exited = AwaitExitAsync();
+    }
+
+    /// <summary>Runs a command in a new process.</summary>
+    public NodeProcess(NodeRun run, string[] command, string folder)
+    {
+        Run = run;
+        _worker = new Worker(command, folder, Record);
+        Exited = AwaitExitAsync();
     }
 
     public NodeRun Run { get; }
 
-    /// <summary>Completes when the process has ended and all its output is recorded.</summary>
+    /// <summary>Completes when the application has ended and all its output is recorded.</summary>
     public Task Exited { get; }
 
-    public bool HasCrashed => Exited.IsCompleted && Run.Kill is null && _process.ExitCode != 0;
+    public bool HasCrashed => Exited.IsCompleted && Run.Kill is null && _exitCode != 0;
 
-    public void RequestBurst(int megabytes) => _process.StandardInput.WriteLine(megabytes);
+    public void RequestBurst(int megabytes) => _worker.Process.Input.WriteLine(megabytes);
 
-    public void RequestStop() => _process.StandardInput.Close();
+    public void RequestStop() => _worker.Process.Input.WriteLine(Program.Stop);
 
-    public async Task SignalAsync(string signal)
-    {
-        using var kill = Process.Start("sh", ["-c", $"kill -{signal} {_process.Id}"]);
-        await kill.WaitForExitAsync();
-        Assert.Equal(0, kill.ExitCode);
-    }
+    public async Task SignalAsync(string signal) => Assert.True(await _worker.Process.SignalAsync(signal));
 
     public Task KillAsync()
     {
-        _process.Kill();
+        _killRequested.TrySetResult();
         return Exited;
     }
 
     public async ValueTask DisposeAsync()
     {
+        if (_isReusable && !Exited.IsCompleted)
+        {
+            RequestStop();
+            await Task.WhenAny(Exited, Task.Delay(TimeSpan.FromSeconds(10)));
+        }
         await KillAsync();
-        _process.Dispose();
     }
 
-    private async Task ReadAsync(StreamReader output)
+    private void Record(string line)
     {
-        while (await output.ReadLineAsync().ConfigureAwait(false) is { } line) Run.Record(line);
+        if (line == Program.Idle) _idle.SetResult();
+        else Run.Record(line);
+    }
+
+    /// <summary>Decides the worker's fate in one place, so that no kill can hit a worker's next node.</summary>
+    private async Task AwaitExitAsync()
+    {
+        if (await Task.WhenAny(_idle.Task, _killRequested.Task, _worker.ExitCode) == _idle.Task)
+        {
+            _worker.Return();
+        }
+        else
+        {
+            _worker.Process.Kill();
+            _exitCode = await _worker.ExitCode;
+            await _worker.Process.DisposeAsync();
+        }
+        Run.RecordExit(Stopwatch.GetTimestamp());
     }
 }

@@ -4,68 +4,113 @@ using System.Globalization;
 
 namespace FloodActors.Deployments;
 
-/// <summary>A call of the handler. All times in the ledger are <see cref="Stopwatch"/> timestamps.</summary>
-internal sealed record HandlerCall(Order Order, long At, bool IsLate);
+/// <summary>A completed publish, with the time at which the call began.</summary>
+internal sealed record Publish(string Topic, Order Order, long At, string Digest);
 
-/// <summary>The ledger's record of one process, from its start to its exit.</summary>
-internal sealed class NodeRun(int node, string name)
+/// <summary>The ledger's record of one process. All times are <see cref="Stopwatch"/> timestamps.</summary>
+internal sealed class NodeRun
 {
     /// <summary>Marks the warnings that Akka repeats while a node is down, which would swamp a report.</summary>
     private static readonly string[] s_expectedWarnings =
-        ["Association", "associate", "heartbeat", "/system/sharding/"];
+        ["Association", "associate", ".Associate", "heartbeat", "/system/sharding/"];
 
-    public int Node => node;
+    public NodeRun(int node, string name, IEnumerable<Subscriber> subscribers) =>
+        (Node, Name, Subscribers) = (node, name, [.. subscribers.Select(one => new SubscriberRun(this, one))]);
 
-    public string Name => name;
+    public int Node { get; }
 
-    public long? SubscribedAt { get; private set; }
+    public string Name { get; }
 
-    public bool IsReady { get; private set; }
+    public IReadOnlyList<SubscriberRun> Subscribers { get; }
+
+    public long StartedAt { get; init; } = Stopwatch.GetTimestamp();
+
+    public long? StoppingAt { get; private set; }
+
+    public long? ExitedAt { get; private set; }
+
+    public ConcurrentQueue<Period> Readiness { get; } = [];
+
+    public long? ReadyAt => Readiness.FirstOrDefault()?.From;
+
+    public bool IsReady => Readiness.LastOrDefault()?.To == long.MaxValue;
+
+    public ConcurrentQueue<Period> SingletonRuns { get; } = [];
+
+    public bool RunsSingleton => SingletonRuns.LastOrDefault()?.To == long.MaxValue;
+
+    /// <inheritdoc cref="Report.Keys"/>
+    public string[]? Keys { get; private set; }
 
     public int CompletedBursts { get; private set; }
 
     /// <summary>If the process was killed, the time from the last settled state to its death.</summary>
     public (long From, long To)? Kill { get; set; }
 
-    /// <summary>The completed publishes, each with the time at which the call began.</summary>
-    public ConcurrentQueue<(Order Order, long At)> Published { get; } = [];
+    /// <summary>If the node never returns, the time of the last settled state before it stopped.</summary>
+    public long? RetiredAfter { get; set; }
 
-    public ConcurrentQueue<HandlerCall> Calls { get; } = [];
+    public ConcurrentQueue<Publish> Published { get; } = [];
 
-    public ConcurrentQueue<(long At, string Text)> Notices { get; } = [];
+    public ConcurrentQueue<string> Warnings { get; } = [];
 
     public ConcurrentQueue<string> Violations { get; } = [];
 
     /// <summary>The process's milestones, warnings and errors, for the failure report.</summary>
     public ConcurrentQueue<(long At, string Text)> Log { get; } = [];
 
+    /// <summary>Returns true if the process has published to every topic that it receives since a time.</summary>
+    public bool HasPublishedAfter(long time) => !Subscribers.Select(one => one.Subscriber.Topic)
+        .Except(Published.Where(publish => publish.At > time).Select(publish => publish.Topic)).Any();
+
+    public void RecordExit(long at)
+    {
+        ExitedAt = at;
+        End(Readiness, at);
+        End(SingletonRuns, at);
+    }
+
     /// <summary>Records a line of the process's output. <see cref="Report"/> defines the format.</summary>
     public void Record(string line)
     {
         if (line.Split(' ') is not ["@", var timestamp, .. var words])
         {
-            if (!s_expectedWarnings.Any(line.Contains)) Log.Enqueue((Stopwatch.GetTimestamp(), line));
+            if (s_expectedWarnings.Any(line.Contains)) return;
+            Warnings.Enqueue(line);
+            Log.Enqueue((Stopwatch.GetTimestamp(), line));
             return;
         }
 
         var at = long.Parse(timestamp, CultureInfo.InvariantCulture);
         switch (words)
         {
-            case ["published", var publisher, var number]:
-                Published.Enqueue((ParseOrder(publisher, number), at));
+            case ["published", var topic, var publisher, var number, var digest]:
+                Published.Enqueue(new Publish(topic, ParseOrder(publisher, number), at, digest));
                 return;
-            case ["handled", var publisher, var number, var isLate]:
-                Calls.Enqueue(new HandlerCall(ParseOrder(publisher, number), at, bool.Parse(isLate)));
+            case ["handled", var name, var publisher, var number, var digest, var isLate]:
+                Find(name).Calls.Enqueue(new(ParseOrder(publisher, number), at, bool.Parse(isLate), digest));
                 return;
             case ["violation", .. var text]:
                 Violations.Enqueue(string.Join(' ', text));
                 return;
-            case ["notice", .. var text]: Notices.Enqueue((at, string.Join(' ', text))); break;
-            case ["subscribed"]: SubscribedAt ??= at; break;
-            case ["ready"]: IsReady = true; break;
+            case ["notice", var name, .. var text]: Find(name).Notices.Enqueue((at, string.Join(' ', text))); break;
+            case ["subscribed", var name]: Find(name).SubscribedAt ??= at; break;
+            case ["ready"]: Readiness.Enqueue(new Period(at)); break;
+            case ["unready", ..]: End(Readiness, at); break;
+            case ["singleton", "started"]: SingletonRuns.Enqueue(new Period(at)); break;
+            case ["singleton", "stopped"]: End(SingletonRuns, at); break;
+            case ["stopping"]: StoppingAt = at; break;
+            case ["keys", .. var keys]: Keys ??= keys; break;
             case ["burst"]: CompletedBursts++; break;
         }
         Log.Enqueue((at, string.Join(' ', words)));
+    }
+
+    private SubscriberRun Find(string name) => Subscribers.First(one => one.Subscriber.Name == name);
+
+    private static void End(IEnumerable<Period> periods, long at)
+    {
+        if (periods.LastOrDefault() is { } last) last.To = Math.Min(last.To, at);
     }
 
     private static Order ParseOrder(string publisher, string number) =>

@@ -1,5 +1,3 @@
-using System.Security.Cryptography;
-
 namespace FloodActors.Deployments;
 
 internal enum EventKind
@@ -47,32 +45,56 @@ internal sealed record DeploymentEvent(EventKind Kind, int Node, int Seconds, in
 }
 
 /// <summary>A deployment and its events, drawn from a seed.</summary>
-internal sealed record Scenario(int Seed, Deployment Deployment, IReadOnlyList<DeploymentEvent> Events)
+internal sealed record Scenario(
+    int Seed, Deployment Deployment, IReadOnlyList<DeploymentEvent> Events, Workload Workload)
 {
+    /// <summary>Seeds up to this one have found faults, so they keep their host, settings and events.</summary>
+    public const int LastRegressionSeed = 2_000;
+
+    /// <summary>Draws a scenario. Add new draws at the end, so that each seed keeps its earlier ones.</summary>
     public static Scenario Draw(int seed)
     {
-        // Random gives correlated sequences for consecutive seeds.
-        var random = new Random(BitConverter.ToInt32(SHA256.HashData(BitConverter.GetBytes(seed))));
+        var random = RandomExtensions.FromSeed(seed);
         var deployment = Deployment.Draw(random);
         var kinds = Enum.GetValues<EventKind>();
         random.Shuffle(kinds);
         var events = kinds.Select(kind => DeploymentEvent.Draw(random, kind)).Where(one => IsPossible(one, deployment));
-        return new Scenario(seed, deployment, [.. events.Take(3)]);
+        return new Scenario(
+            seed, deployment, [.. events.Take(3)], Workload.Draw(random, deployment, seed > LastRegressionSeed));
     }
 
     /// <summary>
     /// Selects a few scenarios in which every possible pair of options occurs, and every kind of event with each way of
     /// hosting and consuming. The selection is a greedy set cover of the first seeds.
     /// </summary>
-    public static IEnumerable<Scenario> PairwiseSample()
+    public static IEnumerable<Scenario> PairwiseSample() =>
+        Cover(Enumerable.Range(1, LastRegressionSeed), one => one.Pairs(), selected: []);
+
+    /// <summary>Extends the pairwise sample until it has all <see cref="Features"/>.</summary>
+    public static IEnumerable<Scenario> Sample() => Cover(
+        Enumerable.Range(LastRegressionSeed + 1, 2_000).Where(seed => !ContainerScenario.IsDrawnBy(seed)),
+        one => one.Features(), [.. PairwiseSample()]);
+
+    /// <summary>Names the forms that run, and the situations in which a taught form restarts gracefully.</summary>
+    public IEnumerable<string> Features()
     {
-        var candidates = Enumerable.Range(1, 2_000).Select(Draw).ToDictionary(one => one, one => one.Pairs().ToList());
-        var uncovered = candidates.Values.SelectMany(pairs => pairs).ToHashSet();
-        while (uncovered.Count > 0)
+        foreach (var flow in Workload.Flows) yield return $"Sends with {flow.Sender}";
+        if (!Events.Any(one => one is { Kind: EventKind.RollingRestart } or { Kind: EventKind.Restart or
+            EventKind.OverlappingRestarts, BurstMegabytes: < DeploymentEvent.BurstBeyondWindow })) yield break;
+
+        var store = Deployment.Stores == StorePlacement.None ? "without a store" : "with a store";
+        if (Workload.CustomPhase) yield return $"Custom phase, in a cluster: {Deployment.Host == HostKind.Cluster}";
+        foreach (var (_, _, form, start, neighbour) in Workload.Flows)
         {
-            var (best, pairs) = candidates.MaxBy(candidate => candidate.Value.Count(uncovered.Contains));
-            uncovered.ExceptWith(pairs);
-            yield return best;
+            yield return $"Receives with {form}";
+            if (!ReceivingForms.Taught.Contains(form)) continue;
+            if (form is Registered) yield return $"{form} beside {neighbour} {store}";
+            if (neighbour != Neighbour.None) continue;
+            yield return $"{start} {store}";
+            if (start is StartTime.AfterSync or StartTime.Late) continue;
+            yield return $"{form} {store}, in a plain system: {Workload.PlainSystem}";
+            if (Workload.Warmup && Deployment.SlowService == SlowServicePosition.BeforeHandler && form is Called)
+                yield return $"{start} beside a warm-up";
         }
     }
 
@@ -85,7 +107,21 @@ internal sealed record Scenario(int Seed, Deployment Deployment, IReadOnlyList<D
             .Concat(Events.Select(one => ($"{one.Kind}", $"{Deployment.Consumption}")));
     }
 
-    public override string ToString() => $"Seed {Seed}: {Deployment}\n  {string.Join("\n  ", Events)}";
+    public override string ToString() => $"Seed {Seed}: {Deployment}\n  {Workload}\n  {string.Join("\n  ", Events)}";
+
+    private static List<Scenario> Cover<T>(
+        IEnumerable<int> seeds, Func<Scenario, IEnumerable<T>> itemsOf, List<Scenario> selected)
+    {
+        var candidates = seeds.Select(Draw).ToDictionary(one => one, one => itemsOf(one).ToList());
+        var uncovered = candidates.Values.SelectMany(items => items).Except(selected.SelectMany(itemsOf)).ToHashSet();
+        while (uncovered.Count > 0)
+        {
+            var (best, items) = candidates.MaxBy(candidate => candidate.Value.Count(uncovered.Contains));
+            uncovered.ExceptWith(items);
+            selected.Add(best);
+        }
+        return selected;
+    }
 
     private static bool IsPossible(DeploymentEvent one, Deployment deployment) => one.Kind switch
     {

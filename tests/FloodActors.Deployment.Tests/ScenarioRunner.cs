@@ -3,16 +3,9 @@ using System.Diagnostics;
 namespace FloodActors.Deployments;
 
 /// <summary>Starts a scenario's nodes, applies its events under traffic, and consults the ledger after each.</summary>
-internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
+internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
 {
-    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(75);
-
     private readonly Deployment _deployment = scenario.Deployment;
-    private readonly Ledger _ledger = new(scenario.Deployment);
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-deployment-");
-    private readonly List<NodeProcess> _processes = [];
-    private readonly List<(long At, string Text)> _timeline = [];
-    private readonly long _startedAt = Stopwatch.GetTimestamp();
 
     // Every address leads through a proxy, so that the checker can cut the network.
     private readonly List<(int Port, TcpProxy Proxy)> _addresses =
@@ -21,51 +14,44 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
             .Select(port => (port, new TcpProxy(port))),
     ];
 
-    /// <summary>The ledger accounts for every message that was published before this time.</summary>
-    private long _settledAt;
-
-    /// <summary>Returns a report if the deployment breaks a rule, and otherwise null.</summary>
-    public async Task<string?> RunAsync()
+    public override async ValueTask DisposeAsync()
     {
-        List<string> problems = [];
-        try
-        {
-            // Nodes that have not met yet are like the sides of a network partition.
-            var coldStart = new Period(From: 0);
-            _ledger.Failures.Add(coldStart);
-            for (var node = 0; node < Deployment.InitialNodes; node++) Start(node);
-            await SettleAsync();
-            coldStart.To = _settledAt;
-            foreach (var one in scenario.Events) await RunEventAsync(one);
-        }
-        catch (DeploymentStalledException stalled)
-        {
-            problems.Add(stalled.Message);
-        }
-
-        problems.AddRange(_ledger.FindViolations());
-        return problems.Count == 0 ? null : string.Join('\n', [$"{scenario}", .. problems, .. DescribeTimeline()]);
+        await base.DisposeAsync();
+        _addresses.ForEach(address => address.Proxy.Dispose());
     }
 
-    public async ValueTask DisposeAsync()
+    protected override async Task RunEventsAsync()
     {
-        await Task.WhenAll(_processes.Select(process => process.DisposeAsync().AsTask()));
-        _addresses.ForEach(address => address.Proxy.Dispose());
-        _folder.Delete(recursive: true);
+        // Nodes that have not met yet are like the sides of a network partition.
+        var coldStart = new Period(From: 0);
+        Ledger.Failures.Add(coldStart);
+        for (var node = 0; node < Deployment.InitialNodes; node++) Start(node);
+        await SettleAsync();
+        coldStart.To = SettledAt;
+        foreach (var one in scenario.Events) await RunEventAsync(one);
+        if (_deployment.Topology == Topology.Seeds) await RetireSeedAsync();
+    }
+
+    /// <summary>Stops the only seed for good, which splits the members unless they have dialled each other.</summary>
+    private async Task RetireSeedAsync()
+    {
+        Current(0).Run.RetiredAfter = SettledAt;
+        await StopAsync(0);
+        await SettleAsync();
     }
 
     private async Task RunEventAsync(DeploymentEvent one)
     {
-        var period = new Period(_settledAt);
-        if (one.BurstMegabytes > DeploymentEvent.BurstWithinWindow) _ledger.Overloads.Add(period);
+        var period = new Period(SettledAt);
+        if (one.BurstMegabytes > DeploymentEvent.BurstWithinWindow) Ledger.Overloads.Add(period);
         if (one.Kind is EventKind.Kill or EventKind.Freeze or EventKind.CutOff || !_deployment.HasRedundantLinks())
-            _ledger.Failures.Add(period);
+            Ledger.Failures.Add(period);
         // A group may repeat what it finished just before a failure, so those messages must lie within the period.
         await Task.Delay(TimeSpan.FromMilliseconds(500));
         Note($"{one}");
         await ApplyAsync(one);
         await SettleAsync();
-        period.To = _settledAt;
+        period.To = SettledAt;
     }
 
     private async Task ApplyAsync(DeploymentEvent one)
@@ -88,11 +74,11 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
                 await StopAsync(peer);
                 var restarted = Start(peer);
                 await WaitAsync(() => !restarted.Run.Published.IsEmpty, $"node {peer} publishes");
-                Start(node);
+                Start(node, isForgotten: true);
                 break;
             case EventKind.Kill:
                 await Current(node).KillAsync();
-                Current(node).Run.Kill = (_settledAt, Stopwatch.GetTimestamp());
+                Current(node).Run.Kill = (SettledAt, Stopwatch.GetTimestamp());
                 await PassOutageAsync(one);
                 Start(node);
                 break;
@@ -124,17 +110,19 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
         }
     }
 
-    private NodeProcess Current(int node) => _processes.Last(process => process.Run.Node == node);
+    private NodeProcess Current(int node) => Processes.Last(process => process.Run.Node == node);
 
-    private NodeProcess Start(int node)
+    private NodeProcess Start(int node, bool isForgotten = false)
     {
         var identity = new NodeIdentity(
-            scenario.Seed, node, Run: _ledger.Runs.Count(run => run.Node == node) + 1, _addresses[node].Port,
-            [.. _addresses.Select(address => address.Proxy.Port)]);
+            scenario.Seed, node, Run: Ledger.Runs.Count(run => run.Node == node) + 1, _addresses[node].Port,
+            [.. _addresses.Select(address => address.Proxy.Port)], Folder);
         Note($"Starting {identity.RunName}");
-        var process = new NodeProcess(identity, _folder.FullName, _deployment.MemoryLimit);
-        _processes.Add(process);
-        _ledger.Runs.Add(process.Run);
+        var process = new NodeProcess(
+            new NodeRun(node, identity.RunName, scenario.Workload.SubscribersOf(_deployment, node, isForgotten)),
+            identity, _deployment.MemoryLimit);
+        Processes.Add(process);
+        Ledger.Runs.Add(process.Run);
         return process;
     }
 
@@ -163,45 +151,4 @@ internal sealed class ScenarioRunner(Scenario scenario) : IAsyncDisposable
         publisher.RequestBurst(one.BurstMegabytes);
         await WaitAsync(() => publisher.Run.CompletedBursts > earlierBursts, "the burst is published");
     }
-
-    /// <summary>
-    /// Waits until every running node is ready and publishing, and the ledger accounts for all messages up to then.
-    /// </summary>
-    private async Task SettleAsync()
-    {
-        var running = _processes.Where(process => !process.Exited.IsCompleted).Select(process => process.Run).ToList();
-        await WaitAsync(() => running.Where(run => !run.IsReady).Select(run => $"{run.Name} is not ready."));
-        var readyAt = Stopwatch.GetTimestamp();
-        await WaitAsync(() => running.All(run => run.Published.Any(one => one.At > readyAt)), "every node publishes");
-        var now = Stopwatch.GetTimestamp();
-        await WaitAsync(() => _ledger.FindMissing(publishedBefore: now));
-        _settledAt = now;
-    }
-
-    private Task WaitAsync(Func<bool> condition, string description) =>
-        WaitAsync(() => condition() ? [] : [$"Timed out waiting until {description}."]);
-
-    private async Task WaitAsync(Func<IEnumerable<string>> findObstacles)
-    {
-        var waiting = Stopwatch.StartNew();
-        while (true)
-        {
-            var isDone = !findObstacles().Any();
-            if (_processes.Find(process => process.HasCrashed) is { } crashed)
-                throw new DeploymentStalledException($"{crashed.Run.Name} has crashed.");
-            if (isDone) return;
-            if (waiting.Elapsed > s_timeout) throw new DeploymentStalledException(string.Join('\n', findObstacles()));
-            // The ledger grows while the checker waits, so the checker consults it less and less often.
-            await Task.Delay(TimeSpan.FromMilliseconds(50) + (waiting.Elapsed / 20));
-        }
-    }
-
-    private void Note(string text) => _timeline.Add((Stopwatch.GetTimestamp(), text));
-
-    private IEnumerable<string> DescribeTimeline() => _ledger.Runs
-        .SelectMany(run => run.Log.Take(30).Select(line => (line.At, Text: $"  {run.Name}: {line.Text}")))
-        .Concat(_timeline).OrderBy(line => line.At)
-        .Select(line => $"{Stopwatch.GetElapsedTime(_startedAt, line.At).TotalSeconds,6:F1} s  {line.Text}");
-
-    private sealed class DeploymentStalledException(string message) : Exception(message);
 }

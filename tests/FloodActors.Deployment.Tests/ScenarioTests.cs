@@ -11,4 +11,13 @@ public sealed class ScenarioTests
         Assert.Empty(drawn.Except(sample.SelectMany(scenario => scenario.Pairs())));
         Assert.InRange(sample.Count, 1, 24);
     }
+
+    [Fact]
+    public void Regression_seeds_keep_their_deployments_and_events()
+    {
+        int[] seeds = [1, 30, 238, 22, 256, 1372, 1257, 373, 799, 919, 695, 1639, 576, 64, 262, 470, 20, 624, 6];
+
+        // The greedy selection depends on the options and events of every seed, so almost any change alters it.
+        Assert.Equal(seeds, Scenario.Sample().Take(seeds.Length).Select(scenario => scenario.Seed));
+    }
 }

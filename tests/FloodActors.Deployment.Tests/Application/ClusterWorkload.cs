@@ -11,9 +11,8 @@ internal static class ClusterWorkload
 {
     private const int Entities = 3;
 
-    /// <summary>Shortens joins and leaves and saves idle CPU, which otherwise dominate the checker's time.</summary>
-    private const string FastMembership = """
-        akka.scheduler.tick-duration = 50ms
+    /// <summary>Shortens joins and leaves, which otherwise dominate the checker's time.</summary>
+    public const string FastMembership = """
         akka.cluster {
           gossip-interval = 200ms
           leader-actions-interval = 200ms
@@ -47,7 +46,7 @@ internal static class ClusterWorkload
 
         public PublishingActor(NodeIdentity identity, string role)
         {
-            _publisher = new OrderPublisher(identity, role);
+            _publisher = new OrderPublisher(identity.RunName, role);
             ReceiveAsync<string>(_ => PublishAsync());
         }
 

@@ -1,86 +1,65 @@
 using System.Globalization;
-using System.Text.Json;
-using Akka.Hosting;
-using Akka.Remote.Hosting;
+using Akka.Actor;
 using FloodActors.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Deployments;
 
 /// <summary>
-/// The application under test. It uses only the documented API, and default settings except for those that the
+/// The application under test. It uses only the public API, and default settings except for those that the
 /// deployment draws. Each input line requests a batch of orders, followed by a burst of that many megabytes on another
-/// topic. The end of the input stops the host.
+/// topic. <see cref="Program.Stop"/> stops the host.
 /// </summary>
 internal static class OrderApplication
 {
-    private const string Loopback = "127.0.0.1", BurstTopic = "images";
+    public const string BurstTopic = "images";
 
     /// <summary>More orders than <c>capacity</c>, so that a node which misses them depends on catch-up.</summary>
     private const int BatchSize = 150;
 
-    public static async Task Main(string[] args)
-    {
-        var identity = JsonSerializer.Deserialize<NodeIdentity>(args[0])!;
-        var deployment = Scenario.Draw(identity.Seed).Deployment;
-        var handlers = identity.Node == Deployment.JobNode ? null : new OrderHandlers(deployment, identity.Node);
+    /// <summary>The orders that each flow gets just before the application stops.</summary>
+    private const int BacklogSize = 30;
 
-        var builder = Host.CreateEmptyApplicationBuilder(new());
-        builder.Logging.SetMinimumLevel(LogLevel.Warning).AddSimpleConsole(console => console.SingleLine = true);
+    public static async Task RunAsync(HostApplicationBuilder builder, NodeIdentity identity)
+    {
+        var scenario = Scenario.Draw(identity.Seed);
+        var (deployment, workload) = (scenario.Deployment, scenario.Workload);
+        var receivers = workload.SubscribersOf(deployment, identity.Node).Select(one => new Receiver(one)).ToList();
+
         builder.Configuration.AddInMemoryCollection();
-        var services = builder.Services.AddSingleton(identity).AddSingleton(deployment);
-        AddNode(services, builder.Configuration.GetSection("Flood"), deployment, identity);
+        var services = builder.Services;
+        services.AddSingleton(identity).AddSingleton(deployment).AddSingleton(workload).AddSingleton(receivers);
+        builder.AddNode(scenario, identity, receivers);
         if (deployment.Tracing) services.AddOpenTelemetry().WithTracing(traces => traces.AddFloodInstrumentation());
         services.AddHostedService<NodeStartReporter>();
+        if (workload.Warmup) services.AddHostedService<Warmup>();
         if (deployment.SlowService == SlowServicePosition.BeforeHandler) services.AddHostedService<SlowService>();
-        handlers?.Register(services);
+        foreach (var receiver in receivers) (receiver.Subscriber.Form as Registered)?.Register(services, receiver);
+        services.AddHostedService<SubscriptionService>();
         if (deployment.SlowService == SlowServicePosition.AfterHandler) services.AddHostedService<SlowService>();
         services.AddHostedService<TrafficService>();
 
         using var host = builder.Build();
-        if (handlers is not null) await handlers.SubscribeAsync(host.Services);
+        foreach (var receiver in receivers.Where(one => one.Subscriber.Start == StartTime.BeforeHost))
+            await receiver.SubscribeAsync(Get<Flood>(), Get<ActorSystem>());
         await host.StartAsync();
-        var flood = host.Services.GetRequiredService<Flood>();
-        var publisher = new OrderPublisher(identity, "batch");
-        await (handlers is null ? publisher.PublishAsync(flood, BatchSize) : ServeAsync(flood, publisher));
+        var (flood, publisher) = (Get<Flood>(), new OrderPublisher(identity.RunName, "batch"));
+        await (receivers.Count == 0 ? publisher.PublishAsync(flood, BatchSize) : ServeAsync(flood, publisher));
+
+        receivers.ForEach(receiver => receiver.NotifyStopping());
+        await Task.WhenAll(workload.Flows.Select(flow =>
+            new OrderPublisher(identity.RunName, "backlog", flow, host.Services).PublishAsync(flood, BacklogSize)));
+        Report.Stopping();
         await host.StopAsync();
-    }
+        if (workload.PlainSystem) await Get<ActorSystem>().Terminate();
 
-    private static void AddNode(
-        IServiceCollection services, IConfiguration section, Deployment deployment, NodeIdentity identity)
-    {
-        var (node, publicPort) = (identity.Node, identity.PublicPorts[identity.Node]);
-        var dialled = deployment.DialledBy(node).Select(other => $"{Loopback}:{identity.PublicPorts[other]}").ToList();
-        section["NodeName"] = $"node{node}";
-        if (deployment.Ids == IdMode.Sequence) section["MessageId"] = "sequence";
-        if (deployment.HasStore(node)) section["Store:Path"] = Path.GetFullPath($"node{node}.db");
-        // Peers then forget a node within every outage, as they do by default after two minutes.
-        if (deployment.ShortPeerGrace) section["PeerGrace"] = "1s";
-        if (deployment.TopicRule) section["Topics:0"] = $"{BurstTopic}: capacity = 10";
-        if (deployment.Host != HostKind.Cluster && dialled.Count > 0)
-            section[deployment.Topology == Topology.Seeds ? "Seeds" : "Peers"] = string.Join(',', dialled);
+        // A real process would end here, so nothing may continue in a reused one.
+        receivers.ForEach(receiver => receiver.NotifyExited());
+        if (!flood.Completion.IsCompleted) Report.Violation("The node was still running when the application ended.");
 
-        if (deployment.Host == HostKind.AddFloodNode)
-        {
-            (section["Port"], section["PublicPort"]) = ($"{identity.Port}", $"{publicPort}");
-            services.AddFloodNode(section);
-            return;
-        }
-
-        // Only the first process may found the cluster.
-        if (identity is { Node: 0, Run: 1 }) dialled = [$"{Loopback}:{publicPort}"];
-        string[] seedNodes = [.. dialled.Select(address => $"akka.tcp://shop@{address}")];
-        services.AddAkka("shop", akka =>
-        {
-            akka.ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory());
-            akka.WithRemoting(Loopback, identity.Port, Loopback, publicPort);
-            if (deployment.Host == HostKind.AkkaHosting) akka.WithFlood(section);
-            else akka.WithClusteredFlood(section).WithClusterWorkload(identity, seedNodes);
-        });
-        services.AddFlood();
+        T Get<T>() where T : notnull => host.Services.GetRequiredService<T>();
     }
 
     private static async Task ServeAsync(Flood flood, OrderPublisher publisher)
@@ -90,7 +69,7 @@ internal static class OrderApplication
         await flood.WhenCaughtUpAsync();
         Report.Ready();
         var (images, image) = (flood.Topic<string>(BurstTopic), new string('x', 100_000));
-        while (await Task.Factory.StartNew(Console.ReadLine, TaskCreationOptions.LongRunning) is { } megabytes)
+        while (await Program.ReadLineAsync() is { } megabytes and not Program.Stop)
         {
             await publisher.PublishAsync(flood, BatchSize);
             var count = int.Parse(megabytes, CultureInfo.InvariantCulture) * 1_000_000 / image.Length;
@@ -99,15 +78,8 @@ internal static class OrderApplication
         }
     }
 
-    /// <summary>Reports the start of the node, at which a handler class takes its position.</summary>
-    private sealed class NodeStartReporter : IHostedService
+    private sealed class Warmup(Flood flood) : BackgroundService
     {
-        public Task StartAsync(CancellationToken cancellationToken)
-        {
-            Report.Subscribed();
-            return Task.CompletedTask;
-        }
-
-        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => flood.WhenCaughtUpAsync(stoppingToken);
     }
 }

@@ -9,17 +9,27 @@ namespace FloodActors.Deployments;
 internal static class Report
 {
     /// <summary>Reports that the handler is entitled to every message that is published from now on.</summary>
-    public static void Subscribed() => Write("subscribed");
+    public static void Subscribed(string subscriber) => Write($"subscribed {subscriber}");
 
     /// <summary>Reports that the host has started and the initial sync is complete.</summary>
     public static void Ready() => Write("ready");
 
-    public static void Published(Order order, long beganAt) =>
-        Console.WriteLine($"@ {beganAt} published {order.Publisher} {order.Number}");
+    public static void Unready(string? reason) => Write($"unready {reason}");
 
-    public static void Handled(Order order, bool isLate) => Write($"handled {order.Publisher} {order.Number} {isLate}");
+    public static void Stopping() => Write("stopping");
 
-    public static void Notice(FloodEvent notice) => Write($"notice {notice}");
+    public static void Singleton(bool isRunning) => Write(isRunning ? "singleton started" : "singleton stopped");
+
+    /// <summary>Reports the keys that a replica has when it becomes ready.</summary>
+    public static void Keys(IEnumerable<string> keys) => Write(string.Join(' ', keys.Prepend("keys")));
+
+    public static void Published(OrderBody body, IReadOnlyDictionary<string, string> headers, long beganAt) =>
+        Console.WriteLine($"@ {beganAt} published {body.Topic} {body.Publisher} {body.Number} {body.Digest(headers)}");
+
+    public static void Handled(string subscriber, OrderBody body, FloodMessage message) =>
+        Write($"handled {subscriber} {body.Publisher} {body.Number} {body.Digest(message.Headers)} {message.IsLate}");
+
+    public static void Notice(string subscriber, FloodEvent notice) => Write($"notice {subscriber} {notice}");
 
     public static void BurstCompleted() => Write("burst");
 

@@ -1,0 +1,57 @@
+namespace FloodActors.Deployments;
+
+/// <summary>What runs the replicas. Only a StatefulSet gives a replacement its predecessor's name and disk.</summary>
+internal enum Orchestrator { Compose, Deployment, StatefulSet }
+
+internal enum ContainerEvent
+{
+    /// <summary>Every replica is replaced in turn, under a new address.</summary>
+    Rollout,
+
+    /// <summary>The replica that runs the singleton is killed, and replaced under a new address.</summary>
+    Kill,
+
+    /// <summary>Like <see cref="Kill"/>, but a replica of another flood gets the free address.</summary>
+    ReuseAfterKill,
+
+    /// <summary>A replica is replaced gracefully, and a replica of another flood gets its address.</summary>
+    ReuseAfterStop,
+}
+
+/// <summary>A service whose replicas have the settings of a template, and find each other by a DNS name.</summary>
+internal sealed record ContainerScenario(
+    Orchestrator Orchestrator, int Replicas, int DnsCacheSeconds, params ContainerEvent[] Events)
+{
+    /// <summary>The scenarios that the integration tier runs.</summary>
+    public static readonly Dictionary<string, ContainerScenario> Named = new()
+    {
+        ["one"] = new(Orchestrator.Deployment, 1, 30, ContainerEvent.Rollout, ContainerEvent.Rollout),
+        ["two"] = new(Orchestrator.Deployment, 2, 30, ContainerEvent.Rollout, ContainerEvent.ReuseAfterStop),
+        ["five"] = new(Orchestrator.Deployment, 5, 30, ContainerEvent.Rollout),
+        ["compose"] = new(Orchestrator.Compose, 2, 0, ContainerEvent.Rollout, ContainerEvent.ReuseAfterKill),
+        ["stateful"] =
+            new(Orchestrator.StatefulSet, 2, 30, ContainerEvent.Rollout, ContainerEvent.Kill) { IPv6 = true },
+    };
+
+    public bool IPv6 { get; init; }
+
+    /// <summary>Returns true for the seeds that draw containers instead of a <see cref="Scenario"/>.</summary>
+    public static bool IsDrawnBy(int seed) => seed > Scenario.LastRegressionSeed && seed % 10 == 0;
+
+    public static ContainerScenario Draw(int seed)
+    {
+        var random = RandomExtensions.FromSeed(seed);
+        var orchestrator = random.Pick<Orchestrator>();
+        // A StatefulSet stops a replica before it starts the next, and a kill needs a survivor.
+        var replicas = random.Pick(orchestrator == Orchestrator.StatefulSet ? 2 : 1, 2, 3, 5);
+        var other = replicas == 1
+            ? random.Pick(ContainerEvent.Rollout, ContainerEvent.ReuseAfterStop)
+            : random.Pick<ContainerEvent>();
+        ContainerEvent[] events = [ContainerEvent.Rollout, other];
+        random.Shuffle(events);
+        return new(orchestrator, replicas, random.Pick(0, 5, 30), events) { IPv6 = random.Pick(false, false, true) };
+    }
+
+    public override string ToString() => $"{Orchestrator} of {Replicas}, DNS cache of {DnsCacheSeconds} s, "
+        + $"{(IPv6 ? "IPv6" : "IPv4")}: {string.Join(", ", Events)}";
+}

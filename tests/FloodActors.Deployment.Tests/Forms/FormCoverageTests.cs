@@ -1,0 +1,82 @@
+using System.Reflection;
+using System.Reflection.Emit;
+using Akka.Actor;
+
+namespace FloodActors.Deployments;
+
+/// <summary>Fails when the API gains a way to receive or send messages that the sample does not run.</summary>
+public sealed class FormCoverageTests
+{
+    private static readonly string[] s_packages = ["", ".Cluster", ".Discovery", ".Hosting", ".Together"];
+
+    private static readonly Type[] s_deliveries =
+    [
+        typeof(FloodMessage), typeof(FloodEvent), typeof(TopicMessage<>), typeof(MessageContext<>),
+        typeof(SharedMessage<>),
+    ];
+
+    private static readonly string[] s_exempt =
+    [
+        // These read retained messages once, and do not subscribe.
+        "Flood.ReadAsync", "FloodTopic`1.ReadAsync", "FloodLogFile.ReadAsync",
+        // The actor is a node, a peer or the owner of a mailbox.
+        "Flood.ConnectAsync", "Flood.OfAsync", "Flood.OpenStreamPeer", "FloodMailbox.Create", "Queue.CleanUp",
+        "Queue.Enqueue",
+        // These take the callbacks of Flood.Start, which is drawn.
+        "FloodActor.Props", "DiscoveredFlood.Start",
+        // This writes a keyed value, which may be replaced before it is delivered.
+        "FloodTogether.AppendWhileHereAsync",
+    ];
+
+    private static readonly List<Flow> s_drawn = [.. Scenario.Sample().SelectMany(one => one.Workload.Flows)];
+
+    [Fact]
+    public void Every_public_receiving_method_is_called_by_a_drawn_form() =>
+        AssertCalled(Receives, s_drawn.Select(flow => flow.Form.Call), atLeast: 42);
+
+    [Fact]
+    public void Every_public_sending_method_is_called_by_a_drawn_form() =>
+        AssertCalled(Sends, s_drawn.Select(flow => flow.Sender.Send), atLeast: 13);
+
+    private static void AssertCalled(Func<MethodInfo, bool> isWanted, IEnumerable<Delegate> forms, int atLeast)
+    {
+        var called = forms.Distinct().SelectMany(form => CalledBy(form.Method)).ToList();
+        var methods = s_packages.SelectMany(package => Assembly.Load($"FloodActors{package}").ExportedTypes)
+            .SelectMany(type => type.GetTypeInfo().DeclaredMethods)
+            .Where(method => method is { IsPublic: true, IsSpecialName: false, Name: not nameof(Equals) })
+            .Where(method => isWanted(method) && !s_exempt.Contains($"{method.DeclaringType!.Name}.{method.Name}"))
+            .ToList();
+
+        var uncalled = methods.Where(method => !called.Any(method.HasSameMetadataDefinitionAs))
+            .Select(method => $"{method.DeclaringType}: {method}").ToList();
+        Assert.True(uncalled.Count == 0, $"Add a form that calls:\n{string.Join('\n', uncalled)}");
+        Assert.InRange(methods.Count, atLeast, int.MaxValue);
+    }
+
+    private static bool Sends(MethodInfo method) =>
+        method.Name.StartsWith("Append") || method.Name.StartsWith("Publish") || method.Name.StartsWith("Send");
+
+    /// <summary>Returns true if the method takes a handler or an actor, or returns a stream of messages.</summary>
+    private static bool Receives(MethodInfo method) =>
+        method.GetGenericArguments().Any(type => type.Name is "THandler" or "TActor")
+        || (method.ReturnType.Name is "IAsyncEnumerable`1" or "IObservable`1" or "ChannelReader`1"
+            && HasDelivery(method.ReturnType))
+        || method.GetParameters().Select(parameter => parameter.ParameterType).Any(type =>
+            type == typeof(IActorRef) || type == typeof(FloodCallbacks)
+            || (type.IsSubclassOf(typeof(Delegate)) && HasDelivery(type)));
+
+    private static bool HasDelivery(Type type) =>
+        s_deliveries.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type)
+        || type.GenericTypeArguments.Any(HasDelivery);
+
+    /// <summary>Finds the calls to other assemblies in a method's IL, which names the exact overloads.</summary>
+    private static IEnumerable<MethodBase> CalledBy(MethodInfo caller)
+    {
+        const byte memberRefTable = 0x0A, methodSpecTable = 0x2B;
+        var il = caller.GetMethodBody()!.GetILAsByteArray()!;
+        return Enumerable.Range(0, il.Length - sizeof(int))
+            .Where(at => il[at] == OpCodes.Call.Value || il[at] == OpCodes.Callvirt.Value)
+            .Where(at => il[at + sizeof(int)] is memberRefTable or methodSpecTable)
+            .Select(at => caller.Module.ResolveMethod(BitConverter.ToInt32(il, at + 1))!);
+    }
+}

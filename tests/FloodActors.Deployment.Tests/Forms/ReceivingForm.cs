@@ -1,0 +1,50 @@
+using Akka.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FloodActors.Deployments;
+
+/// <summary>The properties of a form that decide where it can run and what it is promised.</summary>
+[Flags]
+internal enum Traits
+{
+    None = 0,
+
+    /// <summary>A restart may cost the subscriber messages, if it is told.</summary>
+    MayBeTold = 1,
+
+    /// <summary>The form receives all messages, including those without a topic.</summary>
+    AllTopics = 2,
+
+    /// <summary>The form cannot receive notices, so a warning counts as one.</summary>
+    WarningOnly = 4,
+
+    /// <summary>The subscriber is an actor that does not reply, so the node knows its progress by the batch.</summary>
+    Batched = 8,
+
+    /// <summary>A host drains and stops the subscription before the node leaves.</summary>
+    StoppedByHost = 16,
+}
+
+/// <summary>One way to receive messages. <see cref="Call"/> is its call of the public API.</summary>
+internal abstract record ReceivingForm(string Name, Delegate Call, Traits Traits)
+{
+    public Consumption Consumption { get; init; }
+
+    public sealed override string ToString() => Name;
+}
+
+/// <summary>A form that subscribes on a running node.</summary>
+internal sealed record Called(string Name, Func<Receiver, Task> Subscribe, Traits Traits = Traits.None)
+    : ReceivingForm(Name, Subscribe, Traits);
+
+/// <summary>A handler class, which the host subscribes.</summary>
+internal sealed record Registered(string Name, Action<IServiceCollection, Receiver> Register)
+    : ReceivingForm(Name, Register, Traits.None);
+
+/// <summary>An actor that Akka.Hosting subscribes.</summary>
+internal sealed record Configured(string Name, Action<AkkaConfigurationBuilder, Receiver> Configure)
+    : ReceivingForm(Name, Configure, Traits.None);
+
+/// <summary>The callbacks with which a node starts.</summary>
+internal sealed record StartCallbacks() : ReceivingForm(
+    "Start(callbacks)", PlainSystem.StartFlood, Traits.AllTopics | Traits.MayBeTold);

@@ -1,0 +1,99 @@
+using FloodActors.Hosting;
+using static FloodActors.Deployments.Traits;
+
+namespace FloodActors.Deployments;
+
+/// <summary>Every way to receive messages. <see cref="FormCoverageTests"/> compares them with the public API.</summary>
+internal static class ReceivingForms
+{
+    public static readonly ReceivingForm
+        Lambda = new Called("Lambda", to => to.Keep(to.Topic.SubscribeAsync(to.OnContext, to.Options)), StoppedByHost),
+        Class = new Registered("Class", (services, to) =>
+            services.AddFloodSubscriber<OrderHandler, OrderBody>(to.Subscriber.Topic, to.Options)),
+        Actor = new Called("Actor", to => to.Keep(to.Topic.SubscribeAsync(to.Actor())), Batched),
+        ActorWithOptions = new Called(
+            "ActorWithOptions", to => to.Keep(to.Topic.SubscribeAsync(to.Actor(), to.Options)), Batched),
+        PersistentActor = new Called(
+            "PersistentActor", to => to.Keep(to.Topic.SubscribeAsync(to.PersistentActor())), MayBeTold | Batched),
+        Enumeration = new Called(
+            "Enumeration", to => to.Loop(to.Topic.MessagesAsync(onEvent: to.OnEvent), to.OnTopicMessage));
+
+    /// <summary>The non-durable forms that the guides teach, which are drawn most often.</summary>
+    public static readonly ReceivingForm[] Taught = [Lambda, Class, Actor, Enumeration, PersistentActor];
+
+    public static readonly ReceivingForm[] OtherPlain =
+    [
+        ActorWithOptions,
+        new StartCallbacks(),
+        new Called(
+            "Wildcard", to => to.Keep(to.Flood.SubscribeAsync<OrderBody>(to.Pattern, to.OnContext, to.Options)),
+            StoppedByHost),
+        new Called("Subscribe(actor)", to => to.Keep(to.Topic.Subscribe(to.Actor())), Batched),
+        new Called("Listen(action)", to => to.Keep(to.Topic.Listen(to.Handle, to.OnEvent)), MayBeTold),
+        new Called("Listen(function)", to => to.Keep(to.Topic.Listen(to.OnTopicMessage, to.OnEvent)), MayBeTold),
+        new Called("ListenAsync(action)", to => to.Keep(to.Topic.ListenAsync(to.Handle, to.OnEvent)), MayBeTold),
+        new Called(
+            "ListenAsync(function)", to => to.Keep(to.Topic.ListenAsync(to.OnTopicMessage, to.OnEvent)), MayBeTold),
+        .. OfAllTopics(
+            new("Listen(callbacks)", to => to.Keep(to.Flood.Listen(to.Callbacks)), MayBeTold),
+            new("ListenAsync(callbacks)", to => to.Keep(to.Flood.ListenAsync(to.Callbacks)), MayBeTold),
+            new("Subscribe(actor)", to => to.Keep(to.Flood.Subscribe(to.Actor())), MayBeTold | Batched),
+            new("SubscribeAsync(actor)", to => to.Keep(to.Flood.SubscribeAsync(to.Actor())), MayBeTold | Batched),
+            new("EventsAsync", to => to.Loop(to.Flood.EventsAsync(), to.OnAny), MayBeTold)),
+    ];
+
+    /// <summary>The durable forms. The first three are in the order of <see cref="HandlerKind"/>.</summary>
+    public static readonly ReceivingForm[] Durable = As(Consumption.Durable,
+    [
+        Lambda, Class, ActorWithOptions,
+        new Called("PersistentActor", to => to.Keep(to.Topic.SubscribeAsync(to.PersistentActor(), to.Options))),
+        new Called("Listen", to => to.Keep(to.Topic.Listen(to.Name, to.OnTopicMessage, to.OnEvent))),
+        new Called("ListenAsync", to => to.Keep(to.Topic.ListenAsync(to.Name, to.OnTopicMessage, to.EarlierOptions))),
+        new Called("Subscribe", to => to.Keep(to.Topic.Subscribe(to.Name, to.Actor()))),
+        new Called("SubscribeAsync", to => to.Keep(to.Topic.SubscribeAsync(to.Name, to.Actor()))),
+        new Called("ReplyingActor", to => to.Keep(to.Topic.SubscribeAsync(to.Name, to.Replier(), to.EarlierOptions))),
+        new Called("MessagesAsync", to => to.Loop(to.Topic.MessagesAsync(to.Name, onEvent: to.OnEvent), to.OnAny)),
+        new Called("DeliveriesAsync", to => to.Loop(to.Topic.DeliveriesAsync(to.Name, to.EarlierOptions), to.OnAny)),
+        .. OfAllTopics(
+            new("Listen", to => to.Keep(to.Flood.Listen(to.Name, to.OnAny, to.OnEvent))),
+            new("ListenAsync", to => to.Keep(to.Flood.ListenAsync(to.Name, to.OnAny, to.EarlierOptions))),
+            new("Subscribe", to => to.Keep(to.Flood.Subscribe(to.Name, to.Actor()))),
+            new("SubscribeAsync", to => to.Keep(to.Flood.SubscribeAsync(to.Name, to.Actor()))),
+            new("ReplyingActor", to => to.Keep(to.Flood.SubscribeAsync(to.Name, to.Replier(), to.EarlierOptions))),
+            new("MessagesAsync", to => to.Loop(to.Flood.MessagesAsync(to.Name), to.OnAny), WarningOnly),
+            new("DeliveriesAsync", to => to.Loop(to.Flood.DeliveriesAsync(to.Name, to.EarlierOptions), to.OnAny))),
+    ]);
+
+    /// <summary>The members of a group. The first three are in the order of <see cref="HandlerKind"/>.</summary>
+    public static readonly ReceivingForm[] Group = As(Consumption.Group,
+    [
+        new Called("Lambda", to => to.Keep(to.Topic.ConsumeAsync(to.Name, to.OnContext, Consuming))),
+        new Registered("Class", (services, to) =>
+            services.AddFloodConsumer<OrderHandler, OrderBody>(to.Subscriber.Topic, to.Name, Consuming)),
+        new Called("Actor", to => to.Keep(to.Topic.ConsumeAsync(to.Name, to.Replier(), Consuming))),
+        new Called("ShareAsync(function)", to => to.Keep(to.Topic.ShareAsync(to.Name, to.OnAny, Sharing))),
+        new Called("ShareAsync(actor)", to => to.Keep(to.Topic.ShareAsync(to.Name, to.Replier(), Sharing))),
+        new Called("ShareAsync(token)", to => to.Keep(to.Topic.ShareAsync(to.Name, to.Replier(), Sharing, default))),
+        new Configured("WithFloodConsumer", (akka, to) =>
+            akka.WithFloodConsumer<OrderActor, OrderBody>(to.Subscriber.Topic, to.Name, Consuming)),
+        new Configured("WithFloodConsumer(type)", (akka, to) =>
+            akka.WithFloodConsumer<OrderActor, OrderBody>(to.Subscriber.Topic, to.Name, Consuming, OrderBody.Json)),
+        new Configured("WithSharedWork", (akka, to) =>
+            akka.WithSharedWork<OrderActor, OrderBody>(to.Subscriber.Topic, to.Name, Sharing)),
+        new Configured("WithSharedWork(type)", (akka, to) =>
+            akka.WithSharedWork<OrderActor, OrderBody>(to.Subscriber.Topic, to.Name, Sharing, OrderBody.Json)),
+    ]);
+
+    private static ConsumerOptions<OrderBody> Consuming => new() { OrderingKey = one => one.ToOrder().OrderingKey() };
+
+    private static ShareOptions<OrderBody> Sharing => new() { By = one => one.ToOrder().OrderingKey() };
+
+    public static ReceivingForm Of(HandlerKind handler, Consumption consumption) =>
+        (consumption switch { Consumption.Plain => Taught, Consumption.Durable => Durable, _ => Group })[(int)handler];
+
+    private static ReceivingForm[] As(Consumption consumption, ReceivingForm[] forms) =>
+        [.. forms.Select(form => form with { Name = $"{consumption} {form}", Consumption = consumption })];
+
+    private static IEnumerable<ReceivingForm> OfAllTopics(params Called[] forms) =>
+        forms.Select(form => form with { Name = $"Flood.{form}", Traits = form.Traits | AllTopics });
+}

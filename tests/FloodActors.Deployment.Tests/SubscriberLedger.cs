@@ -1,0 +1,162 @@
+using System.Diagnostics;
+
+namespace FloodActors.Deployments;
+
+/// <summary>
+/// Judges one subscriber by the rules in <c>docs/concepts/guarantees.md</c>. A subscriber comprises all its runs under
+/// one node name. A consumer group is one subscriber.
+/// </summary>
+internal sealed class SubscriberLedger(Ledger ledger, string name, List<SubscriberRun> runs)
+{
+    /// <summary>A notice can follow its loss by about ten seconds, and by more on a busy machine.</summary>
+    private static readonly long s_noticeDelay = 15 * Stopwatch.Frequency;
+
+    private readonly Subscriber _subscriber = runs[0].Subscriber;
+    private readonly Consumption _consumption = runs[0].Consumption;
+
+    private bool IsGroup => _consumption == Consumption.Group;
+
+    private IEnumerable<Publish> Published => ledger.Runs.SelectMany(PublishedBy);
+
+    /// <inheritdoc cref="Ledger.FindMissing"/>
+    public IEnumerable<string> FindMissing(long publishedBefore)
+    {
+        var since = IsGroup ? 0 : runs.Min(run => run.SubscribedAt);
+        var handled = OrdersHandledBy(runs);
+        var missing = ledger.Runs.SelectMany(SurvivingPublishes)
+            .Where(publish => publish.At > since && publish.At < publishedBefore && !handled.Contains(publish.Order))
+            .Where(publish => !runs.Any(run => HasOverloadNotice(run, publish) || EndedBeforeHandling(run, publish)))
+            .Where(publish => !WasToldOfRestart(publish))
+            .Select(publish => publish.Order).ToList();
+        if (missing.Count > 0) yield return $"{name} did not handle {Order.Describe(missing)}.";
+    }
+
+    /// <inheritdoc cref="Ledger.FindViolations"/>
+    public IEnumerable<string> FindViolations() => runs
+        .SelectMany(run => FindViolations(run).Select(text => $"{name}, in {run.Process.Name}: {text}"))
+        .Concat(FindRepeatedWork());
+
+    private IEnumerable<string> FindViolations(SubscriberRun run)
+    {
+        if (Repeated(run.Calls).ToList() is [_, ..] duplicates)
+            yield return $"The handler received {Order.Describe(duplicates)} twice.";
+
+        // A process can end before it has reported its last publish.
+        var digests = ledger.Runs.SelectMany(one => one.Published).ToDictionary(one => one.Order);
+        var altered = run.Calls
+            .Where(call => digests.TryGetValue(call.Order, out var sent)
+                && (sent.Digest != call.Digest || sent.Topic != _subscriber.Topic))
+            .Select(call => call.Order).ToList();
+        if (altered.Count > 0)
+            yield return $"The handler received {Order.Describe(altered)} with another topic, body or headers.";
+
+        var reordered = run.Calls.Where(call => !call.IsLate).Select(call => call.Order)
+            .GroupBy(order => IsGroup ? order.OrderingKey() : order.Publisher)
+            .SelectMany(orders => orders.Zip(orders.Skip(1)))
+            .Where(pair => pair.Second.Number < pair.First.Number).Select(pair => pair.Second).ToList();
+        if (reordered.Count > 0) yield return $"The handler received {Order.Describe(reordered)} out of order.";
+
+        if (!IsGroup && FindOvertakenCauses(run).ToList() is [_, ..] causes)
+            yield return $"The handler received {Order.Describe(causes)} after a message that depends on it.";
+
+        foreach (var (at, notice) in run.Notices)
+        {
+            var followsRestart = _subscriber.MayBeTold && run != runs[0]
+                && (at - s_noticeDelay < run.SubscribedAt || !(at - s_noticeDelay > run.Process.ReadyAt));
+            if (!followsRestart && !ledger.Overloads.Any(one => one.From < at && at - s_noticeDelay < one.To))
+                yield return $"{notice} has no cause.";
+        }
+    }
+
+    /// <summary>
+    /// Finds messages that a run received after a message whose publisher had already handled them. Causal order does
+    /// not cover messages that predate the run or may have been lost.
+    /// </summary>
+    private IEnumerable<Order> FindOvertakenCauses(SubscriberRun run)
+    {
+        var covered = Published.Where(publish => publish.At > run.SubscribedAt && !IsInOverload(publish))
+            .Select(publish => publish.Order).ToHashSet();
+        foreach (var publisher in ledger.Runs)
+        {
+            var publishedAt = PublishedBy(publisher).ToDictionary(publish => publish.Order, publish => publish.At);
+            var handledAt = CounterpartsIn(publisher).SelectMany(one => one.Calls)
+                .ToLookup(call => call.Order, call => call.At);
+            var latestPublish = 0L;
+            foreach (var (order, _, isLate, _) in run.Calls)
+            {
+                if (!isLate && covered.Contains(order) && handledAt[order].Any(at => at < latestPublish))
+                    yield return order;
+                latestPublish = Math.Max(latestPublish, publishedAt.GetValueOrDefault(order));
+            }
+        }
+    }
+
+    /// <summary>Finds messages that the subscriber repeated in another run.</summary>
+    private IEnumerable<string> FindRepeatedWork()
+    {
+        var duringFailures = Published
+            .Where(publish => ledger.Failures.Any(failure => failure.Contains(publish.At))).Select(one => one.Order);
+        var repeated = _consumption switch
+        {
+            Consumption.Durable => Repeated(runs.Where(run => run.Process.Kill is null).SelectMany(run => run.Calls)),
+            Consumption.Group => Repeated(runs.SelectMany(run => run.Calls)).Except(duringFailures),
+            _ => runs.SelectMany(ExcessRepeatsOf),
+        };
+        if (repeated.ToList() is [_, ..] orders) yield return $"{name} repeated {Order.Describe(orders)}.";
+    }
+
+    /// <summary>Returns what a run repeated after a graceful restart, if that is more than it may.</summary>
+    private List<Order> ExcessRepeatsOf(SubscriberRun run, int index)
+    {
+        if (index == 0 || runs[index - 1].Process.Kill is not null) return [];
+        var finished = runs[..index].SelectMany(earlier => earlier.Calls
+            .Where(call => !(_subscriber.RunsDuringLeave && call.At > earlier.Process.StoppingAt)));
+        var repeats = OrdersHandledBy([run]).Intersect(finished.Select(call => call.Order)).ToList();
+        return repeats.Count > run.Subscriber.MaxRepeats ? repeats : [];
+    }
+
+    private IEnumerable<Publish> PublishedBy(NodeRun run) => run.Published.Where(one => one.Topic == _subscriber.Topic);
+
+    private IEnumerable<SubscriberRun> CounterpartsIn(NodeRun run) =>
+        run.Subscribers.Where(one => one.Subscriber.Name == _subscriber.Name);
+
+    /// <summary>Omits the last messages of a killed process, unless another process has seen them.</summary>
+    private IEnumerable<Publish> SurvivingPublishes(NodeRun run)
+    {
+        if (run.Kill is not { } kill) return PublishedBy(run);
+        var replicated = OrdersHandledBy(ledger.Runs.Where(other => other != run).SelectMany(CounterpartsIn));
+        return PublishedBy(run).Where(publish => publish.At < kill.From || replicated.Contains(publish.Order));
+    }
+
+    private bool IsInOverload(Publish publish) => ledger.Overloads.Any(overload => overload.Contains(publish.At));
+
+    private bool HasOverloadNotice(SubscriberRun run, Publish publish) =>
+        IsInOverload(publish) && run.WasToldAfter(publish.At);
+
+    /// <summary>
+    /// Returns true if the message may have been in the backlog of a killed plain subscriber, or if its node stopped
+    /// for good.
+    /// </summary>
+    private bool EndedBeforeHandling(SubscriberRun run, Publish publish) =>
+        ((publish.At < run.Process.Kill?.To && _consumption == Consumption.Plain)
+            || (publish.At >= run.Process.RetiredAfter && !IsGroup))
+        && !HasHandledSuccessor(run, publish);
+
+    /// <summary>Returns true if a subscriber that need not resume was told of a loss between two runs.</summary>
+    private bool WasToldOfRestart(Publish publish)
+    {
+        var next = runs.FindIndex(run => run.SubscribedAt > publish.At);
+        if (!_subscriber.MayBeTold || next < 1 || HasHandledSuccessor(runs[next - 1], publish)) return false;
+        return runs[next - 1].Process.Kill is not null
+            || runs[next - 1].WasToldAfter(publish.At) || runs[next].WasToldAfter(0);
+    }
+
+    private static bool HasHandledSuccessor(SubscriberRun run, Publish publish) => run.Calls.Any(
+        call => call.Order.Number > publish.Order.Number && call.Order.Publisher == publish.Order.Publisher);
+
+    private static HashSet<Order> OrdersHandledBy(IEnumerable<SubscriberRun> runs) =>
+        [.. runs.SelectMany(run => run.Calls).Select(call => call.Order)];
+
+    private static IEnumerable<Order> Repeated(IEnumerable<HandlerCall> calls) =>
+        calls.CountBy(call => call.Order).Where(count => count.Value > 1).Select(count => count.Key);
+}
