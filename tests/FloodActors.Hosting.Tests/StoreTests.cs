@@ -93,7 +93,7 @@ public sealed class StoreTests : IDisposable
         await host.StopAsync();
     }
 
-    [Theory]
+    [UnixTheory] // Windows does not delete a file that is open.
     [InlineData("continue", HealthStatus.Healthy), InlineData("refuse", HealthStatus.Degraded)]
     public async Task Failing_store_writes_degrade_the_health_checks(string onFailure, HealthStatus ready)
     {

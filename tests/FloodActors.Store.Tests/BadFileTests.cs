@@ -184,7 +184,7 @@ public sealed partial class BadFileTests : StoreTestBase
         Assert.Equal(2, ReadAll(disk).Count);
     }
 
-    [Fact]
+    [UnixFact] // Windows does not delete a file that is open.
     public void Second_writer_is_detected_when_file_locks_have_no_effect()
     {
         using var disk = Open();

@@ -101,7 +101,7 @@ public sealed class StoredLogReadTests : IDisposable
         Assert.False(File.Exists(missing));
     }
 
-    [Fact]
+    [UnixFact] // Windows does not delete a file that is open.
     public async Task Statistics_and_gauges_report_store_contents_and_write_failures()
     {
         using var gauges = new MetricGaugeReader();
