@@ -1,5 +1,4 @@
 using System.Globalization;
-using System.Runtime.CompilerServices;
 using FloodActors.Hosting.Admin;
 
 namespace FloodActors.AspNetCore;
@@ -11,10 +10,6 @@ namespace FloodActors.AspNetCore;
 /// </summary>
 internal sealed class SseResumeToken
 {
-    // Each start of a node gets a random id. Resume tokens with another id are ignored, because log positions and the
-    // counter of key updates may start again from zero after a restart.
-    private static readonly ConditionalWeakTable<Flood, string> s_runs = [];
-
     private readonly string _run;
     private readonly (long Position, long KeyChange) _resumedFrom = (-1, 0);
     private long _position = -1;
@@ -25,7 +20,7 @@ internal sealed class SseResumeToken
     /// <param name="last">The <c>Last-Event-ID</c> header, or null for a new client.</param>
     public SseResumeToken(Flood flood, string? last)
     {
-        _run = s_runs.GetValue(flood, static _ => Convert.ToHexStringLower(Guid.NewGuid().ToByteArray().AsSpan(0, 4)));
+        _run = flood.StateOf<NodeRun>().Id;
         if (last?.Split('-') is not [var run, var position, var key] || run != _run) return;
         if (!TryParse(position, out var at) || !TryParse(key, out var changed)) return;
         (_position, _keyChange) = _resumedFrom = (at - 1, changed);
@@ -55,4 +50,13 @@ internal sealed class SseResumeToken
 
     private static bool TryParse(string text, out long value) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out value);
+
+    /// <summary>
+    /// Each start of a node gets a random id. Resume tokens with another id are ignored, because log positions and the
+    /// counter of key updates may start again from zero after a restart.
+    /// </summary>
+    private sealed class NodeRun
+    {
+        public string Id { get; } = Convert.ToHexStringLower(Guid.NewGuid().ToByteArray().AsSpan(0, 4));
+    }
 }

@@ -54,6 +54,9 @@ internal sealed record FloodSharedState(
 
     public ConsumerGroupLagRegistry GroupLags { get; } = new();
 
+    /// <summary>The instances of <see cref="Flood.StateOf{T}()"/>, guarded by a lock on this dictionary.</summary>
+    public Dictionary<Type, object> FeatureStates { get; } = [];
+
     /// <summary>
     /// The node's subscribers; null until the node's actor runs. Other threads may read only the <c>Now</c> property,
     /// which is the position at which a new subscription starts.

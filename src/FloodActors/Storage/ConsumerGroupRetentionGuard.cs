@@ -1,7 +1,5 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using System.Text.Json;
-using Akka.Actor;
 using Akka.Event;
 using FloodActors.Subscriptions;
 
@@ -27,8 +25,6 @@ internal sealed class ConsumerGroupRetentionGuard
     /// </summary>
     private static readonly TimeSpan Interval = TimeSpan.FromSeconds(5);
 
-    private static readonly ConditionalWeakTable<IActorRef, ConsumerGroupRetentionGuard> Running = [];
-
     private readonly Flood _flood;
     private readonly ConcurrentDictionary<(string Topic, string Group), LocalGroupMemberRegistration> _members = new();
     private readonly SemaphoreSlim _updating = new(1);
@@ -45,16 +41,12 @@ internal sealed class ConsumerGroupRetentionGuard
         if (flood.Settings.StorePath.Length > 0) Of(flood);
     }
 
-    public static ConsumerGroupRetentionGuard Of(Flood flood)
+    public static ConsumerGroupRetentionGuard Of(Flood flood) => flood.StateOf(static flood =>
     {
-        lock (Running)
-        {
-            if (Running.TryGetValue(flood.Actor, out var retention)) return retention;
-            Running.Add(flood.Actor, retention = new ConsumerGroupRetentionGuard(flood));
-            ThreadPool.UnsafeQueueUserWorkItem(static started => _ = started.RunAsync(), retention, preferLocal: false);
-            return retention;
-        }
-    }
+        var guard = new ConsumerGroupRetentionGuard(flood);
+        ThreadPool.UnsafeQueueUserWorkItem(static started => _ = started.RunAsync(), guard, preferLocal: false);
+        return guard;
+    });
 
     /// <summary>Whether an exception from reading a group's JSON record means that the record is invalid.</summary>
     public static bool IsMalformedRecord(Exception e) =>

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using Akka.Event;
 
 namespace FloodActors.Topics;
@@ -7,8 +6,6 @@ namespace FloodActors.Topics;
 /// <summary>Logs undecodable values.</summary>
 internal static class UndecodableValueLog
 {
-    private static readonly ConditionalWeakTable<Flood, ConcurrentDictionary<(string, string), MessageId>> Logged = [];
-
     /// <summary>Logs an undecodable keyed value, once per value.</summary>
     /// <param name="flood">The node.</param>
     /// <param name="undecodable">The value and the reason.</param>
@@ -16,7 +13,7 @@ internal static class UndecodableValueLog
     public static void Log(Flood flood, MessageUndecodable undecodable, bool keepsPrevious = false)
     {
         var message = undecodable.Message;
-        var logged = Logged.GetOrCreateValue(flood);
+        var logged = flood.StateOf<LoggedValues>();
         var key = (message.Topic!, message.Key!);
         if (logged.TryGetValue(key, out var last) && last == message.Id) return;
         logged[key] = message.Id;
@@ -44,4 +41,6 @@ internal static class UndecodableValueLog
                 undecodable.Message.Id, undecodable.Message.Topic, undecodable.Message.Origin, undecodable.Reason);
         };
     }
+
+    private sealed class LoggedValues : ConcurrentDictionary<(string Topic, string Key), MessageId>;
 }

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using FloodActors.Storage;
 using FloodActors.Together.Presence;
 
@@ -11,11 +10,6 @@ namespace FloodActors.Together.Groups;
 /// </summary>
 internal sealed class NonMemberGroupSnapshot(string? topic, string name)
 {
-    /// <summary>
-    /// Caches the lag of each group without members, so that the log need not be counted again from the start.
-    /// </summary>
-    private static readonly ConditionalWeakTable<Flood, ConcurrentDictionary<string, CachedGroupLag>> LagCounts = [];
-
     private readonly List<CheckpointDto> _checkpoints = [];
     private readonly Dictionary<MessageId, DeadLetterDto> _deadLetters = [];
     private int _version;
@@ -116,7 +110,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
     private async Task<long> CountLagAsync(Flood flood, CancellationToken cancellation)
     {
         if (topic is null) return 0;
-        var counts = LagCounts.GetOrCreateValue(flood);
+        var counts = flood.StateOf<LagCache>();
         var (next, lag) = counts.TryGetValue(Id, out var known) && known.Version == _version
             ? (known.Next, known.Lag) : (0, 0);
         var logEnd = await flood.Read(node => node.State.Log.Next).WaitAsync(cancellation).ConfigureAwait(false);
@@ -134,4 +128,9 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
     }
 
     private readonly record struct CachedGroupLag(int Version, long Next, long Lag);
+
+    /// <summary>
+    /// Caches the lag of each group without members, so that the log need not be counted again from the start.
+    /// </summary>
+    private sealed class LagCache : ConcurrentDictionary<string, CachedGroupLag>;
 }
