@@ -128,6 +128,8 @@ internal sealed class ChannelSink<T>(int capacity, Func<FloodMessage, T>? decode
         {
             while (TryRead(out var item))
             {
+                // A loop that has fallen behind never waits, and must still end. This item stays unfinished.
+                cancellation.ThrowIfCancellationRequested();
                 if (TryClaimSpace()) SignalDemand();
                 yield return item;
             }
