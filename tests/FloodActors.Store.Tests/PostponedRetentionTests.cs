@@ -41,6 +41,22 @@ public sealed class PostponedRetentionTests : StoreTestBase
         Assert.Equal((first + 1) / 2, copies.Count + Assert.Single(store.Load().Missed).Count);
     }
 
+    [Fact]
+    public void Copies_keep_large_headers()
+    {
+        var headers = new Dictionary<string, string> { ["token"] = new('x', 2000) };
+        using var store = SqliteStore.Open(Setup with { Recent = Row, KeepFor = TimeSpan.FromHours(1) });
+        WriteBehindPostponed(store, rows: 3, size: 7_000, headers);
+        Assert.Equal(2 * Row, Age(store, days: 1).First);
+
+        var query = new LogRangeQuery(0, 2 * Row) { Subscription = ("send", "jobs"), MaxBytes = int.MaxValue };
+        var copies = store.Read(query).Messages;
+
+        Assert.Equal(
+            Enumerable.Repeat(headers["token"], Row),
+            copies.Select(copy => MessageHeader.HeadersOf(copy.Header)["token"]));
+    }
+
     private static List<long> CopiesBefore(IMessageStore store, long before)
     {
         var query = new LogRangeQuery(0, before) { Subscription = ("send", "jobs"), MaxBytes = int.MaxValue };
@@ -48,12 +64,15 @@ public sealed class PostponedRetentionTests : StoreTestBase
     }
 
     /// <summary>Writes messages that alternate between two topics. The first one is postponed.</summary>
-    private void WriteBehindPostponed(IMessageStore store, int rows, int size)
+    private void WriteBehindPostponed(
+        IMessageStore store, int rows, int size, Dictionary<string, string>? headers = null)
     {
         for (var from = 0; from < rows * Row; from += Row)
         {
             var messages = Enumerable.Range(from, Row).Select(at => at % 2 == 0
                 ? _data.Message(at, size: size, topic: "jobs") : _data.Message(at, size: 7_000, topic: "x")).ToArray();
+            if (headers is not null)
+                messages = [.. messages.Select(one => one.WithHeader(MessageHeader.WithHeaders(one.Header!, headers)))];
             var copy = new DeadLetterEntry(PostponedCopies.Prefix + "send", "jobs", new(0, ""), DeadLetterCause.Failed);
             store.Write(new WriteBatch
             {

@@ -18,11 +18,14 @@ internal sealed class MessageRowWriter(SqliteStoreConnection connection)
             + "BEGIN DELETE FROM message_numbers WHERE first = old.first; END");
     }
 
-    /// <summary>Prepares a query for the ids, records and numbers of one row, in a file of any release.</summary>
-    public static PreparedSqliteStatement PrepareRead(SqliteStoreConnection connection) => connection.Prepare(
+    /// <summary>Returns the query for the ids, records and numbers of one row, in a file of any release.</summary>
+    public static string ReadQuery(SqliteStoreConnection connection) =>
         connection.HasTable("message_numbers")
             ? "SELECT ids, records, numbers FROM messages LEFT JOIN message_numbers USING (first) WHERE first = ?"
-            : "SELECT ids, records, NULL FROM messages WHERE first = ?");
+            : "SELECT ids, records, NULL FROM messages WHERE first = ?";
+
+    public static PreparedSqliteStatement PrepareRead(SqliteStoreConnection connection) =>
+        connection.Prepare(ReadQuery(connection));
 
     /// <summary>Finishes the group and inserts it. Returns the size of its records in bytes.</summary>
     public int Insert(MessageGroupWriter group)

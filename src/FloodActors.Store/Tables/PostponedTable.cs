@@ -110,9 +110,9 @@ internal sealed class PostponedTable(SqliteStoreConnection connection)
     /// <summary>Copies a subscription's messages, from its offset on, out of one row of the log.</summary>
     public void CopyFromLog(string name, string topic, long offset, long first)
     {
-        using var row = connection.PrepareOnce("SELECT ids, records FROM messages WHERE first = ?");
+        using var row = connection.PrepareOnce(MessageRowWriter.ReadQuery(connection));
         if (!row.Set(1, first).Step()) return;
-        var reader = new MessageGroupReader(first, row.Bytes(0), row.Bytes(1));
+        var reader = new MessageGroupReader(first, row.Bytes(0), row.Bytes(1), numbers: row.Bytes(2));
         while (reader.Next())
         {
             var message = reader.ToMessage(decoder: null);
