@@ -1,4 +1,5 @@
 using FloodActors.Peers;
+using FloodActors.Wire;
 
 namespace FloodActors.Nodes;
 
@@ -82,6 +83,8 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         if (link is not { Target.IsLearned: true, Node: { } peer, Where: var address }) return null;
         var areLabelled = peer.Label.Length > 0 && node.Self.Label.Length > 0;
         if (areLabelled && peer.Label != node.Self.Label) return null; // LinkAdmissionPolicy refuses the link
+        // An earlier release sends nothing that identifies it after a restart, and must still be able to rejoin.
+        if (!peer.Capabilities.Has(LinkFeatures.SubscriberPositions)) return null;
         var wasMet = _met.TryGetValue(address, out var met);
         if (peer.Incarnation == met.Incarnation || peer.Incarnation == Directory!.IncarnationAt(address)) return null;
         // Equal seeds identify a member that has restarted, except that a service name may exist in every environment.

@@ -71,6 +71,8 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
                 && node.Driver.DiagnoseUnreachable(link).IsFault)
             .Select(link => link.Where).ToHashSet();
         _hasMismatch |= mismatched.Count > 0;
+        // Akka's own transport reports no mismatch, so a seed that stays silent is dialled in both forms too.
+        _hasMismatch |= _isService is null && !node.Driver.IsReplica && now - _startedAt >= IntervalMs;
         // The name's node has been replaced by one that advertises the other form.
         if (mismatched.Count > 0 && mismatched.IsSupersetOf(Addresses)) _isService = null;
         Problem = FindProblem(isFailing: mismatched.Contains(seed.Text) && mismatched.Count > 1);
