@@ -22,7 +22,8 @@ internal sealed class RequestDrainService(RunningHandlers handlers) : IHostedLif
         await handlers.BeginStopAsync(cancellationToken).ConfigureAwait(false);
         if (handlers.WebServer is not { } server || handlers.Floods.All(flood => flood.DurableSubscriptions.IsEmpty))
             return;
-        await server.StopAsync(cancellationToken).ConfigureAwait(false);
+        // A service that stops before the server may be the one that ends long-running requests.
+        if (!handlers.HasServiceAfterWebServer) await server.StopAsync(cancellationToken).ConfigureAwait(false);
         await handlers.StopDurableAsync(cancellationToken).ConfigureAwait(false);
     }
 

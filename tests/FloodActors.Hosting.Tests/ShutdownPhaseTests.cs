@@ -68,6 +68,20 @@ public sealed class ShutdownPhaseTests : PlainSystemTest
             context => Task.Run(() => Received.Enqueue(context.Value)), new() { DurableName = "audit" });
     }
 
+    [Fact]
+    public async Task Group_member_stops_before_the_services_that_it_uses()
+    {
+        var system = CreateSystem(Store);
+        var member = await Numbers(system).ConsumeAsync("billing", _ => Task.CompletedTask);
+        AddShutdownTask(system, CoordinatedShutdown.PhaseServiceStop, () => Task.Run(
+            () => Received.Enqueue(member.Status.State)));
+        var running = member.Status.State;
+
+        await system.Terminate();
+
+        Assert.NotEqual(running, Assert.Single(Received));
+    }
+
     private static string OwnPhase(string after, string before) =>
         $$"""
         akka.coordinated-shutdown.phases {

@@ -50,6 +50,10 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     public IHostedService? WebServer =>
         HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);
 
+    /// <summary>True if the host stops one of the application's services before the web server.</summary>
+    public bool HasServiceAfterWebServer =>
+        HostedServices.SkipWhile(service => service != WebServer).Skip(1).Any(NeedsTimeToStop);
+
     private IHostedService[] HostedServices => field ??= [.. services.GetServices<IHostedService>()];
 
     public static void AddTo(IServiceCollection services)

@@ -16,6 +16,9 @@ public sealed partial class Flood
     /// <summary>The latest subscription for each durable name, until it is stopped.</summary>
     internal ConcurrentDictionary<(string Name, string Topic), FloodSubscription> DurableSubscriptions { get; } = new();
 
+    /// <summary>Makes this node's members leave their consumer groups. Null until a member has started.</summary>
+    internal Func<Task>? LeaveGroups { get; set; }
+
     /// <summary>Keeps messages for the subscriptions that a host creates until the task completes.</summary>
     internal async Task TrackStartupAsync(Task startup)
     {
@@ -35,6 +38,18 @@ public sealed partial class Flood
     internal Task StopDurableSubscriptionsAsync(CancellationToken deadline) => Task.WhenAny(
         Task.WhenAll(DurableSubscriptions.Values.Select(subscription => subscription.StopAsync(deadline))),
         Task.Delay(StopGrace, deadline));
+
+    /// <summary>
+    /// Stops the group members and the non-durable handlers that still run, and waits briefly for their calls. The end
+    /// of the node cancels the calls that remain.
+    /// </summary>
+    internal Task StopHandlersAsync()
+    {
+        var stops = HandlerSubscriptions.Keys.Where(subscription => subscription.DurableName is null)
+            .Select(subscription => subscription.StopAsync(CancellationToken.None))
+            .Append(LeaveGroups?.Invoke() ?? Task.CompletedTask);
+        return Task.WhenAny(Task.WhenAll(stops), Task.Delay(StopGrace));
+    }
 
     /// <summary>Ends all durable delivery, and waits up to <c>leave-timeout</c> for the running calls.</summary>
     internal async Task EndDurableDeliveryAsync()

@@ -17,7 +17,7 @@ internal sealed class SubscriberMailbox(IActorRef actor)
     private static readonly Identify Probe = new(null);
 
     /// <summary>Null for a reference without a mailbox. A wrapper, such as a test probe, is resolved by path.</summary>
-    private readonly ActorRefWithCell? _owner = actor as ActorRefWithCell
+    private readonly ActorRefWithCell? _owner = actor.IsNobody() ? null : actor as ActorRefWithCell
         ?? ((IInternalActorRef)actor).Provider.ResolveActorRef(actor.Path) as ActorRefWithCell;
 
     public Type ActorType => _owner?.Underlying.Props.Type ?? actor.GetType();

@@ -133,6 +133,7 @@ internal sealed partial class GroupRunner
             throw;
         }
         creation.SetResult(runner);
+        flood.LeaveGroups ??= LeaveGroupsOf(flood);
         try
         {
             await flood.AwaitInitialSyncAsync(
@@ -226,6 +227,10 @@ internal sealed partial class GroupRunner
 
     private static GroupRunner? IfCreated(Task<GroupRunner>? creation) =>
         creation is { IsCompletedSuccessfully: true } ? creation.Result : null;
+
+    private static Func<Task> LeaveGroupsOf(Flood flood) => () => Task.WhenAll(
+        All.Where(runner => runner.Flood == flood)
+            .Select(runner => runner.StopAsync(abandons: true, CancellationToken.None)));
 
     private static async Task<GroupRunner> CreateAsync(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
