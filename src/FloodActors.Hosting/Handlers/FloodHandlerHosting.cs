@@ -74,14 +74,14 @@ public static class FloodHandlerHosting
             (provider, source, handler, _) => ConsumerGroupStarter.StartAsync(
                 cancellation => source.ConsumeAsync(group, handler, options, cancellation), $"{topic}/{group}",
                 provider.GetRequiredService<ILogger<GroupConsumer>>()),
-            isConsumer: true);
+            group);
     }
 
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     private static IServiceCollection AddHandler<THandler, T>(
         this IServiceCollection services, string topic, string flood, bool isDurable, StartHandler<T> start,
-        bool isConsumer = false)
+        string? group = null)
         where THandler : class, IFloodHandler<T>
     {
         ArgumentNullException.ThrowIfNull(services);
@@ -95,25 +95,28 @@ public static class FloodHandlerHosting
                 var source = provider.GetService<IFloodCodec<T>>() is { Name: not "json" } codec
                     ? node.Topic(topic, codec) : node.Topic<T>(topic);
                 return start(
-                    provider, source, context => HandleInScopeAsync<THandler, T>(provider, context), cancellation);
-            }) { IsConsumer = isConsumer };
+                    provider, source, context => HandleInScopeAsync<THandler, T>(provider, context, group),
+                    cancellation);
+            }) { IsConsumer = group is not null };
         var stopsLast = services.Any(OrderedHostedService.IsWebServer);
         return services.AddSingleton(registration)
             .AddSingleton<IHostedService>(provider => new FloodHandlerService(provider, registration, stopsLast));
     }
 
-    private static async Task HandleInScopeAsync<THandler, T>(IServiceProvider provider, MessageContext<T> context)
+    private static async Task HandleInScopeAsync<THandler, T>(
+        IServiceProvider provider, MessageContext<T> context, string? group)
         where THandler : IFloodHandler<T>
     {
-        context = context with { HandlerType = typeof(THandler) };
         var scope = provider.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {
             var call = () => scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(context);
+            MessageContext<T>? described = null;
             foreach (var filter in scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Reverse())
             {
+                described ??= context with { Group = group, HandlerType = typeof(THandler) };
                 var inner = call;
-                call = () => filter.InvokeAsync(context, inner);
+                call = () => filter.InvokeAsync(described, inner);
             }
             await call().ConfigureAwait(false);
         }

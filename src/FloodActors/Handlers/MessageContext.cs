@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using FloodActors.Forwarding;
 
@@ -9,14 +10,34 @@ namespace FloodActors;
 /// <typeparam name="T">The type of the topic's values.</typeparam>
 public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDelivery, INoSerializationVerificationNeeded
 {
+    // Hyperion writes this record's fields by position, so a new field would break forwarding to earlier releases.
+    private static readonly ConditionalWeakTable<MessageContext<T>, Recipient> Recipients = [];
+
+    private MessageContext(MessageContext<T> original)
+    {
+        (Value, Message) = original;
+        (Attempt, FencingToken, Cancellation) = (original.Attempt, original.FencingToken, original.Cancellation);
+        if (Recipients.TryGetValue(original, out var recipient)) Recipients.Add(this, recipient);
+    }
+
     /// <inheritdoc cref="FloodMessage.Headers"/>
     public IReadOnlyDictionary<string, string> Headers => Message.Headers;
 
-    /// <summary>The name of the consumer group that handles the message; null in a subscription.</summary>
-    public string? Group { get; init; }
+    /// <summary>
+    /// In a handler filter, the consumer group that handles the message. Null in a subscription, and outside filters.
+    /// </summary>
+    public string? Group
+    {
+        get => Recipients.TryGetValue(this, out var recipient) ? recipient.Group : null;
+        init => Recipients.AddOrUpdate(this, new Recipient(value, HandlerType));
+    }
 
-    /// <summary>The registered handler class that gets the message; null for a function or an actor.</summary>
-    public Type? HandlerType { get; init; }
+    /// <summary>In a handler filter, the handler class that gets the message. Null outside filters.</summary>
+    public Type? HandlerType
+    {
+        get => Recipients.TryGetValue(this, out var recipient) ? recipient.HandlerType : null;
+        init => Recipients.AddOrUpdate(this, new Recipient(Group, value));
+    }
 
     /// <summary>The number of this attempt to handle the message, starting at 1.</summary>
     public int Attempt { get; init; } = 1;
@@ -34,6 +55,8 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
 
     IDeliverySurrogate IDelivery.ToSurrogate() =>
         new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, FencingToken);
+
+    private sealed record Recipient(string? Group, Type? HandlerType);
 
     /// <summary>
     /// The form in which Akka sends this record to a remote actor. It has no cancellation token, group or handler.

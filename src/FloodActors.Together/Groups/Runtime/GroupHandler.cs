@@ -15,9 +15,6 @@ internal abstract class GroupHandler : IDisposable
     /// </summary>
     public virtual bool IsCurrent => false;
 
-    /// <summary>The name of the group.</summary>
-    public string? Group { get; set; }
-
     /// <summary>The actor that handles the messages; null if the handler is a function.</summary>
     public virtual IActorRef? Actor => null;
 
@@ -79,7 +76,7 @@ internal abstract class DecodingGroupHandler<T>(
         FloodMessage message, MessageHandlerInvocation call, CancellationToken cancellation) =>
         new(Decode(message), message)
         {
-            Attempt = call.Attempt, FencingToken = call.FencingToken, Cancellation = cancellation, Group = Group,
+            Attempt = call.Attempt, FencingToken = call.FencingToken, Cancellation = cancellation,
         };
 
     private T Decode(FloodMessage message) =>

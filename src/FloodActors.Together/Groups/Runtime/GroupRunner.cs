@@ -52,7 +52,7 @@ internal sealed partial class GroupRunner
         PresenceService presence, Task<GroupRunner> creation)
     {
         (_flood, _definition, _handler, _presence, _creation) = (flood, definition, handler, presence, creation);
-        (_testClock, handler.Group) = (flood.TestClock, definition.Name);
+        _testClock = flood.TestClock;
         _self = new Member(Member.NewId(), presence.Present[0].Name);
         _member = new GroupMemberStateMachine(_self, definition, policy, timeouts, this, Environment.TickCount64);
         var system = BackgroundWork.SystemOf(flood);
