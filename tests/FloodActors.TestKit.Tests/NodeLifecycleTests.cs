@@ -87,6 +87,8 @@ public sealed class NodeLifecycleTests : LongTimeoutTestKit
         var news = network[0].Flood.Topic<int>("news");
         for (var i = 0; i < before; i++) await news.PublishAsync(i);
         await network.AwaitConvergenceAsync();
+        // Catch-up also sends the messages that the previous run has not acknowledged.
+        Assert.True((await network[0].Flood.FlushAsync()).IsComplete);
         await network.KillAsync(1);
 
         await network.RestartAsync(1);
