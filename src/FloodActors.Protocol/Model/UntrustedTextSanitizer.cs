@@ -9,16 +9,14 @@ namespace FloodActors;
 /// </summary>
 internal static class UntrustedTextSanitizer
 {
-    private const char Replacement = '?';
-
     /// <summary>
     /// Replaces control, format and separator characters, and truncates after <paramref name="maxLength"/> characters.
     /// </summary>
-    public static string Sanitize(ReadOnlySpan<char> text, int maxLength)
+    public static string Sanitize(ReadOnlySpan<char> text, int maxLength, char replacement = '?')
     {
         var sanitized = new StringBuilder(Math.Min(text.Length, maxLength) + 3);
         foreach (var character in text[..Math.Min(text.Length, maxLength)])
-            sanitized.Append(IsPrintable(character) ? character : Replacement);
+            sanitized.Append(IsPrintable(character) ? character : replacement);
         return text.Length > maxLength ? sanitized.Append("...").ToString() : sanitized.ToString();
     }
 

@@ -21,15 +21,15 @@ internal static class EventLogging
         switch (@event)
         {
             case PeerConnected connected:
-                log.Info("Connected with {Peer} at {Address}", Escape(connected.Peer), connected.Address);
+                log.Info("Connected with {Peer} at {Address}", Shown(connected.Peer), connected.Address);
                 break;
             case PeerDisconnected ended:
                 log.Info(
-                    "Disconnected from {Peer}: {Reason}", Escape(ended.Peer), Escape(ended.Reason, MaxReasonLength));
+                    "Disconnected from {Peer}: {Reason}", Shown(ended.Peer), Escape(ended.Reason, MaxReasonLength));
                 break;
             case PeerRefused refused:
                 log.Warning(
-                    "No link with {Peer}: {Reason}", Escape(refused.Peer), Escape(refused.Reason, MaxReasonLength));
+                    "No link with {Peer}: {Reason}", Shown(refused.Peer), Escape(refused.Reason, MaxReasonLength));
                 break;
             case PeerUnreachable { MayBeStarting: true } awaited:
                 log.Info(
@@ -79,7 +79,7 @@ internal static class EventLogging
                 log.Warning(
                     "Refused a keyed value from {Peer}, because {Reason}. The value is requested again when there is "
                         + "room. Further occurrences are published as events and not logged",
-                    Escape(refused.Peer), refused.Reason);
+                    Shown(refused.Peer), refused.Reason);
                 break;
             case KeysNearlyFull full: log.Warning("{Text}", full); break;
         }
@@ -92,4 +92,8 @@ internal static class EventLogging
         : $"the value {message.Id} of the key {Escape(message.Key)}";
 
     private static string HintSuffix(string? hint) => hint is null ? "" : $" ({hint})";
+
+    /// <summary>Replaces the unprintable characters of a peer's name, as the CLI's status lines do.</summary>
+    private static string Shown(string peer) =>
+        Escape(peer) == peer ? peer : Sanitize(peer, maxLength: 256, replacement: '\uFFFD');
 }
