@@ -55,7 +55,8 @@ public sealed class NodeMemoryTests
 
     private static async Task<WeakReference> AppendAsync(Flood flood)
     {
-        for (var i = 0; i < 5; i++) await flood.Topic<int>("numbers").PublishAsync(i);
+        // Small bodies share an array with those that other tests publish on the same thread.
+        for (var i = 0; i < 5; i++) await flood.Topic<string>("texts").PublishAsync(new string('x', 1000));
         Assert.True(MemoryMarshal.TryGetArray((await flood.DataAsync()).Messages[0].Body, out var bytes));
         return new WeakReference(bytes.Array);
     }

@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Http.Json;
+using System.Net.NetworkInformation;
 using System.Net.Sockets;
 using System.Text.Json;
 using Akka.Actor;
@@ -82,6 +83,9 @@ public sealed class ProgramInterfaceTests : IDisposable
         await node.Until("the node has both values", () => node.Count("message") == 2);
         await topic.RemoveAsync("removed");
         await flood.AppendAsync("text");
+        await node.Until(
+            "the node accepts JSON peers",
+            () => IPGlobalProperties.GetIPGlobalProperties().GetActiveTcpListeners().Contains(IPEndPoint.Parse(json)));
         using var stream = new TcpClient();
         await stream.ConnectAsync(IPEndPoint.Parse(json));
         await stream.GetStream().WriteAsync("\"from a stream\"\n\n"u8.ToArray());
