@@ -78,10 +78,10 @@ internal sealed class NodeDiagnostics(
         _subscribers.Publish(node);
     }
 
-    /// <summary>Updates the gauges, and returns the values of the peer tag that are still in use.</summary>
+    /// <summary>Takes the first sample of the gauges if necessary, and returns the peer tags in use.</summary>
     public HashSet<string> PrepareScrape()
     {
-        Publish();
+        if (_gauges is null) Publish();
         return [TransientPeerTag, .. node.State.Peers.Select(peer => peer.Link?.Node?.NodeName ?? peer.Id)];
     }
 
