@@ -52,7 +52,7 @@ public sealed class LargeHeadersTests
     }
 
     [Fact]
-    public async Task Node_name_is_escaped_in_the_log()
+    public async Task Node_name_is_sanitized_in_the_log()
     {
         await using var a = TestNode.Start("a");
         await using var b = TestNode.Start(
@@ -63,7 +63,7 @@ public sealed class LargeHeadersTests
         await b.Flood.ConnectAsync(a.Address);
 
         var line = $"{await log.ReceiveAsync(Eventually.DefaultTimeout)}";
-        Assert.Contains(@"No link with b\u2028\u202E", line);
+        Assert.Contains("No link with b\uFFFD\uFFFD", line);
         Assert.DoesNotContain('\u2028', line);
     }
 
