@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using Microsoft.Data.Sqlite;
 
 namespace FloodActors.Together.Tests;
 
@@ -61,6 +62,29 @@ public sealed class PostponedJobTests : InFolder
         await Eventually.Holds(() => _handled.Contains(600), "the last job is handled");
         Assert.Equal(Enumerable.Range(0, 601), _handled);
         Assert.Empty(_losses);
+    }
+
+    [Fact]
+    public async Task Job_whose_stored_due_time_is_damaged_still_runs()
+    {
+        using var store = new SqliteConnection();
+        await using (var node = Start("one"))
+        {
+            store.ConnectionString = $"Data Source={node.Flood.Settings.StorePath};Pooling=False";
+            await node.Orders.PublishAsync(new Order(1, ""));
+            await using (await node.Orders.ConsumeAsync("send", Postpone(TimeSpan.FromSeconds(5))))
+                await Eventually.Holds(() => _postponed > 0, "the job is postponed");
+            await FillStoreAsync(node);
+        }
+        store.Open();
+        using var damage = new SqliteCommand("UPDATE postponed SET state = substr(state, 1, 20)", store);
+        Assert.Equal(1, damage.ExecuteNonQuery());
+        store.Close();
+
+        await using var restarted = Start("one");
+        await using var consumer = await restarted.Orders.ConsumeAsync("send", AddTo(_handled));
+
+        await Eventually.Holds(() => _handled.Contains(1), "the job has run");
     }
 
     [Fact]

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
+using Akka.Event;
 using FloodActors.Storage;
 
 namespace FloodActors.Together.Groups;
@@ -32,8 +33,7 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         {
             // A durable subscription that had the group's name leaves copies without a state.
             if (copy.Reason.Length == 0) continue;
-            var state = GroupMessageCodec.Parse(
-                Encoding.UTF8.GetBytes(copy.Reason), GroupMessageJsonContext.Default.PostponedDto);
+            var state = ParseState(copy.Reason, copy.Message!);
             var entry = state.EntryOf(copy.Message!);
             OnPostponedSaved(copy.Message!);
             // The rest of the delay counts from the member's clock, and many copies take seconds to load.
@@ -89,6 +89,22 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
     });
 
     public void RemoveReplica(MessageId id) => RemoveValue(ConsumerGroupKeyFormat.Postponed(_keyHash, id));
+
+    /// <summary>Reads a copy's state. If that is damaged, the message is due now, so that it is not lost.</summary>
+    private PostponedDto ParseState(string json, FloodMessage message)
+    {
+        try
+        {
+            return GroupMessageCodec.Parse(Encoding.UTF8.GetBytes(json), GroupMessageJsonContext.Default.PostponedDto);
+        }
+        catch (InvalidDataException e)
+        {
+            log.Warning(
+                "The stored due time of message {Id} in the group '{Group}' is damaged, so the message may run early: "
+                    + "{Reason}", message.Id, definition.Name, e.Message);
+            return new PostponedDto(new AttemptRecord(message.Id, 0, AttemptState.Ended, crashes: 0), Sequence: []);
+        }
+    }
 
     private void OnPostponedSaved(FloodMessage message)
     {
