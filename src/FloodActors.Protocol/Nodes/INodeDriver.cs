@@ -38,6 +38,9 @@ internal interface INodeDriver
     /// <summary>Logs an event that is also published to subscribers.</summary>
     void Raised(FloodEvent @event);
 
+    /// <summary>Replaces <see cref="Raised"/> if the node cannot join until its settings change.</summary>
+    void OnUnusableSeed(PeerRefused refused) => Raised(refused);
+
     /// <summary>
     /// The transport's explanation of why an address is unreachable, and whether that is a fault that waiting cannot
     /// fix.

@@ -34,6 +34,9 @@ internal sealed record NodeCreationParameters(
     /// <summary>Decodes payloads when a message is read.</summary>
     public IPayloadDecoder? Decoder { get; init; }
 
+    /// <summary>A replica's DNS search domain, such as that of its Kubernetes namespace; otherwise empty.</summary>
+    public string SearchDomain { get; init; } = "";
+
     /// <summary>Creates the node's handshake information.</summary>
     public NodeHandshakeInfo CreateNodeInfo() =>
         new(Name, Address.Text, Incarnation, LinkAdmissionPolicy.ModeOf(Settings))
@@ -45,7 +48,12 @@ internal sealed record NodeCreationParameters(
         Capabilities = Capabilities,
         Label = Settings.Label,
         SeedsHash = Settings.Seeds.Count == 0 ? 0 : XxHash64.HashToUInt64(
-            Encoding.UTF8.GetBytes(string.Join(',', Settings.Seeds.Order(StringComparer.Ordinal)))),
+            Encoding.UTF8.GetBytes(string.Join(',', Settings.Seeds.Select(Qualify).Order(StringComparer.Ordinal)))),
         Log = Stored?.Log ?? 0,
     };
+
+    /// <summary>A host name without a dot names a different service in each search domain.</summary>
+    private string Qualify(string seed) => SearchDomain.Length > 0
+        && FloodAddress.TryResolve(seed, Address, out var address, out _) && !address.Host.ContainsAny('.', ':')
+            ? $"{seed} {SearchDomain}" : seed;
 }

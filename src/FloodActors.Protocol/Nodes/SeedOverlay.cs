@@ -122,7 +122,6 @@ internal sealed class SeedOverlay
             HashSet<string> members = [_node.Address.Text, .. linked, .. Members.Addresses];
             name.Tick(members, isJoining: !_node.State.CatchUp.HasCaughtUp || _dialer.Expected.NeedsLookup);
             _seeds.UnionWith(name.Addresses);
-            if (name.Problem is { } problem) Members.ReportOnce(name.Seed.Text, problem);
         }
     }
 

@@ -43,6 +43,9 @@ public sealed partial class FloodActor
             ThreadPool.UnsafeQueueUserWorkItem(static observer => observer(), observer, preferLocal: false);
     }
 
+    void INodeDriver.OnUnusableSeed(PeerRefused refused) =>
+        _log.Error("No link with {Peer}: {Reason}", refused.Peer, refused.Reason);
+
     (string? Hint, bool IsFault) INodeDriver.DiagnoseUnreachable(Link link) =>
         _dials.HintFor(((ActorLinkDriver)link.Driver).Actor);
 

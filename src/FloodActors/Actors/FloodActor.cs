@@ -6,7 +6,6 @@ using FloodActors.Links;
 using FloodActors.Nodes;
 using FloodActors.Peers;
 using FloodActors.Remoting;
-using FloodActors.Storage;
 using FloodActors.Subscriptions;
 using FloodActors.Wire;
 
@@ -55,6 +54,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             Incarnation = RandomId.Next(),
             Salt = RandomId.Next(),
             TransportFrame = RemoteTransportLimits.MaxFrameBytes(system),
+            SearchDomain = ((INodeDriver)this).IsReplica ? Remoting.LocalAddresses.SearchDomain() : "",
             Decoder = shared.Codec,
             Stored = shared.TakeRecoveredState(),
         };

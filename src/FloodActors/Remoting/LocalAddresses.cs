@@ -3,7 +3,7 @@ using System.Net.NetworkInformation;
 
 namespace FloodActors.Remoting;
 
-/// <summary>Finds the IP addresses at which other machines may reach this one.</summary>
+/// <summary>Finds the IP addresses and the domain in which other machines may reach this one.</summary>
 internal static class LocalAddresses
 {
     /// <summary>Returns the addresses, starting with those of interfaces that have a gateway.</summary>
@@ -16,4 +16,9 @@ internal static class LocalAddresses
         from unicast in properties.UnicastAddresses
         where !unicast.Address.IsIPv6LinkLocal
         select unicast.Address;
+
+    /// <summary>Returns the first domain in which DNS looks up a short host name, or an empty string.</summary>
+    public static string SearchDomain() => NetworkInterface.GetAllNetworkInterfaces()
+        .Select(network => network.GetIPProperties().DnsSuffix?.Split(' ')[0])
+        .FirstOrDefault(domain => !string.IsNullOrEmpty(domain)) ?? "";
 }

@@ -140,6 +140,23 @@ public sealed class ReplicaTests
         Assert.Contains("is not the member", Assert.Single(Refusals(_network.Running[1])), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("shop:4053", "staging.invalid", false), InlineData("shop:4053", "production.invalid", true)]
+    [InlineData("shop.production.invalid:4053", "staging.invalid", true)]
+    public void Replica_with_a_copied_label_at_a_freed_address_is_linked_only_if_its_seed_is_the_same_service(
+        string seed, string domain, bool isLinked)
+    {
+        var settings = Shop with { Seeds = [seed] };
+        _network.SearchDomain = "production.invalid";
+        Start(2, settings);
+        _network.Leave(1);
+        _network.Advance(5);
+        (_network.Dns, _network.SearchDomain) = ((node, _) => [node.Id], domain);
+        var replica = _network.StartReplica(1, settings);
+        _network.Advance(30);
+        Assert.Equal(isLinked, replica.Events.OfType<PeerConnected>().Any());
+    }
+
     [Fact]
     public void Label_keeps_out_a_stranger_that_the_name_still_lists()
     {
@@ -196,6 +213,7 @@ public sealed class ReplicaTests
         foreach (var replica in _network.Running.Values)
         {
             Assert.False(replica.Node.HasCaughtUp);
+            Assert.True(replica.HasLoggedError);
             Assert.Contains("Remove PublicHostname", Assert.Single(Refusals(replica)), StringComparison.Ordinal);
         }
     }
@@ -209,6 +227,7 @@ public sealed class ReplicaTests
         var replica = _network.StartReplica(1, Shop);
         _network.Advance(seconds);
         Assert.False(replica.Node.HasCaughtUp);
+        Assert.True(replica.HasLoggedError);
         Assert.Contains("clusterIP: None", Assert.Single(Refusals(replica)), StringComparison.Ordinal);
     }
 

@@ -31,6 +31,9 @@ internal sealed class InMemoryNodeNetwork(int seed)
     /// <summary>The replica to which a load balancer forwards, by the last byte of the balancer's address.</summary>
     public Dictionary<int, int> Balancers { get; } = [];
 
+    /// <summary>The DNS search domain of the nodes that start from now on.</summary>
+    public string SearchDomain { get; set; } = "";
+
     public TimeSpan WallClockOffset { get; set; }
 
     public MonotonicAndWallTime At =>
@@ -104,7 +107,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
             var setup = new NodeCreationParameters(
                 settings, $"n{Id}", address, queue, new RejectedAppendCounters())
             {
-                Incarnation = Random(), Salt = Random(),
+                Incarnation = Random(), Salt = Random(), SearchDomain = network.SearchDomain,
             };
             Node = new Node(setup, this);
         }
@@ -121,6 +124,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         /// <summary>The port of every dial since the start.</summary>
         public List<int> Dials { get; } = [];
+
+        public bool HasLoggedError { get; private set; }
 
         public int RecordsSent { get; set; }
 
@@ -141,6 +146,12 @@ internal sealed class InMemoryNodeNetwork(int seed)
             new Endpoint(_network, this, link, setup).Welcome((Endpoint)dialler);
 
         public void Raised(FloodEvent @event) => Events.Add(@event);
+
+        public void OnUnusableSeed(PeerRefused refused)
+        {
+            HasLoggedError = true;
+            Raised(refused);
+        }
 
         public (string? Hint, bool IsFault) DiagnoseUnreachable(Link link) => (null, IsMisaddressed(link.Address!));
 
