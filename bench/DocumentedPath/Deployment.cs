@@ -104,6 +104,7 @@ internal sealed class Deployment : IAsyncDisposable
         }
         var replies = await AskSubscribersAsync(WorkerCommandKind.Reset);
         var elapsed = Stopwatch.GetElapsedTime(published.Timestamp, replies.Max(reply => reply.Timestamp));
+        if (delivered < expected) BenchmarkOutput.Progress($"  lost {expected - delivered} of {expected}: {command}");
         LostPercent = Math.Max(LostPercent, 100.0 * (expected - delivered) / expected);
         return new PhaseResult(
             delivered / elapsed.TotalSeconds, [.. replies.SelectMany(reply => reply.LatenciesUs).Order()]);

@@ -7,7 +7,16 @@ public sealed class LazyLinkTests
 {
     private static readonly TimeSpan s_start = TimeSpan.FromSeconds(3);
 
+    /// <summary>Seeded draws of a topology, its publishers, and a message size between 1 and 256 kB.</summary>
+    public static IEnumerable<object[]> DrawnBursts() => Enumerable.Range(0, 12).Select(seed =>
+    {
+        var random = new Random(seed);
+        var shape = random.GetItems(["complete", "line", "random", "ring", "star"], length: 1)[0];
+        return new object[] { shape, random.Next(5, 13), random.Next(1, 4), 1000 << random.Next(9) };
+    });
+
     [Theory]
+    [MemberData(nameof(DrawnBursts))]
     [InlineData("complete", 4, 1, 2_000), InlineData("complete", 4, 1, 16_000), InlineData("complete", 4, 1, 200_000)]
     [InlineData("complete", 12, 3, 30_000), InlineData("ring", 5, 2, 30_000), InlineData("star", 4, 2, 60_000)]
     [InlineData("random", 12, 3, 60_000), InlineData("random", 6, 1, 200_000)]

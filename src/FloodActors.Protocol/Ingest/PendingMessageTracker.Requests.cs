@@ -43,6 +43,8 @@ internal sealed partial class PendingMessageTracker
             }
             if (!TryFindAnnounced(id, out var message)) continue;
             var isMissing = message.State is PendingMessageState.Announced or PendingMessageState.Requested;
+            // The later ids wait behind this one. Scanning them after every batch would slow a node that is behind.
+            if (isMissing && IsQueuedInBacklog(message.Announced, now)) break;
             var weight = OutOfOrderWeight(size);
             if (isMissing && inbox.Wants.MayRequest(id) && IsDue(ref message.Announced, now)
                 && !IsDeferredByCongestion(message.Announced, peer, missing, now))
@@ -75,12 +77,24 @@ internal sealed partial class PendingMessageTracker
         if (announced.RequestAt > 0 && announced.RequestAt <= now && IsLargeMessageArriving?.Invoke() == true
             && now - Math.Max(announced.Since, announced.RequestedAt) < TransitTimeEstimator.MaxMsFor(
                 announced.Size)) announced.RequestAt = now + MinRequestDelayMs;
-        // History, which has no size here, is not on its way over another link.
-        var dueAt = announced is { RequestAt: > 0, Size: > 0, Attempts: 0 }
-            ? _backlog.RequestTimeOf(announced, now) : announced.RequestAt;
+        var dueAt = RequestTimeOf(announced, now);
         if (dueAt <= now) return true;
         NextRequestAt = Math.Min(NextRequestAt, dueAt);
         return false;
+    }
+
+    // History, which has no size here, is not on its way over another link.
+    private long RequestTimeOf(in AnnouncedMessageFetchState announced, long now) =>
+        announced is { RequestAt: > 0, Size: > 0, Attempts: 0 }
+            ? _backlog.RequestTimeOf(announced, now) : announced.RequestAt;
+
+    /// <summary>True if the <see cref="InboundBacklogDetector"/> defers the request.</summary>
+    private bool IsQueuedInBacklog(in AnnouncedMessageFetchState announced, long now)
+    {
+        var dueAt = RequestTimeOf(announced, now);
+        if (dueAt <= Math.Max(announced.RequestAt, now)) return false;
+        NextRequestAt = Math.Min(NextRequestAt, dueAt);
+        return true;
     }
 
     /// <summary>True if congestion control defers the request. See <see cref="CongestionDetector"/>.</summary>
