@@ -81,18 +81,20 @@ internal sealed class HostedFloodRegistry : Setup
         var handlers = services.GetService<RunningHandlers>();
         handlers?.Floods.Enqueue(flood);
         if (services.GetService<IHostApplicationLifetime>() is not { } lifetime) return;
-        _ = flood.TrackStartupAsync(WaitForStartupAsync());
+        var starting = handlers?.HostStarting.Task ?? Task.CompletedTask;
+        // An application can use the node long before it starts its host, or without ever starting it.
+        if (!starting.IsCompleted) _ = flood.TrackStartupAsync(Task.Delay(StartupGrace));
+        _ = starting.ContinueWith(
+            _ => flood.TrackStartupAsync(WaitForStartupAsync()), CancellationToken.None,
+            TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         flood.HostStopping = lifetime.ApplicationStopping;
         lifetime.ApplicationStopping.Register(flood.NotifyStopping);
         lifetime.ApplicationStopping.Register(() => flood.BeginShutdown(
-            hasStartFailed: handlers?.HasHostBegunToStart == true
+            hasStartFailed: handlers is not null && starting.IsCompleted
                 && !lifetime.ApplicationStarted.IsCancellationRequested));
 
         async Task WaitForStartupAsync()
         {
-            // An application can use the node without ever starting its host.
-            if (handlers?.HasHostBegunToStart == false) await Task.Delay(StartupGrace).ConfigureAwait(false);
-            if (handlers?.HasHostBegunToStart == false) return;
             await Task.WhenAny(flood.Completion.WaitAsync(lifetime.ApplicationStarted)).ConfigureAwait(false);
             await Task.Delay(StartupGrace).ConfigureAwait(false);
         }

@@ -24,7 +24,7 @@ internal abstract class OrderedHostedService(IServiceProvider services, bool sto
 
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        Handlers.HasHostBegunToStart = true;
+        Handlers.HostStarting.TrySetResult();
         return Task.CompletedTask;
     }
 

@@ -182,6 +182,25 @@ public sealed class SubscriberPositionTests : IAsyncLifetime
         Assert.Equal(Enumerable.Range(1, _published), _recorder.Handled);
     }
 
+    [Fact]
+    public async Task Lambda_of_a_service_resumes_if_the_host_starts_long_after_the_node()
+    {
+        await RunAsync(hasStore: true, SubscribeLambdaAsync);
+        using var host = Build("app", hasStore: true, services => services.AddStep(start: SubscribeLambdaAsync));
+        var flood = host.Services.GetRequiredService<Flood>();
+        await Task.WhenAll(flood.WhenConnectedAsync(1), Peer.WhenConnectedAsync(1));
+        await ReceiveAsync(flood);
+        await Task.Delay(TimeSpan.FromSeconds(3)); // longer than the grace period after the start of the node
+
+        await host.StartAsync();
+        await host.StopAsync();
+
+        Assert.Empty(_recorder.Notices);
+        Assert.Equal(Enumerable.Range(1, Burst), _recorder.Handled);
+
+        Task SubscribeLambdaAsync(Flood node) => Numbers(node).SubscribeAsync(_recorder.HandleAsync, Options);
+    }
+
     private static FloodTopic<int> Numbers(Flood flood) => flood.Topic<int>("numbers");
 
     private async Task SubscribeAsync(Flood flood, Form form)

@@ -45,7 +45,8 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     /// <summary>The floods that the host has started.</summary>
     public ConcurrentQueue<Flood> Floods { get; } = [];
 
-    public bool HasHostBegunToStart { get; set; }
+    /// <summary>Completes when the host begins to start. Continuations run before any service starts.</summary>
+    public TaskCompletionSource HostStarting { get; } = new();
 
     public IHostedService? WebServer =>
         HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);

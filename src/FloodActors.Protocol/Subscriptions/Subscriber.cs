@@ -50,6 +50,9 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>True if the subscriber wants to resume, and has started in time.</summary>
     public bool MayResume { get; set; }
 
+    /// <summary>True if the subscriber does not want the history that its previous run has handled.</summary>
+    public bool SkipsHandled { get; set; }
+
     /// <summary>Where the subscriber began; null if it has resumed.</summary>
     public SubscriptionStartPoint? UnresumedStart { get; set; }
 
@@ -248,7 +251,7 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
 
     /// <summary>True if an earlier run has handled the message, and the subscriber does not want it again.</summary>
     public bool HasHandled(FloodMessage message) => PreviousOffsets?.IsHandled(message)
-        ?? (Previous is not null && Description is { Resumes: true, Replay: false } && Previous.HasHandled(message));
+        ?? (SkipsHandled && Previous?.HasHandled(message) == true);
 
     public void OnDelivered(FloodMessage message)
     {

@@ -21,4 +21,7 @@ internal static class SubscriberIdentity
 
     /// <summary>All subscribers of a topic together. A new or renamed subscriber takes this position.</summary>
     public const string Any = "";
+
+    /// <summary>True if different subscribers can have this identity.</summary>
+    public static bool IsShared(string identity) => identity.StartsWith('$');
 }

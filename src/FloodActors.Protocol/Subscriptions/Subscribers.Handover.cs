@@ -136,9 +136,15 @@ internal sealed partial class Subscribers
         foreach (var position in positions.OrderBy(position => position.Point.Position))
         {
             ReadUpTo(position.Point.Position);
-            // The peers may not yet have repeated all that an earlier run had handled.
-            position.Handled = vectors[TopicOf(position)].ToDictionary(
-                entry => entry.Key, entry => Math.Max(entry.Value, position.Handled.GetValueOrDefault(entry.Key)));
+            var inherited = position.Handled;
+            position.Handled = new(vectors[TopicOf(position)]);
+            // The peers may not yet have repeated all that an earlier run had handled. After the startup, an origin
+            // without messages in the log is dropped, which bounds the vector.
+            foreach (var (origin, number) in inherited)
+            {
+                if (position.Handled.TryGetValue(origin, out var highest) || IsStarting)
+                    position.Handled[origin] = Math.Max(highest, number);
+            }
         }
         ReadUpTo(_log.Next);
 

@@ -17,7 +17,7 @@ internal sealed partial class Subscribers
     private long _startupEndMs = StartupGraceMs; // uptime
     private bool _hasRunBefore;
     private bool _isHosted;
-    private bool _isHostStarting;
+    private int _openStartups; // the periods after the node's and the host's start can overlap
 
     /// <summary>
     /// True once the application has waited for the initial sync, which is how it excludes history from subscriptions.
@@ -30,24 +30,29 @@ internal sealed partial class Subscribers
     /// The oldest position that is kept for subscribers which have yet to start. Appends never wait for them, because
     /// the publisher may be a service that must start first.
     /// </summary>
-    public long ReservedFrom => _isHostStarting || (_previous.Count > 0 && IsStarting)
+    public long ReservedFrom => _openStartups > 0 || (_previous.Count > 0 && IsStarting)
         ? Math.Max(_log.First, _runStart.Position) : long.MaxValue;
 
     /// <summary>True while new subscribers resume. A startup that the shutdown interrupts never ends.</summary>
-    private bool IsStarting => _isHostStarting || (_shutdownAtMs ?? _call.UptimeMs) < _startupEndMs;
+    private bool IsStarting => _openStartups > 0 || (_shutdownAtMs ?? _call.UptimeMs) < _startupEndMs;
 
     public void BeginStartup()
     {
-        _isHosted = _isHostStarting = true;
+        _isHosted = true;
+        _openStartups++;
         _call.PendingWork |= PendingWork.RecomputeRetention;
     }
 
-    public void EndStartup() => _isHostStarting &= _shutdownAtMs is not null;
+    public void EndStartup()
+    {
+        if (_shutdownAtMs is null) _openStartups--;
+    }
 
     /// <summary>Moves a subscriber that has just been added to its start, and notifies it of what it misses.</summary>
     public void Start(Subscriber subscriber, SubscriptionDescription description)
     {
         subscriber.Description = description;
+        subscriber.SkipsHandled = (description.Resumes || HasAwaitedSync) && !description.Replay;
         Inherit(subscriber);
         var requested = description.RequestedAt == SubscriptionStartPoint.NodeStart
             ? _runStart : description.RequestedAt;
@@ -66,17 +71,6 @@ internal sealed partial class Subscribers
             subscriber.UnresumedStart = description.Replay ? start with { KeyChange = 0 } : start;
         }
         ReportInheritedLoss(subscriber);
-    }
-
-    /// <summary>Logs what a stream peer misses by starting at a position, because streams carry no notices.</summary>
-    public void OnStreamStarted(string id, long position)
-    {
-        if (_previous.GetValueOrDefault(("", SubscriberIdentity.Stream)) is not { AbsentCount: > 0 } previous) return;
-        AddAbsent(previous, -1);
-        if (previous.Point.Position < position || previous.HasLoss || _hasInheritedLoss)
-            LogWarning?.Invoke(
-                $"The stream '{id}' may have missed messages while this node restarted. Streams do not resume; use "
-                + "SubscribeAsync or MessagesAsync to receive every message");
     }
 
     /// <summary>Records that a peer knows an earlier run of this node.</summary>
@@ -154,34 +148,5 @@ internal sealed partial class Subscribers
         }
         foreach (var entry in _keys.Where(entry => entry.Change <= start.KeyChange && topic.Has(entry.Message)))
             QueueKey(subscriber, entry);
-    }
-
-    /// <summary>Notifies a subscriber of everything between its previous run and its start.</summary>
-    private void ReportInheritedLoss(Subscriber subscriber)
-    {
-        if (subscriber.Description.Identity is null) return;
-        var (start, previous) = (subscriber.UnresumedStart, subscriber.HasReturned ? subscriber.Previous : null);
-        long skipped = _arePositionsDamaged && (start is null || IsStarting) ? 1 : 0;
-        long missed = previous?.HasLoss == true || (_hasInheritedLoss && (start is null || previous != null)) ? 1 : 0;
-        if (start is not null && previous is { Point.Position: var from })
-        {
-            // A replay from the topic buffers begins with the oldest message of any topic, and has only buffered ones.
-            var isBuffered = _log.Find(Math.Min(from, _log.Next)) is { } first && _log.TopicBuffers?.Has(first) == true;
-            var end = isBuffered ? start.Position : Math.Max(start.Position, subscriber.DataEnd);
-            skipped += CountEvicted(from, end) + Read(subscriber.Topic ?? _wholeLog, from, end).Count();
-            missed += start.Missed;
-        }
-        // A subscriber to all topics takes MessagesMissed only from the node's events.
-        if (subscriber.Topic is null) skipped += missed;
-        else QueueMissed(subscriber, missed);
-        Skip(subscriber, skipped);
-        if (skipped > 0) Wake(subscriber, _log.Next);
-    }
-
-    /// <summary>Counts the messages of a range that have left memory. Their topics are unknown.</summary>
-    private long CountEvicted(long from, long before)
-    {
-        before = Math.Min(before, _log.First);
-        return from < before ? before - from - _log.Read(from, before).Count() : 0;
     }
 }

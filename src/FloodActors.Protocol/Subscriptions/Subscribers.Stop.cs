@@ -27,6 +27,11 @@ internal sealed partial class Subscribers
             .Where(subscriber => subscriber.Description.Identity is not null),
     ];
 
+    /// <summary>The positions of earlier runs whose subscribers have not returned, under any name.</summary>
+    private IEnumerable<SubscriberPosition> AbsentPositions => _previous.Values.Where(previous =>
+        previous is { Identity: not SubscriberIdentity.Any, AbsentCount: > 0 }
+        && _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount > 0);
+
     /// <summary>Frees the index by topic, which is built again on demand.</summary>
     public void ReleaseTopicIndex() => _topicIndex = null;
 
@@ -34,6 +39,7 @@ internal sealed partial class Subscribers
     /// <param name="hasStartFailed">True if some subscribers may never have started.</param>
     public void BeginShutdown(bool hasStartFailed)
     {
+        if (_shutdownAtMs is null) WarnOfExpiringPositions();
         _shutdownAtMs ??= _call.UptimeMs;
         if (!hasStartFailed) return;
         var earliest = _previous.Values.Aggregate(
@@ -73,18 +79,15 @@ internal sealed partial class Subscribers
     {
         var positions = _stopped.ToDictionary(entry => entry.Key, entry => entry.Value with { });
         foreach (var subscriber in IdentifiedSubscribers) Record(subscriber, positions);
-        foreach (var previous in _previous.Values)
+        foreach (var previous in AbsentPositions.Where(absent => absent.AbsentRuns < MaxAbsentRuns))
         {
-            if (previous is { Identity: SubscriberIdentity.Any } or { AbsentCount: <= 0 }
-                || _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount <= 0
-                || previous.AbsentRuns >= MaxAbsentRuns) continue;
             // The identity's other subscribers have run, and must not get this one's backlog or notice.
             if (IsStarting ? _endedDuringStartup.Contains(previous.Key) : positions.ContainsKey(previous.Key)) continue;
             // If the shutdown has cut the startup short, the subscriber can still resume. Otherwise it gets a notice.
             var skips = !IsStarting && previous.Point.Position != ResumePoint.NoBacklog;
             var absent = previous with
             {
-                Point = IsStarting ? previous.Point : new ResumePoint(_log.Next, _keys.Changes),
+                Point = IsStarting ? previous.Point : previous.Point with { Position = _log.Next },
                 HasLoss = previous.HasLoss || skips || _hasInheritedLoss || _missedSinceStart > 0,
                 AbsentRuns = (byte)(previous.AbsentRuns + 1),
             };

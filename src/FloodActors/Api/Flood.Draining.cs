@@ -48,7 +48,7 @@ public sealed partial class Flood
         var stops = HandlerSubscriptions.Keys.Where(subscription => subscription.DurableName is null)
             .Select(subscription => subscription.StopAsync(CancellationToken.None))
             .Append(LeaveGroups?.Invoke() ?? Task.CompletedTask);
-        return Task.WhenAny(Task.WhenAll(stops), Task.Delay(StopGrace));
+        return Task.WhenAny(Task.WhenAll(stops), Task.Delay(StopGrace)).Unwrap();
     }
 
     /// <summary>Ends all durable delivery, and waits up to <c>leave-timeout</c> for the running calls.</summary>

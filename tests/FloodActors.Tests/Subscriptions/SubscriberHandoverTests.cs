@@ -40,6 +40,68 @@ public sealed class SubscriberHandoverTests
         Assert.Equal([new MessagesMissed(1)], third.Pull(third.Subscribe()));
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Late_lambda_whose_notice_a_new_one_may_have_taken_is_logged_once_if_it_skips_messages(bool skips)
+    {
+        var first = new Run();
+        first.Subscribe();
+        var second = new Run(first.Stop());
+        second.Subscribe();
+        if (skips) second.Receive(1);
+        second.State.Now = AfterStartupMs;
+
+        second.Subscribe("/user/new");
+        Assert.Empty(second.Warnings);
+        second.Subscribe();
+        second.Subscribe();
+
+        Assert.Equal(skips ? 1 : 0, second.Warnings.Count);
+    }
+
+    [Fact]
+    public void Position_of_a_subscriber_that_stays_away_expires_with_one_warning()
+    {
+        List<Run> runs = [new()];
+        runs[0].Subscribe("Removed");
+        while (runs.Count < 12) runs.Add(new Run(runs[^1].Stop()));
+
+        var warning = Assert.Single(runs.SelectMany(run => run.Warnings));
+        Assert.Contains("last 9 runs: 'Removed' of 'numbers'", warning, StringComparison.Ordinal);
+        Assert.Equal([warning], runs[9].Warnings);
+    }
+
+    [Fact]
+    public void Restart_before_the_peers_have_sent_the_history_again_repeats_nothing()
+    {
+        var first = new Run();
+        var subscriber = first.Subscribe();
+        first.Receive(1, 2);
+        first.Pull(subscriber);
+        var second = new Run(first.Stop());
+        second.Subscribe();
+        var third = new Run(second.Stop());
+        third.Receive(1, 2, 3);
+
+        Assert.Equal([3L], third.Pull(third.Subscribe()));
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Listener_gets_handled_history_again_unless_it_starts_after_the_initial_sync(bool isAfterSync)
+    {
+        var first = new Run();
+        var listener = first.Subscribe(SubscriberIdentity.Listener);
+        first.Receive(1);
+        first.Pull(listener);
+        var second = new Run(first.Stop());
+        second.State.Subscribers.HasAwaitedSync = isAfterSync;
+        listener = second.Subscribe(SubscriberIdentity.Listener);
+        second.Receive(1, 2);
+
+        Assert.Equal(isAfterSync ? [2L] : [1L, 2L], second.Pull(listener));
+    }
+
     [Fact]
     public void Renamed_subscriber_resumes_at_the_earliest_position_of_its_topic()
     {
@@ -156,15 +218,19 @@ public sealed class SubscriberHandoverTests
             State = new FloodState(
                 settings, new Origin(1, "self", ""), SeenSet.Create(settings, 1, salt: 1), stored: stored);
             _peer = State.Connect("publisher", _publisher.Incarnation);
+            State.Subscribers.LogWarning = Warnings.Add;
             if (positions is not null) State.Subscribers.OnPreviousPositions(positions);
         }
 
         public FloodState State { get; }
 
+        public List<string> Warnings { get; } = [];
+
         public Subscriber Subscribe(string identity = SubscriberIdentity.Lambda, string topic = "numbers")
         {
             var subscriber = State.Subscribers.Add(wantsDrops: false, replay: false, topic);
-            State.Subscribers.Start(subscriber, new(topic) { Identity = identity, Resumes = true });
+            State.Subscribers.Start(
+                subscriber, new(topic) { Identity = identity, Resumes = identity != SubscriberIdentity.Listener });
             return subscriber;
         }
 

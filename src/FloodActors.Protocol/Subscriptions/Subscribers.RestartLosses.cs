@@ -1,0 +1,90 @@
+namespace FloodActors.Subscriptions;
+
+/// <content>
+/// Reports what subscribers miss in a restart. A loss that the node can attribute to a subscriber becomes a notice, and
+/// any other becomes a warning.
+/// </content>
+internal sealed partial class Subscribers
+{
+    private bool _hasWarnedOfUncertainLoss;
+
+    /// <summary>Logs what a stream peer misses by starting at a position, because streams carry no notices.</summary>
+    public void OnStreamStarted(string id, long position)
+    {
+        if (_previous.GetValueOrDefault(("", SubscriberIdentity.Stream)) is not { AbsentCount: > 0 } previous) return;
+        AddAbsent(previous, -1);
+        if (previous.Point.Position < position || previous.HasLoss || _hasInheritedLoss)
+            LogWarning?.Invoke(
+                $"The stream '{id}' may have missed messages while this node restarted. Streams do not resume; use "
+                + "SubscribeAsync or MessagesAsync to receive every message");
+    }
+
+    /// <summary>Notifies a subscriber of everything between its previous run and its start.</summary>
+    private void ReportInheritedLoss(Subscriber subscriber)
+    {
+        if (subscriber.Description.Identity is null) return;
+        var (start, previous) = (subscriber.UnresumedStart, subscriber.HasReturned ? subscriber.Previous : null);
+        long skipped = _arePositionsDamaged && (start is null || IsStarting) ? 1 : 0;
+        long missed = previous?.HasLoss == true || (_hasInheritedLoss && (start is null || previous != null)) ? 1 : 0;
+        if (start is not null && previous is { Point.Position: var from })
+        {
+            // A replay from the topic buffers begins with the oldest message of any topic, and has only buffered ones.
+            var isBuffered = _log.Find(Math.Min(from, _log.Next)) is { } first && _log.TopicBuffers?.Has(first) == true;
+            var end = isBuffered ? start.Position : Math.Max(start.Position, subscriber.DataEnd);
+            skipped += CountEvicted(from, end) + Read(subscriber.Topic ?? _wholeLog, from, end).Count();
+            // Without a store, every key is new to the node, so its change number says nothing about the subscriber.
+            if (_storedLog.HasStore) skipped += CountSkippedKeys(subscriber, previous, start);
+            missed += start.Missed;
+        }
+        if (start is not null && skipped + missed == 0) WarnOfUncertainLoss(subscriber, start);
+        // A subscriber to all topics takes MessagesMissed only from the node's events.
+        if (subscriber.Topic is null) skipped += missed;
+        else QueueMissed(subscriber, missed);
+        Skip(subscriber, skipped);
+        if (skipped > 0) Wake(subscriber, _log.Next);
+    }
+
+    /// <summary>
+    /// Warns once if a subscriber that does not resume may have missed something. Another subscriber with its identity
+    /// may have taken its notice, or keyed values may have changed while a node without a store was down.
+    /// </summary>
+    private void WarnOfUncertainLoss(Subscriber subscriber, SubscriptionStartPoint start)
+    {
+        if (_hasWarnedOfUncertainLoss || subscriber.Previous is not { } previous) return;
+        var mayHaveLostNotice = !subscriber.HasReturned && SubscriberIdentity.IsShared(previous.Identity);
+        if (!subscriber.HasReturned && !mayHaveLostNotice) return;
+        var hasGap = mayHaveLostNotice && (previous.HasLoss || previous.Point.Position < start.Position);
+        if (!hasGap && CountSkippedKeys(subscriber, previous, start) == 0) return;
+        _hasWarnedOfUncertainLoss = true;
+        LogWarning?.Invoke(
+            $"A subscriber of {Describe(previous)} does not resume, and the node cannot tell whether it has missed "
+            + "messages in the last restart. To resume, use a handler class or subscribe during startup. If the "
+            + "subscriber needs only new messages, use StartPosition.Live. Further occurrences are not logged");
+    }
+
+    /// <summary>Warns of the subscribers that no later run can notify, because their positions expire.</summary>
+    private void WarnOfExpiringPositions()
+    {
+        if (AbsentPositions.Where(absent => absent.AbsentRuns >= MaxAbsentRuns).ToList() is not [var first, ..] all)
+            return;
+        LogWarning?.Invoke(
+            $"The node forgets the positions of subscribers that were absent in its last {MaxAbsentRuns + 1} runs: "
+            + $"'{first.Identity}' of {Describe(first)}{(all.Count > 1 ? $" and {all.Count - 1} more" : "")}. If they "
+            + "return, they get no notice of the messages that they have missed");
+    }
+
+    private static string Describe(SubscriberPosition position) =>
+        position.Subject.Length == 0 ? "all topics" : $"'{UntrustedTextSanitizer.Escape(position.Subject)}'";
+
+    /// <summary>Counts the keys that last changed between a subscriber's previous position and its start.</summary>
+    private int CountSkippedKeys(Subscriber subscriber, SubscriberPosition previous, SubscriptionStartPoint start) =>
+        previous.Point.KeyChange >= start.KeyChange ? 0 : KeysChangedSince(previous.Point.KeyChange)
+            .Count(entry => entry.Change <= start.KeyChange && Covers(subscriber.Topic ?? _wholeLog, entry.Message));
+
+    /// <summary>Counts the messages of a range that have left memory. Their topics are unknown.</summary>
+    private long CountEvicted(long from, long before)
+    {
+        before = Math.Min(before, _log.First);
+        return from < before ? before - from - _log.Read(from, before).Count() : 0;
+    }
+}
