@@ -140,6 +140,13 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
         await StopAsync(node);
         var run = Start(node).Run;
         await WaitAsync(() => run.IsReady, $"{run.Name} is ready");
+        // A neighbour whose only link is still down is not ready either. Without a store, its stop would lose messages.
+        var next = (node + 1) % Deployment.InitialNodes;
+        if (_deployment.HasRedundantLinks() || _deployment.HasStore(next)) return;
+        await WaitAsync(
+            () => Current(next).Run.Subscribers.SelectMany(one => one.Calls)
+                .Any(call => call.Order.Publisher.StartsWith($"{run.Name}-", StringComparison.Ordinal)),
+            $"node {next} is linked with {run.Name}");
     }
 
     /// <summary>Lets the event's time pass, and then lets another node publish orders and the event's burst.</summary>

@@ -98,7 +98,8 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
             .Where(publish => ledger.Failures.Any(failure => failure.Contains(publish.At))).Select(one => one.Order);
         var repeated = _consumption switch
         {
-            Consumption.Durable => Repeated(runs.Where(run => run.Process.Kill is null).SelectMany(run => run.Calls)),
+            Consumption.Durable when _subscriber.MaxRepeats == 0 =>
+                Repeated(runs.Where(run => run.Process.Kill is null).SelectMany(run => run.Calls)),
             Consumption.Group => Repeated(runs.SelectMany(run => run.Calls)).Except(duringFailures),
             _ => runs.SelectMany(ExcessRepeatsOf),
         };
@@ -111,7 +112,9 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
         if (index == 0 || runs[index - 1].Process.Kill is not null) return [];
         var finished = runs[..index].SelectMany(earlier => earlier.Calls
             .Where(call => !(_subscriber.RunsDuringLeave && call.At > earlier.Process.StoppingAt)));
-        var repeats = OrdersHandledBy([run]).Intersect(finished.Select(call => call.Order)).ToList();
+        var evicted = Published.Where(one => _subscriber.RepeatsOverloads && IsInOverload(one));
+        var repeats = OrdersHandledBy([run]).Intersect(finished.Select(call => call.Order))
+            .Except(evicted.Select(one => one.Order)).ToList();
         return repeats.Count > run.Subscriber.MaxRepeats ? repeats : [];
     }
 

@@ -41,8 +41,11 @@ internal sealed record Subscriber(string Name, string Topic, ReceivingForm Form,
     /// <summary>True if the subscriber may get a notice instead of resuming.</summary>
     public bool MayBeTold { get; init; }
 
-    /// <summary>How many messages of earlier runs a non-durable subscriber may get again in one run.</summary>
+    /// <summary>How many messages of earlier runs the subscriber may get again in one run.</summary>
     public int MaxRepeats { get; init; }
+
+    /// <summary>True if the node cannot recognise handled messages that an overload has evicted from memory.</summary>
+    public bool RepeatsOverloads { get; init; }
 
     /// <summary>True if the subscriber still runs while its node leaves. What it handles then may repeat.</summary>
     public bool RunsDuringLeave { get; init; }
@@ -122,12 +125,15 @@ internal sealed record Workload(bool PlainSystem, bool Warmup, bool CustomPhase,
 
         Subscriber Promise(Subscriber one, bool sharesPosition)
         {
-            if (one.Form.Consumption != Consumption.Plain) return one;
+            // Disposing a subscription does not wait for the batch in the mailbox of an actor that does not reply.
+            var leavesBatch = one.Form.Traits.HasFlag(Traits.Batched) && one.Start == StartTime.InService;
+            if (one.Form.Consumption != Consumption.Plain) return one with { MaxRepeats = leavesBatch ? Batch : 0 };
             var isLate = one.Start is StartTime.AfterSync or StartTime.Late;
             return one with
             {
                 MayBeTold = isLate || one.Form.Traits.HasFlag(Traits.MayBeTold)
                     || (Warmup && one is { Form: Called, Start: StartTime.InService }),
+                RepeatsOverloads = !deployment.HasStore(node),
                 MaxRepeats = MaxRepeatsOf(one, sharesPosition),
                 RunsDuringLeave = one.Form is StartCallbacks || (one.Start == StartTime.BeforeHost
                     && (PlainSystem || !one.Form.Traits.HasFlag(Traits.StoppedByHost))),
