@@ -18,6 +18,9 @@ public sealed class ShutdownPhaseTests : PlainSystemTest
         var system = CreateSystem(
             $"akka.actor.provider = {provider}\n{OwnPhase(after, before)}", hasFloodDefaults: provider == "cluster");
         var flood = Flood.Get(system);
+        // Akka's cluster-shutdown phase can time out if the system terminates while its cluster is still starting.
+        if (provider == "cluster" && Akka.Cluster.Cluster.Get(system) is var cluster)
+            await cluster.JoinAsync(cluster.SelfAddress);
         List<bool> hasEnded = [];
         foreach (var phase in new[] { CoordinatedShutdown.PhaseServiceStop, CoordinatedShutdown.PhaseClusterShutdown })
             AddShutdownTask(system, phase, () => Task.Run(() => hasEnded.Add(flood.Completion.IsCompleted)));
