@@ -35,7 +35,7 @@ public sealed record SubscriptionOptions
     /// <summary>
     /// Whether a message that has used up <see cref="MaxAttempts"/> is tried again until it fails directly after
     /// another message has succeeded. The default is true, so that an outage of a database does not dead-letter
-    /// messages permanently. With false, <see cref="MaxAttempts"/> is a strict limit, as in a consumer group.
+    /// messages permanently. With false, <see cref="MaxAttempts"/> is a strict limit, which is a group's default.
     /// </summary>
     public bool RetryDeadLettersAfterSuccess { get; init; } = true;
 
