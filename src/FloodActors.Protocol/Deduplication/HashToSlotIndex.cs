@@ -31,7 +31,6 @@ namespace FloodActors.Deduplication;
 internal sealed class HashToSlotIndex
 {
     private const int BucketBytes = 64;
-    private const int CellsPerBucket = 10;
     private const int OverflowCountOffset = 20;
     private const int SlotsOffset = 24;
     private const int SlotsPerBucket = 6;

@@ -215,12 +215,8 @@ internal sealed class LinkAdmissionPolicy(
         : LinkAdmissionDecision.Reject(
             LinkEnd.Restarted, $"{up.Node!.NodeName} has restarted since this link was dialled");
 
-    private bool IsBeingDialledBy(Link candidate)
-    {
-        foreach (var link in links.All)
-            if (link.IsPending && link.IsTo(candidate.Node!, candidate.Address!)) return true;
-        return false;
-    }
+    private bool IsBeingDialledBy(Link candidate) =>
+        links.All.Exists(link => link.IsPending && link.IsTo(candidate.Node!, candidate.Address!));
 
     /// <summary>Encodes the message id mode as one byte of the handshake.</summary>
     public static byte ModeOf(FloodSettings settings) =>

@@ -369,12 +369,7 @@ internal static class LinkCodec
     private static ulong SessionOf(ReadOnlySpan<byte> bytes) =>
         bytes.Length < PrefixBytes ? 0 : BinaryPrimitives.ReadUInt64BigEndian(bytes[1..]);
 
-    internal static bool HasControls(string text)
-    {
-        foreach (var letter in text)
-            if (char.IsControl(letter)) return true;
-        return false;
-    }
+    internal static bool HasControls(string text) => text.Any(char.IsControl);
 
     /// <summary>Replaces control characters, because the text is written to logs and terminals.</summary>
     internal static string Printable(string text) =>

@@ -78,15 +78,7 @@ public static class FloodDiagnostics
     /// True if a metrics listener has enabled any gauge. Only then do nodes take periodic snapshots of their gauge
     /// values.
     /// </summary>
-    internal static bool WantsGauges
-    {
-        get
-        {
-            foreach (var gauge in Gauges)
-                if (gauge.Enabled) return true;
-            return false;
-        }
-    }
+    internal static bool WantsGauges => Array.Exists(Gauges, static gauge => gauge.Enabled);
 
     internal static void Add(NodeDiagnostics node) => Nodes.TryAdd(node, 0);
 

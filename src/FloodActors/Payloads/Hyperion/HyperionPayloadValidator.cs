@@ -265,7 +265,7 @@ internal ref struct HyperionPayloadValidator
             throw Malformed($"{actual} stands where {declared} is expected");
     }
 
-    private static UndecodablePayloadException Malformed(string what) =>
+    public static UndecodablePayloadException Malformed(string what) =>
         new($"The object payload cannot be read: {what}.");
 
     private static UndecodablePayloadException NotAllowed(string name)

@@ -1,5 +1,6 @@
 using System.Text;
 using FloodActors.Wire;
+using static FloodActors.Payloads.HyperionPayloadValidator;
 
 namespace FloodActors.Payloads;
 
@@ -102,7 +103,4 @@ internal ref struct TypeSignaturePreamble
 
     private static string Shown(ReadOnlySpan<byte> text)
         => UntrustedTextSanitizer.Sanitize(Encoding.UTF8.GetString(text), TypeSignature.MaxLength);
-
-    private static UndecodablePayloadException Malformed(string what) =>
-        new($"The object payload cannot be read: {what}.");
 }
