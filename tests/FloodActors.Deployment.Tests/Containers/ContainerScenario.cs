@@ -29,7 +29,7 @@ internal sealed record ContainerScenario(
         ["two"] = new(Orchestrator.Deployment, 2, 30, ContainerEvent.Rollout, ContainerEvent.ReuseAfterStop),
         ["five"] = new(Orchestrator.Deployment, 5, 30, ContainerEvent.Rollout),
         ["compose"] = new(Orchestrator.Compose, 2, 0, ContainerEvent.Rollout, ContainerEvent.ReuseAfterKill),
-        ["copied-label"] = new(Orchestrator.Deployment, 1, 0, ContainerEvent.ReuseAfterStop),
+        ["copied"] = new(Orchestrator.Deployment, 1, 0, ContainerEvent.ReuseAfterStop),
         ["stateful"] =
             new(Orchestrator.StatefulSet, 2, 30, ContainerEvent.Rollout, ContainerEvent.Kill) { IPv6 = true },
     };
