@@ -46,6 +46,20 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
         (message.IsRemoval || TopicCodecAndKey.VariantOf(message.Header) == CodecVariant.Unrecorded)
         && _earlier.Value is { } earlier && earlier.Name == message.Codec ? earlier : null;
 
+    /// <summary>Passes an earlier codec's value through the configured codec, which may remove secrets.</summary>
+    public T WithoutRemovedMembers(T value)
+    {
+        try
+        {
+            return configured.Decode(Encode(configured, value)) ?? value;
+        }
+        // A codec that cannot write, for example because it has no signing key, removes nothing.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return value;
+        }
+    }
+
     /// <summary>Reads a message that names the configured codec, if an earlier codec of that name wrote it.</summary>
     /// <param name="message">The message.</param>
     /// <param name="isRefused">Whether the configured codec has refused the message.</param>

@@ -132,6 +132,15 @@ public sealed class CodecFallbackTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Member_that_a_codec_with_another_name_removes_stays_removed()
+    {
+        await RegisterAsync(new TextualCodec<Account>(
+            "public", value => JsonSerializer.Serialize(value with { Password = null }),
+            json => JsonSerializer.Deserialize<Account>(json)!));
+        Assert.Equal(new Account(17, 99.5m, null), await FromEarlierReleaseAsync(new Account(17, 99.5m, "secret")));
+    }
+
+    [Fact]
     public async Task Named_codec_has_no_fallback()
     {
         await SubscribeAsync(_flood.Topic("t", new TextualCodec<Price>("signed", _ => "", _ => new Price(0))));
