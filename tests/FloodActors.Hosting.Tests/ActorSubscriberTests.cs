@@ -95,6 +95,19 @@ public sealed class ActorSubscriberTests : PlainSystemTest
         Assert.Equal((50, 1), (Received.Count, AdviceCount));
     }
 
+    [Fact]
+    public async Task Stream_source_that_buffers_its_messages_causes_the_warning()
+    {
+        var system = CreateSystem();
+        await Numbers(system).SubscribeAsync(Source.ActorRef<object>(100, OverflowStrategy.Fail)
+            .To(Sink.ForEach<object>(Received.Enqueue)).Run(system.Materializer()));
+
+        await PublishAsync(system, 5);
+
+        await Eventually.Holds(() => Handled.Length == 5, "every message has arrived");
+        Assert.Equal(1, AdviceCount);
+    }
+
     [Theory]
     [InlineData("plain", 0), InlineData("priority", 1), InlineData("persistent", 1), InlineData("supervised", 1)]
     public async Task Actors_whose_backlog_is_hidden_cause_one_warning_that_names_the_replying_form(

@@ -71,11 +71,12 @@ internal sealed partial class Subscribers
         // The node's own callbacks receive everything that the peers send again.
         positions.RemoveAll(position => position is { Identity: SubscriberIdentity.NodeCallbacks, HasLoss: false });
         if (_storedLog.HasStore || positions.Count == 0) return null;
-        SetVersionVectors(positions);
+        // The vectors from the previous run stay valid if they cannot be advanced.
+        if (!hasGaps) SetVersionVectors(positions);
         foreach (var position in positions)
         {
             position.Point = new ResumePoint(ResumePoint.NoBacklog, 0);
-            if (hasGaps || position.HasLoss) position.Handled = [];
+            if (position.HasLoss) position.Handled = [];
         }
         var bytes = SubscriberPositionCodec.Encode(positions, wallTicks);
         if (bytes.Length <= RecordReader.MaxControl && positions.Count <= MaxPositionsOnPeers) return bytes;

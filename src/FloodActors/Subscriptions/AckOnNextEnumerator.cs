@@ -26,7 +26,8 @@ internal sealed class AckOnNextEnumerator<T>
         if (await Task.WhenAny(handled.Task, stopping).ConfigureAwait(false) == handled.Task) return;
         await Task.WhenAny(handled.Task, _loopEnded.Task, Task.Delay(HandlerInvoker.CancellationGrace))
             .ConfigureAwait(false);
-        if (!handled.Task.IsCompleted) throw new OperationCanceledException("The reader did not ask for another message.");
+        if (!handled.Task.IsCompleted)
+            throw new OperationCanceledException("The reader did not ask for another message.");
     }
 
     /// <summary>Enumerates the items until the flood ends.</summary>

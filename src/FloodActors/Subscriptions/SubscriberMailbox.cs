@@ -30,7 +30,9 @@ internal sealed class SubscriberMailbox(IActorRef actor)
     public bool HidesBacklog => _owner is not { Underlying.Props: var props }
         || props.RouterConfig is Group
         || props.RouterConfig?.GetType().Name is "ClusterRouterPool" or "RemoteRouterConfig"
-        || props.Type?.Name is "ShardRegion" or "ClusterSingletonProxy"
+        // The actors of these modules, such as shard regions and stream sources, only pass messages on.
+        || props.Type?.Namespace is "Akka.Cluster.Sharding" or "Akka.Cluster.Tools.Singleton"
+            or "Akka.Streams.Implementation"
         || (Queue is not (null or UnboundedMessageQueue or BoundedMessageQueue) && IsRunning(_owner));
 
     /// <summary>Null until the actor has started.</summary>

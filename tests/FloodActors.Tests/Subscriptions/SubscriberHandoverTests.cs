@@ -71,8 +71,9 @@ public sealed class SubscriberHandoverTests
         Assert.Equal([warning], runs[9].Warnings);
     }
 
-    [Fact]
-    public void Restart_before_the_peers_have_sent_the_history_again_repeats_nothing()
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Restart_before_the_peers_have_sent_the_history_again_repeats_nothing(bool hasGaps)
     {
         var first = new Run();
         var subscriber = first.Subscribe();
@@ -80,7 +81,7 @@ public sealed class SubscriberHandoverTests
         first.Pull(subscriber);
         var second = new Run(first.Stop());
         second.Subscribe();
-        var third = new Run(second.Stop());
+        var third = new Run(second.Stop(hasGaps));
         third.Receive(1, 2, 3);
 
         Assert.Equal([3L], third.Pull(third.Subscribe()));
@@ -256,10 +257,10 @@ public sealed class SubscriberHandoverTests
             return [.. batch.Notices.Select(item => item.Event ?? (object)item.Message!.Number)];
         }
 
-        public byte[] Stop()
+        public byte[] Stop(bool hasGaps = false)
         {
             State.Subscribers.BeginShutdown(hasStartFailed: false);
-            return State.Subscribers.HandOver(wallTicks: 1, hasGaps: false)!;
+            return State.Subscribers.HandOver(wallTicks: 1, hasGaps)!;
         }
     }
 }
