@@ -12,6 +12,12 @@ internal sealed class MemberDirectory
 {
     public const string Topic = "$flood.members";
 
+    /// <summary>Holds the address of a replica that has left, for as long as a DNS cache may still list it.</summary>
+    private const string FreedTopic = "$flood.freed";
+
+    /// <summary>Only a service that recently had one replica needs <see cref="FreedAddresses"/>.</summary>
+    private const int MaxFreed = 8;
+
     /// <summary>The maximum number of learned addresses.</summary>
     internal const int MaxMembers = 1000;
 
@@ -30,6 +36,7 @@ internal sealed class MemberDirectory
     private readonly NodeContext _node;
     private readonly IReadOnlySet<string> _seeds;
     private readonly Dictionary<string, (KeyEntry Entry, long SeenAt, ulong Incarnation)> _members = [];
+    private readonly Dictionary<string, KeyEntry> _freed = [];
     private readonly HashSet<string> _reportedProblems = [];
     private readonly string _ownKey;
     private long _renewAt;
@@ -48,6 +55,12 @@ internal sealed class MemberDirectory
     /// <summary>The addresses of the other members that this node may dial, as of <see cref="Refresh"/>.</summary>
     public IEnumerable<string> Addresses => _members.Keys;
 
+    /// <summary>
+    /// The addresses of replicas that have recently left. A new replica at such an address may find only itself in a
+    /// cached DNS answer, and starts a second flood unless a member dials it.
+    /// </summary>
+    public IEnumerable<string> FreedAddresses => _freed.Keys;
+
     /// <summary>Returns a member's key. The key is a hash, because an address may be longer than a key.</summary>
     public static string KeyOf(string address) =>
         Convert.ToHexStringLower(XxHash128.Hash(Encoding.UTF8.GetBytes(address)));
@@ -58,21 +71,27 @@ internal sealed class MemberDirectory
     /// <summary>Learns an address from a received or restored keyed value. Other topics are ignored.</summary>
     public void OnValue(FloodMessage value)
     {
-        if (!Ascii.Equals(MessageHeader.TopicOf(value.Header), Topic) || value.IsRemoval || value.Key == _ownKey)
-            return;
+        var topic = MessageHeader.TopicOf(value.Header);
+        var isMember = Ascii.Equals(topic, Topic);
+        if (!(isMember || Ascii.Equals(topic, FreedTopic)) || value.IsRemoval || value.Key == _ownKey) return;
         var text = Encoding.UTF8.GetString(value.Encoded.Span);
         if (!FloodAddress.TryResolve(text, _node.Address, out var address, out _) || address.Path != _node.Address.Path
             || text.Any(char.IsControl) || value.Key != KeyOf(address.Text) || value.Lifetime is null)
-            ReportOnce(value.Origin, $"its record in {Topic} is invalid, or names another flood");
+            ReportOnce(value.Origin, $"its record in {value.Topic} is invalid, or names another flood");
         else if (FindProblem(address) is { } problem) ReportOnce(address.Text, problem);
         else if (_node.State.Keys.EntryOf(value.Header) is { } entry)
-            _members[address.Text] = (entry, _node.At.Now, value.Author.Incarnation);
+        {
+            if (isMember) _members[address.Text] = (entry, _node.At.Now, value.Author.Incarnation);
+            else if (_freed.Count < MaxFreed) _freed[address.Text] = entry;
+        }
     }
 
     /// <summary>Forgets the members that are gone, and writes this node's record if it is missing or due.</summary>
     /// <param name="hasSeed">True if this node is a seed or is linked with one.</param>
     public void Refresh(bool hasSeed)
     {
+        foreach (var (address, entry) in _freed)
+            if (entry.IsRemoved) _freed.Remove(address);
         // An expired member may be running behind a partition. Without a seed, only its address can merge the sides.
         hasSeed |= _seeds.Any(seed => _members.TryGetValue(seed, out var member)
             && _node.At.Now - member.SeenAt < SeedTimeoutMs);
@@ -85,11 +104,16 @@ internal sealed class MemberDirectory
         }
         if (_node.At.Now < _renewAt && _node.State.Keys.LatestOf(Topic, _ownKey) is not null) return;
         _renewAt = _node.At.Now + RenewIntervalMs;
-        Write(Subject.WithKey(_ownKey, Ttl), PayloadKind.Text, Encoding.UTF8.GetBytes(_node.Address.Text));
+        WriteAddress(Subject, Ttl);
     }
 
     /// <summary>Removes this node's record, so that its neighbours replace it while it is still draining.</summary>
-    public void Leave() => Write(Subject.WithKey(_ownKey, removes: true), PayloadKind.Bytes, []);
+    public void Leave()
+    {
+        Write(Subject.WithKey(_ownKey, removes: true), PayloadKind.Bytes, []);
+        if (_node.Driver.IsReplica && _members.Count > 0)
+            WriteAddress(TopicCodecAndKey.Of(FreedTopic, "text"), TimeSpan.FromMilliseconds(SeedName.CacheMs));
+    }
 
     /// <summary>Reports why a member is not dialled. Each problem is reported for the first member only.</summary>
     public void ReportOnce(string member, string problem)
@@ -109,6 +133,9 @@ internal sealed class MemberDirectory
             ? $"the member is not dialled, because {MaxMembers} are known; use service discovery for a larger flood"
             : null;
     }
+
+    private void WriteAddress(TopicCodecAndKey topic, TimeSpan ttl) =>
+        Write(topic.WithKey(_ownKey, ttl), PayloadKind.Text, Encoding.UTF8.GetBytes(_node.Address.Text));
 
     private void Write(TopicCodecAndKey subject, PayloadKind kind, byte[] body)
     {

@@ -18,7 +18,7 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
     /// How long a cache may serve an old answer; Kubernetes defaults to 30 s. An address is dialled for this long after
     /// its last listing, because a new replica that is given the address may find only itself in such an answer.
     /// </summary>
-    private const long CacheMs = 45_000;
+    public const long CacheMs = 45_000;
 
     private readonly IPAddress? _ownIp = IPAddress.TryParse(node.Address.Host, out var ip) ? ip : null;
     private readonly Dictionary<string, long> _listedAt = [];

@@ -122,6 +122,7 @@ internal sealed class SeedOverlay
             HashSet<string> members = [_node.Address.Text, .. linked, .. Members.Addresses];
             name.Tick(members, isJoining: !_node.State.CatchUp.HasCaughtUp || _dialer.Expected.NeedsLookup);
             _seeds.UnionWith(name.Addresses);
+            if (name.Listed.Any()) _seeds.UnionWith(Members.FreedAddresses);
         }
     }
 

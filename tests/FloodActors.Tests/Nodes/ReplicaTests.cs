@@ -99,6 +99,25 @@ public sealed class ReplicaTests
         Assert.Equal([2], replica.Linked);
     }
 
+    [Fact]
+    public void Freed_address_is_dialled_until_the_caches_expire_by_a_replica_that_never_met_its_owner()
+    {
+        Start(1);
+        for (var id = 2; id <= 3; id++)
+        {
+            _network.StartReplica(id, Shop);
+            _network.Advance(3);
+            _network.Leave(id - 1);
+        }
+        _network.Dns = (node, _) => [node.Id];
+        var replica = _network.StartReplica(1, Shop);
+        _network.Advance(5);
+        Assert.Equal([3], replica.Linked);
+
+        _network.Advance(60);
+        Assert.All(_network.Running.Values, node => Assert.Empty(node.Awaited));
+    }
+
     [Theory]
     [InlineData(2, true), InlineData(3, false)]
     public void Isolated_replica_is_ready_unless_it_is_a_minority_and_merges_after_a_long_partition(

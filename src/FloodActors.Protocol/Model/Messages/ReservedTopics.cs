@@ -39,6 +39,7 @@ internal static class ReservedTopics
         new("$flood.nodes", IsKeyed: true, MiB, RecordsPerSecond: 2_000, BytesPerSecond: 16 * MiB),
         new("$flood.letters", IsKeyed: true, 512 * KiB, RecordsPerSecond: 10_000, BytesPerSecond: 16 * MiB),
         new("$flood.members", IsKeyed: true, KiB, RecordsPerSecond: 2_000, BytesPerSecond: MiB),
+        new("$flood.freed", IsKeyed: true, KiB, RecordsPerSecond: 2_000, BytesPerSecond: MiB),
     ];
 
     /// <summary>True if the message belongs to a reserved topic, whether or not this release uses it.</summary>
