@@ -87,6 +87,7 @@ internal sealed partial class NotificationReceiver(
                     if (!reading.StartsWith(_tagKeyPrefix, StringComparison.Ordinal)) memory.Remove(reading);
                 _recentlyExpired.EvictExpiredAfter(message.Timestamp);
             }
+            if (!cache.HasDistributedCache) await WaitForTagFillAsync(key).ConfigureAwait(false);
             // If the memory level did not know the tag, the distributed level may have a later time for it.
             if (!await AdvanceTagAsync(message).ConfigureAwait(false) && TryStartRead(key, message))
                 _ = ReadInBackgroundAsync(key, message, () => ReloadTagAsync(key, message.Timestamp));
@@ -166,6 +167,17 @@ internal sealed partial class NotificationReceiver(
         {
             _tagLock.Release();
         }
+    }
+
+    /// <summary>
+    /// Waits for a reader that has not found a tag's entry and is creating it. That reader would otherwise replace the
+    /// notification's time with zero, and the tagged entries would stay valid.
+    /// </summary>
+    private ValueTask<long> WaitForTagFillAsync(string key)
+    {
+        var local = options.TagsDefaultEntryOptions.Duplicate();
+        local.SkipBackplaneNotifications = true;
+        return cache.GetOrSetAsync(key[_keyPrefix.Length..], 0L, local, token: _stopping.Token);
     }
 
     /// <summary>Applies a tag's time from the distributed level, if it is later than a given time.</summary>

@@ -45,6 +45,25 @@ public sealed class FloodBackplaneTests : IAsyncLifetime
         await b.WaitForAsync("kept", null);
     }
 
+    [Fact]
+    public async Task RemoveByTag_is_not_undone_by_a_reader_that_is_creating_the_entry_of_the_tag()
+    {
+        var (a, b) = await StartAsync();
+        b.Seed("tagged", "stale", "tag");
+        // FusionCache makes this call when it first reads an entry with the tag.
+        var (options, factory) = (new FusionCacheOptions(), new TaskCompletionSource<long>());
+        var fill = b.Cache.GetOrSetAsync(
+            $"{options.InternalStrings.TagCacheKeyPrefix}tag", _ => factory.Task, options.TagsDefaultEntryOptions);
+
+        await a.Cache.RemoveByTagAsync("tag");
+        var applied = a.SyncWithAsync(b);
+        await Task.WhenAny(applied, Task.Delay(TimeSpan.FromSeconds(1)));
+        factory.SetResult(0);
+        await Task.WhenAll(fill.AsTask(), applied);
+
+        await b.WaitForAsync("tagged", null);
+    }
+
     [Theory]
     [MemberData(nameof(IdModes))]
     public async Task Notifications_from_a_partition_arrive_after_it_without_clearing_the_cache(MessageIdMode mode)
