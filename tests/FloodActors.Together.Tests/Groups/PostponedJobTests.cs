@@ -114,6 +114,30 @@ public sealed class PostponedJobTests : InFolder
         Assert.Empty(_handled);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Jobs_that_have_left_the_log_survive_the_replacement_of_the_only_member(bool isKeyed)
+    {
+        const int Jobs = 20;
+        var options = new ConsumerOptions<Order> { OrderingKey = isKeyed ? order => order.Customer : null };
+        await using var node = Start("one");
+        for (var number = 0; number < Jobs; number++) await node.Orders.PublishAsync(new Order(number, $"{number}"));
+        // A member that stops writes its copies at once.
+        await using (await node.Orders.ConsumeAsync("send", Postpone(TimeSpan.FromMinutes(30)), options))
+            await Eventually.Holds(() => _postponed == Jobs, "the jobs are postponed");
+        await FillStoreAsync(node);
+        var consumer = await node.Orders.ConsumeAsync("send", AddTo(_handled), options);
+        await using var replacement = Start("two", node.Address);
+        await using var successor = await replacement.Orders.ConsumeAsync("send", AddTo(_handled), options);
+        await Eventually.HoldsAsync(async () => await CountAsync() > 0, "the successor has its share");
+
+        await consumer.DisposeAsync();
+        await node.Flood.LeaveAsync();
+
+        await Eventually.HoldsAsync(async () => await CountAsync() == Jobs, "the successor has every job");
+
+        async Task<long> CountAsync() => await successor.DeadLetters.CountAsync() + successor.Status.Lag;
+    }
+
     [Fact]
     public async Task Age_counts_from_when_a_job_is_due_on_members_producers_and_durable_subscriptions()
     {

@@ -301,6 +301,7 @@ internal sealed partial class GroupMemberStateMachine
             _checkpoints.Write(Status with { State = GroupState.Stopped }, OldestNeededPosition(), isFinal: true);
             return;
         }
+        if (!isOverdue && View is { } view && _coordinator.HasReplacement() && Postponed.ContinueHandover(view)) return;
         _status.IsStopped = true;
         if (!HasJoined) return;
         if (!_context.Definition.IsSingleton) _context.Driver.RetainFrom(RetainPosition);

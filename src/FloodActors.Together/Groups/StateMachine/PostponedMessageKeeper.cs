@@ -17,6 +17,7 @@ internal sealed class PostponedMessageKeeper(
 {
     private const long SweepIntervalMs = 1_000;
     private const long SaveRetryMs = 5_000;
+    private const long HandoverMs = 2_000;
     private const int MaxPendingSaves = 20_000;
 
     private readonly Dictionary<MessageId, Copy> _copies = [];
@@ -24,6 +25,7 @@ internal sealed class PostponedMessageKeeper(
     private long _nextSweepAt = long.MinValue;
     private long _refusedAt = long.MinValue / 2;
     private int _pendingSaves;
+    private long? _handoverEndsAt;
 
     /// <inheritdoc cref="GroupStatus.DueUnixMs"/>
     public long? DueUnixMs { get; private set; }
@@ -100,6 +102,18 @@ internal sealed class PostponedMessageKeeper(
         if (view is not null && isSettled) Share(view);
     }
 
+    /// <summary>
+    /// Asks the new owners of a leaving member's partitions about the messages that only copies hold. Returns true
+    /// while the member must stay, to supply the dead letters of those that an owner lacks. An owner that has a message
+    /// does not reply, so the wait has a fixed limit.
+    /// </summary>
+    public bool ContinueHandover(View view)
+    {
+        if (context.Now >= (_handoverEndsAt ??= context.Now + HandoverMs)) return false;
+        Share(view);
+        return _copies.Keys.Any(id => context.Queues.Find(id) is { } item && IsOnlyInCopies(item));
+    }
+
     /// <summary>Whether a message that only copies hold is long past its due time, so its owner may lack it.</summary>
     public bool IsOverdue(WorkItem item) =>
         !NeedsLog(item) && context.Driver.UnixTimeMs - item.DueUnixMs >= context.Timeouts.StallMs;
@@ -117,6 +131,8 @@ internal sealed class PostponedMessageKeeper(
     private bool NeedsLog(WorkItem item) => _copies.GetValueOrDefault(item.Id) is not { IsSaved: true }
         || !(_replicas.ContainsKey(item.Id) || item.Position < Store!.LogStart
             || context.Driver.UnixTimeMs - item.ReceivedUnixMs >= context.Timeouts.KeepUnhandledMs * 0.75);
+
+    private bool IsOnlyInCopies(WorkItem item) => !NeedsLog(item) && !_replicas.ContainsKey(item.Id);
 
     private void SweepOrderingKey(WorkItem first)
     {
@@ -154,12 +170,12 @@ internal sealed class PostponedMessageKeeper(
             if (copy.SharedWith == owner) continue;
             if (owner != context.Self.Id)
             {
-                if (NeedsLog(item) || _replicas.ContainsKey(id)) continue;
+                if (!IsOnlyInCopies(item)) continue;
                 queries.Add((owner, id));
             }
-            else if (!item.IsOrdered && item.DueUnixMs - item.ReceivedUnixMs >= context.Timeouts.KeepForMs
-                && _replicas.GetValueOrDefault(id).Attempt != attempt)
+            else if (!item.IsOrdered && _replicas.GetValueOrDefault(id).Attempt != attempt)
             {
+                if (item.DueUnixMs - item.ReceivedUnixMs < context.Timeouts.KeepForMs && NeedsLog(item)) continue;
                 Store!.Replicate(item, attempt);
             }
             copy.SharedWith = owner;
