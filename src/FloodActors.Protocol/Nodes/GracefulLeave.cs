@@ -24,7 +24,7 @@ internal sealed class GracefulLeave(
     private const long FirstPhaseMs = 20;
 
     private readonly Deadline _nextPhase = node.State.Deadlines.AddPrecise();
-    private readonly Dictionary<Link, (long? Version, long Probe)> _unhandledReports = [];
+    private readonly Dictionary<Link, (long? Version, byte[]? Positions, long Probe)> _unhandledReports = [];
     private long _phaseMs = FirstPhaseMs;
     private long _keysAtPause; // the key change that peers must reach while ingest is paused
     private long _evictedBeforeLeave; // tombstones
@@ -163,14 +163,16 @@ internal sealed class GracefulLeave(
     {
         if (link is not { IsUp: true, Peer: { IsStream: false } peer }) return true;
         var unhandled = peer.Capabilities.Has(LinkFeatures.Unhandled) ? node.State.Subscribers.Unhandled : null;
-        var positions = peer.Capabilities.Has(LinkFeatures.SubscriberPositions) ? _subscriberPositions : null;
+        var positions = peer.Capabilities.Has(LinkFeatures.SubscriberPositions)
+            ? node.State.Subscribers.UnusedPositions ?? _subscriberPositions : null;
         if (unhandled is null && positions is null) return true;
         var isUpdate = _unhandledReports.TryGetValue(link, out var report);
-        if (isUpdate && report.Version == unhandled?.Version) return link.Probes.AckedCount >= report.Probe;
-        if (!isUpdate && positions is not null)
+        if (isUpdate && report.Version == unhandled?.Version && report.Positions == positions)
+            return link.Probes.AckedCount >= report.Probe;
+        if (positions != report.Positions)
             peer.Outbox.EnqueueControl(new LinkRecord(RecordType.SubscriberPositions, null, positions));
         if (unhandled is not null) peer.Outbox.EnqueueControl(unhandled.ToRecord());
-        _unhandledReports[link] = (unhandled?.Version, link.Probes.Request());
+        _unhandledReports[link] = (unhandled?.Version, positions, link.Probes.Request());
         node.State.Call.PendingWork |= PendingWork.ProbeLinks;
         return false;
     }

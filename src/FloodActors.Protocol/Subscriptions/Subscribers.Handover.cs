@@ -28,6 +28,12 @@ internal sealed partial class Subscribers
     private bool _arePositionsDamaged;
     private bool _hasInheritedLoss;
 
+    /// <summary>
+    /// The previous run's positions, if they arrived during the shutdown and before any message. This run has then
+    /// made no progress, so they replace the result of <see cref="HandOver"/>.
+    /// </summary>
+    public byte[]? UnusedPositions { get; private set; }
+
     /// <summary>Loads the previous run's positions, after the log and the keys have been restored.</summary>
     public void RestoreResumePoints(RecoveredState stored)
     {
@@ -89,14 +95,20 @@ internal sealed partial class Subscribers
     /// <summary>Applies the positions that a peer has kept, also to the subscribers that have started.</summary>
     public void OnPreviousPositions(byte[] bytes)
     {
-        if (_storedLog.HasStore || _shutdownAtMs is not null) return;
+        if (_storedLog.HasStore) return;
         if (SubscriberPositionCodec.Decode(bytes, MaxPositionsOnPeers) is not var (positions, wallTicks))
         {
             LogWarning?.Invoke("A peer returned damaged subscriber positions, so subscribers may have missed messages");
             return;
         }
         if (wallTicks <= _previousWallTicks) return;
-        (_previousWallTicks, _hasRunBefore) = (wallTicks, true);
+        _previousWallTicks = wallTicks;
+        if (_shutdownAtMs is not null)
+        {
+            if (_call.Counters.Delivered == 0) UnusedPositions = bytes;
+            return;
+        }
+        _hasRunBefore = true;
         // Any message that has already been evicted may have been unhandled.
         var point = new ResumePoint(_log.First > 0 ? 0 : ResumePoint.NoBacklog, 0);
         SetPrevious(positions.Select(position => position with { Point = point }));

@@ -103,6 +103,21 @@ public sealed class SubscriberHandoverTests
         Assert.Equal(isAfterSync ? [2L] : [1L, 2L], second.Pull(listener));
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Positions_that_arrive_during_a_shutdown_are_passed_on_unless_a_message_came_first(bool hasMessage)
+    {
+        var (first, second) = (new Run(), new Run());
+        first.Subscribe();
+        var positions = first.Stop();
+        if (hasMessage) second.Receive(1);
+        second.Stop();
+
+        second.State.Subscribers.OnPreviousPositions(positions);
+
+        Assert.Same(hasMessage ? null : positions, second.State.Subscribers.UnusedPositions);
+    }
+
     [Fact]
     public void Renamed_subscriber_resumes_at_the_earliest_position_of_its_topic()
     {
