@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 using FloodActors.Nodes;
@@ -22,8 +21,6 @@ internal sealed class LogTail(string? topic, Action signal) : IAsyncDisposable
     private const long MaxBytes = 16 << 20;
     private const int MaxRanges = 1 << 18;
 
-    private static readonly ConditionalWeakTable<Node, Dispatcher> Dispatchers = [];
-
     private readonly byte[]? _topic = topic is null ? null : Encoding.UTF8.GetBytes(topic);
     // For each producer, the first number that has neither been queued as a message nor been reported in a range.
     private readonly Dictionary<ulong, ulong> _nextNumbers = [];
@@ -40,7 +37,8 @@ internal sealed class LogTail(string? topic, Action signal) : IAsyncDisposable
     /// </summary>
     public long Start(Node node)
     {
-        var dispatcher = Dispatchers.GetValue(node, static node => new Dispatcher(node));
+        // The first member's dispatcher stays the node's observer, and serves all later members.
+        var dispatcher = (Dispatcher?)node.State.Subscribers.Observer?.Target ?? new Dispatcher(node);
         lock (dispatcher.Gate)
         {
             if (_dispatcher is null) (_dispatcher = dispatcher).Add(this);
