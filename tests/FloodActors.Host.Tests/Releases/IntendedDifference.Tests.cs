@@ -49,5 +49,7 @@ internal sealed partial record IntendedDifference
             "The handshake has gained feature bits."),
         new([Main5, Main6], "DeploymentTests.Grafana_dashboard_shows_every", "Collection was not empty",
             "The release's dashboard lacks the added metrics."),
+        new([Main5, Main6], "CliDocumentationTests.Docs_have_a_section", "--header",
+            "The release's manual lacks the added option --header."),
     ];
 }
