@@ -38,6 +38,8 @@ internal sealed partial record IntendedDifference
             "The node had left before service-stop, so a publish in that phase could not reach it."),
         new([Main6], "PublishHeadersTests.Publish_above_the_limit", "No exception",
             "Headers above 256 bytes were refused."),
+        new([Main6], "TraceContextTests.Baggage_that_does_not_fit", "Assert.Empty",
+            "Baggage above 255 bytes was dropped."),
         new([Main6], "FlowControlTests.Frozen_peer_delays_an_adapter", "Assert.InRange",
             "An adapter stopped waiting for a stalled link, and lost the rest of its burst."),
 
