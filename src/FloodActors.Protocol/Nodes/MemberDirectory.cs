@@ -15,7 +15,7 @@ internal sealed class MemberDirectory
     /// <summary>Holds the address of a replica that has left, for as long as a DNS cache may still list it.</summary>
     private const string FreedTopic = "$flood.freed";
 
-    /// <summary>Only a service that recently had one replica needs <see cref="FreedAddresses"/>.</summary>
+    /// <summary>A few suffice, because DNS returns a single address only if a service had one replica.</summary>
     private const int MaxFreed = 8;
 
     /// <summary>The maximum number of learned addresses.</summary>

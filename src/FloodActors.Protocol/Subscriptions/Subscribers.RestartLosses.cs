@@ -6,7 +6,7 @@ namespace FloodActors.Subscriptions;
 /// </content>
 internal sealed partial class Subscribers
 {
-    private bool _hasWarnedOfUncertainLoss;
+    private readonly HashSet<string> _subjectsWithUncertainLoss = [];
 
     /// <summary>Logs what a stream peer misses by starting at a position, because streams carry no notices.</summary>
     public void OnStreamStarted(string id, long position)
@@ -45,21 +45,21 @@ internal sealed partial class Subscribers
     }
 
     /// <summary>
-    /// Warns once if a subscriber that does not resume may have missed something. Another subscriber with its identity
-    /// may have taken its notice, or keyed values may have changed while a node without a store was down.
+    /// Warns once for each topic if a subscriber that does not resume may have missed something. Another subscriber
+    /// with its identity may have taken its notice, or keys may have changed while a node without a store was down.
     /// </summary>
     private void WarnOfUncertainLoss(Subscriber subscriber, SubscriptionStartPoint start)
     {
-        if (_hasWarnedOfUncertainLoss || subscriber.Previous is not { } previous) return;
+        if (subscriber.Previous is not { } previous || _subjectsWithUncertainLoss.Contains(previous.Subject)) return;
         var mayHaveLostNotice = !subscriber.HasReturned && SubscriberIdentity.IsShared(previous.Identity);
         if (!subscriber.HasReturned && !mayHaveLostNotice) return;
         var hasGap = mayHaveLostNotice && (previous.HasLoss || previous.Point.Position < start.Position);
         if (!hasGap && CountSkippedKeys(subscriber, previous, start) == 0) return;
-        _hasWarnedOfUncertainLoss = true;
+        _subjectsWithUncertainLoss.Add(previous.Subject);
         LogWarning?.Invoke(
             $"A subscriber of {Describe(previous)} does not resume, and the node cannot tell whether it has missed "
-            + "messages in the last restart. To resume, use a handler class or subscribe during startup. If the "
-            + "subscriber needs only new messages, use StartPosition.Live. Further occurrences are not logged");
+            + "messages in the last restart. Handler classes and durable subscriptions always resume. If the "
+            + "subscriber needs only new messages, use StartPosition.Live. This is logged once for each topic");
     }
 
     /// <summary>Warns of the subscribers that no later run can notify, because their positions expire.</summary>
@@ -70,7 +70,7 @@ internal sealed partial class Subscribers
         LogWarning?.Invoke(
             $"The node forgets the positions of subscribers that were absent in its last {MaxAbsentRuns + 1} runs: "
             + $"'{first.Identity}' of {Describe(first)}{(all.Count > 1 ? $" and {all.Count - 1} more" : "")}. If they "
-            + "return, they get no notice of the messages that they have missed");
+            + "return, they get no notice of the messages that they have missed. Ignore this if you have removed them");
     }
 
     private static string Describe(SubscriberPosition position) =>

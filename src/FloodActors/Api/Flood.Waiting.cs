@@ -36,8 +36,8 @@ public sealed partial class Flood
     /// <exception cref="OperationCanceledException">The application is stopping.</exception>
     internal Task AwaitInitialSyncAsync(Task wait, string waiter) => AwaitPeersAsync(wait, waiter, () => Log.Warning(
         "Flood '{Flood}': {Waiter} has waited {Seconds} s for the initial sync. Check that the peers are running and "
-            + "reachable. To let this node continue without a peer, set flood.alone-after, for example to 10s, "
-            + "unless its seed is a DNS name for all replicas",
+            + "reachable. To let this node continue without a peer, set flood.alone-after, for example to 10s. "
+            + "Do not set it if the seed is a DNS name for all replicas; check that name's addresses instead",
         Name, waiter, LongWait.TotalSeconds));
 
     /// <summary>

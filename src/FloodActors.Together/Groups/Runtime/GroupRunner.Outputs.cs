@@ -277,7 +277,7 @@ internal sealed partial class GroupRunner : IGroupDriver
     {
         var (durable, name, topic) = (node.State.Subscribers.Durable, _definition.Name, _definition.Topic);
         // The offset may have passed postponed messages. Moving it back would report their part of the log as lost.
-        // After a kill, the last checkpoint can lie before the log although those messages have finished since.
+        // After a kill, the checkpoint can also point to finished messages that retention has deleted.
         var passed = _deadLetters.HasCopiedPostponed ? long.MaxValue : node.State.StoredLog.First;
         position = Math.Max(position, Math.Min(passed, durable.PositionOf(name, topic)));
         return durable.SetOffset(name, topic, position, isGroup: true);
