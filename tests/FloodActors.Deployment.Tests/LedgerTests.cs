@@ -69,13 +69,6 @@ public sealed class LedgerTests
     public void Calls_during_a_stop_may_repeat_only_if_nothing_ends_them(bool runs, string history, string? problem) =>
         AssertVerdict(SubscriberOf(Consumption.Plain) with { RunsDuringLeave = runs }, history, problem);
 
-    [Theory]
-    [InlineData(true, "overload 1 2 restart 2 3", null)]
-    [InlineData(true, "1 2 restart 2 3", "repeated 1 of shop")]
-    [InlineData(false, "overload 1 2 restart 2 3", "repeated 1 of shop")]
-    public void Node_without_a_store_may_repeat_only_an_overload(bool lacksStore, string history, string? problem) =>
-        AssertVerdict(SubscriberOf(Consumption.Plain) with { RepeatsOverloads = lacksStore }, history, problem);
-
     [Fact]
     public void Digest_covers_the_body_and_each_header()
     {

@@ -112,9 +112,7 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
         if (index == 0 || runs[index - 1].Process.Kill is not null) return [];
         var finished = runs[..index].SelectMany(earlier => earlier.Calls
             .Where(call => !(_subscriber.RunsDuringLeave && call.At > earlier.Process.StoppingAt)));
-        var evicted = Published.Where(one => _subscriber.RepeatsOverloads && IsInOverload(one));
-        var repeats = OrdersHandledBy([run]).Intersect(finished.Select(call => call.Order))
-            .Except(evicted.Select(one => one.Order)).ToList();
+        var repeats = OrdersHandledBy([run]).Intersect(finished.Select(call => call.Order)).ToList();
         return repeats.Count > run.Subscriber.MaxRepeats ? repeats : [];
     }
 

@@ -44,9 +44,6 @@ internal sealed record Subscriber(string Name, string Topic, ReceivingForm Form,
     /// <summary>How many messages of earlier runs the subscriber may get again in one run.</summary>
     public int MaxRepeats { get; init; }
 
-    /// <summary>True if the node cannot recognise handled messages that an overload has evicted from memory.</summary>
-    public bool RepeatsOverloads { get; init; }
-
     /// <summary>True if the subscriber still runs while its node leaves. What it handles then may repeat.</summary>
     public bool RunsDuringLeave { get; init; }
 
@@ -133,16 +130,17 @@ internal sealed record Workload(bool PlainSystem, bool Warmup, bool CustomPhase,
             {
                 MayBeTold = isLate || one.Form.Traits.HasFlag(Traits.MayBeTold)
                     || (Warmup && one is { Form: Called, Start: StartTime.InService }),
-                RepeatsOverloads = !deployment.HasStore(node),
                 MaxRepeats = MaxRepeatsOf(one, sharesPosition),
-                RunsDuringLeave = one.Form is StartCallbacks || (one.Start == StartTime.BeforeHost
+                RunsDuringLeave = one.Form is StartCallbacks || (one.Start is StartTime.BeforeHost or StartTime.Late
                     && (PlainSystem || !one.Form.Traits.HasFlag(Traits.StoppedByHost))),
             };
         }
 
         int MaxRepeatsOf(Subscriber one, bool sharesPosition)
         {
-            if (one.Start == StartTime.AfterSync) return 0;
+            // A node without a store cannot tell which old messages a persistent actor has finished.
+            if (one.Start == StartTime.AfterSync)
+                return one.Form == ReceivingForms.PersistentActor && !deployment.HasStore(node) ? Capacity : 0;
             if (sharesPosition) return int.MaxValue;
             var getsHistory = !deployment.HasStore(node) && (isForgotten || one.Form.Traits.HasFlag(Traits.MayBeTold));
             // A host drains an actor, unless the application has disposed its subscription.

@@ -152,7 +152,7 @@ internal sealed class GracefulLeave(
         // A peer that knew the previous run may still owe messages that are older than those from other peers.
         var hasGaps = node.State.Gaps.IsPending
             || node.Links.All.Any(link => link.Peer is { Gaps.InboundIsResumed: true, InitialSync.IsDone: false });
-        _subscriberPositions = subscribers.HandOver(node.At.WallTicks, hasGaps);
+        _subscriberPositions = subscribers.HandOver(node.At.WallTicks, hasGaps, node.State.Gaps.VectorSince(change: 0));
     }
 
     /// <summary>

@@ -17,6 +17,9 @@ internal sealed partial class Subscribers
     /// <summary>The limit on the positions that a node accepts from a peer.</summary>
     private const int MaxPositionsOnPeers = 1 << 16;
 
+    /// <summary>The limits on what <see cref="CoverEvicted"/> adds, so that all positions fit in one record.</summary>
+    private const int MaxEvictedOrigins = 32, MaxEvictedEntries = 4096;
+
     /// <summary>
     /// The name of the stored entry with this point holds the encoded positions. Earlier releases take the entry for an
     /// idle topic, and resume from the other entries, which have the earliest point of each topic.
@@ -71,7 +74,8 @@ internal sealed partial class Subscribers
     /// </summary>
     /// <param name="wallTicks">The time, by which the next run finds the latest of several records.</param>
     /// <param name="hasGaps">True if the log lacks messages, which a version vector would mark as handled.</param>
-    public byte[]? HandOver(long wallTicks, bool hasGaps)
+    /// <param name="received">The node's own version vector.</param>
+    public byte[]? HandOver(long wallTicks, bool hasGaps, List<VersionVectorEntry>? received = null)
     {
         var positions = CollectPositions();
         // The node's own callbacks receive everything that the peers send again.
@@ -79,6 +83,7 @@ internal sealed partial class Subscribers
         if (_storedLog.HasStore || positions.Count == 0) return null;
         // The vectors from the previous run stay valid if they cannot be advanced.
         if (!hasGaps) SetVersionVectors(positions);
+        if (!hasGaps && _log.First > 0) CoverEvicted(positions, received ?? []);
         foreach (var position in positions)
         {
             position.Point = new ResumePoint(ResumePoint.NoBacklog, 0);
@@ -174,6 +179,22 @@ internal sealed partial class Subscribers
                 }
             }
             next = end;
+        }
+    }
+
+    /// <summary>
+    /// Extends the vectors over handled messages that have left memory, because a peer may still have them. Every
+    /// subscriber has finished an origin's messages before the first one that any of them has left unhandled.
+    /// </summary>
+    private void CoverEvicted(List<SubscriberPosition> positions, List<VersionVectorEntry> received)
+    {
+        var mostRecent = received.OrderBy(entry => entry.AgeMs)
+            .Take(Math.Min(MaxEvictedOrigins, MaxEvictedEntries / positions.Count));
+        foreach (var (origin, highest, _) in mostRecent)
+        {
+            var finished = Math.Min(highest, Unhandled?.FirstNumberOf(origin) - 1 ?? highest);
+            foreach (var position in positions)
+                position.Handled[origin] = Math.Max(finished, position.Handled.GetValueOrDefault(origin));
         }
     }
 

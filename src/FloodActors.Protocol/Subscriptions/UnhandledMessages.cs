@@ -35,6 +35,10 @@ internal sealed class UnhandledMessages
         Version++;
     }
 
+    /// <summary>Returns a number below which none of an origin's messages is unhandled.</summary>
+    public long FirstNumberOf(ulong origin) => _firstByOrigin.TryGetValue(origin, out var first) ? first.Number
+        : _firstByOrigin.Count < LinkRecord.MaxIds ? long.MaxValue : 0;
+
     public LinkRecord ToRecord()
     {
         var ids = _firstByOrigin.Values.Select(first => first.Id).Concat(HasLoss ? [LossMarker] : []).ToList();

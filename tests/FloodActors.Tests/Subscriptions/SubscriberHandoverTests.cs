@@ -119,6 +119,23 @@ public sealed class SubscriberHandoverTests
     }
 
     [Fact]
+    public void Handled_message_that_has_left_memory_is_not_repeated()
+    {
+        var first = new Run(hasWindow: false);
+        var subscriber = first.Subscribe();
+        first.Receive(1);
+        first.Pull(subscriber);
+        first.Receive("other", 2);
+        first.Receive(3);
+        first.Evict();
+        Assert.Null(first.State.Log.Find(0));
+        var second = new Run(first.Stop());
+        second.Receive(1, 3);
+
+        Assert.Equal([3L], second.Pull(second.Subscribe()));
+    }
+
+    [Fact]
     public void Renamed_subscriber_resumes_at_the_earliest_position_of_its_topic()
     {
         var first = new Run();
@@ -228,9 +245,10 @@ public sealed class SubscriberHandoverTests
         private readonly Origin _publisher = new(7, "publisher", "");
         private readonly Peer _peer;
 
-        public Run(byte[]? positions = null, RecoveredState? stored = null)
+        public Run(byte[]? positions = null, RecoveredState? stored = null, bool hasWindow = true)
         {
             var settings = new FloodSettings { MessageId = MessageIdMode.Sequence };
+            if (!hasWindow) settings = settings with { Capacity = 1, CatchUpWindow = TimeSpan.Zero };
             State = new FloodState(
                 settings, new Origin(1, "self", ""), SeenSet.Create(settings, 1, salt: 1), stored: stored);
             _peer = State.Connect("publisher", _publisher.Incarnation);
@@ -272,10 +290,17 @@ public sealed class SubscriberHandoverTests
             return [.. batch.Notices.Select(item => item.Event ?? (object)item.Message!.Number)];
         }
 
+        /// <summary>Removes the peer, so that only subscribers keep messages in the log.</summary>
+        public void Evict()
+        {
+            State.Disconnect(_peer, keep: false, State.Now);
+            State.Retention.Trim();
+        }
+
         public byte[] Stop(bool hasGaps = false)
         {
             State.Subscribers.BeginShutdown(hasStartFailed: false);
-            return State.Subscribers.HandOver(wallTicks: 1, hasGaps)!;
+            return State.Subscribers.HandOver(wallTicks: 1, hasGaps, State.Gaps.VectorSince(change: 0))!;
         }
     }
 }
