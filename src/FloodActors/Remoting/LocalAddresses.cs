@@ -18,7 +18,18 @@ internal static class LocalAddresses
         select unicast.Address;
 
     /// <summary>Returns the first domain in which DNS looks up a short host name, or an empty string.</summary>
-    public static string SearchDomain() => NetworkInterface.GetAllNetworkInterfaces()
-        .Select(network => network.GetIPProperties().DnsSuffix?.Split(' ')[0])
-        .FirstOrDefault(domain => !string.IsNullOrEmpty(domain)) ?? "";
+    public static string SearchDomain()
+    {
+        try
+        {
+            return NetworkInterface.GetAllNetworkInterfaces()
+                .Select(network => network.GetIPProperties().DnsSuffix?.Split(' ')[0])
+                .FirstOrDefault(domain => !string.IsNullOrEmpty(domain)) ?? "";
+        }
+        // A sandbox can hide the interfaces. The label then tells environments apart, as it does without a domain.
+        catch (Exception e) when (e is NetworkInformationException or PlatformNotSupportedException)
+        {
+            return "";
+        }
+    }
 }
