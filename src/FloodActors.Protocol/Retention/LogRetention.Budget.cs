@@ -1,3 +1,5 @@
+using FloodActors.Log;
+
 namespace FloodActors.Retention;
 
 /// <content>
@@ -19,9 +21,13 @@ internal sealed partial class LogRetention
     private (long Bytes, long At) _nextReport;
     private long _capacityBytes = settings.CapacityBytes;
     private long _windowBytes = long.MaxValue;
+    private long _unreservedBefore;
 
     /// <summary>True if the node must keep trimming although it is idle, because other nodes need memory.</summary>
     public bool IsBudgetExceeded => _budget?.IsExceeded == true;
+
+    /// <summary>The oldest position that is kept for subscribers which have yet to start, if the heap allows.</summary>
+    private long ReservedFrom => Math.Max(subscribers.ReservedFrom, _unreservedBefore);
 
     public void JoinBudget(MemoryBudget budget, Action<string> logWarning) =>
         (_budget, _logWarning) = (budget, logWarning);
@@ -44,7 +50,7 @@ internal sealed partial class LogRetention
         if (_budget is null || (log.TotalBytes < _nextReport.Bytes && call.Now < _nextReport.At)) return;
         _nextReport = (log.TotalBytes + ReportIntervalBytes, call.Now + ReportIntervalMs);
         var isLagFixed = settings.IsExplicit(nameof(settings.MaxLag));
-        var waitingBytes = log.BytesBetween(Math.Min(Window.FirstWaiting, subscribers.ReservedFrom), log.DataStart);
+        var waitingBytes = log.BytesBetween(Math.Min(Window.FirstWaiting, ReservedFrom), log.DataStart);
         var lagBytes = isLagFixed ? log.RetainedBytes : Math.Max(LagBytes, waitingBytes);
         // A growing window fills the spare memory first, so only the larger of the two counts.
         var windowBytes = Math.Max(log.RetainedBytes - lagBytes, log.SpareBytes);
@@ -69,7 +75,17 @@ internal sealed partial class LogRetention
         }
         var share = isLagFixed ? call.MaxLag : Math.Min(call.MaxLag, lagBytes + allowed.WindowBytes);
         _windowBytes = Math.Clamp(lagBytes + windowBytes + _budget.MeasureHeadroom(), 0, share);
+        if (_windowBytes < share) LimitReservation();
         WarnIfLimited(_budget, isHeapFull: _windowBytes < share);
+    }
+
+    /// <summary>Makes the startup's reservation give way too. A subscriber that needed it gets a loss notice.</summary>
+    private void LimitReservation()
+    {
+        var maxBytes = Lower(settings.MaxLag, _windowBytes);
+        if (ReservedFrom == long.MaxValue || log.RetainedBytes <= maxBytes) return;
+        _unreservedBefore = log.OldestWithin(maxBytes);
+        call.PendingWork |= PendingWork.RecomputeRetention;
     }
 
     private long Lower(long limit, long to) =>

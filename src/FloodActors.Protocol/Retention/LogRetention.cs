@@ -264,7 +264,7 @@ internal sealed partial class LogRetention(
     /// <summary>Scans all readers for the oldest position that is needed in memory.</summary>
     private long FindNeeded()
     {
-        _needed = Math.Min(Math.Min(subscribers.Slowest, subscribers.ReservedFrom), NeededByStore);
+        _needed = Math.Min(Math.Min(subscribers.Slowest, ReservedFrom), NeededByStore);
         _readersAtNeeded = 1;
         foreach (var peer in peers.All)
         {
