@@ -6,16 +6,16 @@ namespace FloodActors.Nodes;
 
 /// <summary>
 /// Knows the addresses of the members, which are the nodes with seeds or discovery. Each member keeps its address in a
-/// keyed value of <see cref="Topic"/>. It removes the value when it leaves, and the TTL removes it after a crash.
+/// keyed value of <see cref="Topic"/>. A graceful leave removes the value. After a crash, the value expires.
 /// </summary>
 internal sealed class MemberDirectory
 {
     public const string Topic = "$flood.members";
 
-    /// <summary>Holds the address of a replica that has left, for as long as a DNS cache may still list it.</summary>
+    /// <summary>The topic of the <see cref="FreedAddresses"/>. Each value lasts as long as a DNS cache entry.</summary>
     private const string FreedTopic = "$flood.freed";
 
-    /// <summary>A few suffice, because DNS returns a single address only if a service had one replica.</summary>
+    /// <summary>The limit on freed addresses. Only a service that recently had one replica needs any.</summary>
     private const int MaxFreed = 8;
 
     /// <summary>The maximum number of learned addresses.</summary>
@@ -57,7 +57,7 @@ internal sealed class MemberDirectory
 
     /// <summary>
     /// The addresses of replicas that have recently left. A new replica at such an address may find only itself in a
-    /// cached DNS answer, and starts a second flood unless a member dials it.
+    /// cached DNS answer, and starts a second flood unless a member dials that address.
     /// </summary>
     public IEnumerable<string> FreedAddresses => _freed.Keys;
 
@@ -107,7 +107,7 @@ internal sealed class MemberDirectory
         WriteAddress(Subject, Ttl);
     }
 
-    /// <summary>Removes this node's record, so that its neighbours replace it while it is still draining.</summary>
+    /// <summary>Removes this node's record, so that the neighbours find other links before the node stops.</summary>
     public void Leave()
     {
         Write(Subject.WithKey(_ownKey, removes: true), PayloadKind.Bytes, []);
@@ -116,10 +116,13 @@ internal sealed class MemberDirectory
     }
 
     /// <summary>Reports why a member is not dialled. Each problem is reported for the first member only.</summary>
-    public void ReportOnce(string member, string problem)
+    public void ReportOnce(string member, string problem, bool isUnusableSeed = false)
     {
-        if (_reportedProblems.Add(problem))
-            _node.Raise(new PeerRefused(member, $"{problem}. Further occurrences are not reported", LinkEnd.Failure));
+        if (!_reportedProblems.Add(problem)) return;
+        var refused = new PeerRefused(member, $"{problem}. Further occurrences are not reported", LinkEnd.Failure);
+        _node.State.Events.Raise(refused, _node.State.Log.Next);
+        if (isUnusableSeed) _node.Driver.OnUnusableSeed(refused);
+        else _node.Driver.Raised(refused);
     }
 
     private string? FindProblem(FloodAddress address)

@@ -28,7 +28,6 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
     private bool _isResolving;
     private bool? _isService;
     private bool _hasMismatch;
-    private bool _hasReportedProblem;
 
     public FloodAddress Seed => seed;
 
@@ -47,6 +46,9 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
     /// <summary>The addresses that the seed stands for.</summary>
     public IEnumerable<string> Addresses =>
         (DialsAddresses ? _listedAt.Keys : Enumerable.Empty<string>()).Concat(DialsName ? [seed.Text] : []);
+
+    /// <summary>Why the name cannot work, with the fix; or null.</summary>
+    public string? Problem { get; private set; }
 
     private bool IsLikelyService => _ownIp is not null
         && (node.Driver.IsReplica || _answeredAt is null || _answer.Count > 1);
@@ -73,8 +75,7 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
         _hasMismatch |= _isService is null && !node.Driver.IsReplica && now - _startedAt >= IntervalMs;
         // The name's node has been replaced by one that advertises the other form.
         if (mismatched.Count > 0 && mismatched.IsSupersetOf(Addresses)) _isService = null;
-        if (FindProblem(isFailing: mismatched.Contains(seed.Text) && mismatched.Count > 1) is { } problem)
-            ReportOnce(problem);
+        Problem = FindProblem(isFailing: mismatched.Contains(seed.Text) && mismatched.Count > 1);
         if (_isResolving || now - _answeredAt < (isJoining ? JoiningIntervalMs : IntervalMs)) return;
         _isResolving = true;
         node.Driver.Resolve(seed.Host);
@@ -100,16 +101,6 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
             if (now - at > CacheMs) _listedAt.Remove(address);
     }
 
-    private void ReportOnce(string problem)
-    {
-        if (_hasReportedProblem) return;
-        _hasReportedProblem = true;
-        var refused = new PeerRefused(seed.Text, $"{problem}. Further occurrences are not reported", LinkEnd.Failure);
-        node.State.Events.Raise(refused, node.State.Log.Next);
-        node.Driver.OnUnusableSeed(refused);
-    }
-
-    /// <summary>Returns why the name cannot work, with the fix; or null.</summary>
     private string? FindProblem(bool isFailing)
     {
         if (IsShared)

@@ -123,6 +123,7 @@ internal sealed class SeedOverlay
             name.Tick(members, isJoining: !_node.State.CatchUp.HasCaughtUp || _dialer.Expected.NeedsLookup);
             _seeds.UnionWith(name.Addresses);
             if (name.Listed.Any()) _seeds.UnionWith(Members.FreedAddresses);
+            if (name.Problem is { } problem) Members.ReportOnce(name.Seed.Text, problem, isUnusableSeed: true);
         }
     }
 

@@ -54,7 +54,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             Incarnation = RandomId.Next(),
             Salt = RandomId.Next(),
             TransportFrame = RemoteTransportLimits.MaxFrameBytes(system),
-            SearchDomain = ((INodeDriver)this).IsReplica ? Remoting.LocalAddresses.SearchDomain() : "",
+            SearchDomain = ((INodeDriver)this).IsReplica ? LocalAddresses.SearchDomain() : "",
             Decoder = shared.Codec,
             Stored = shared.TakeRecoveredState(),
         };
