@@ -75,7 +75,7 @@ internal sealed partial class Subscribers
     /// <param name="wallTicks">The time, by which the next run finds the latest of several records.</param>
     /// <param name="hasGaps">True if the log lacks messages, which a version vector would mark as handled.</param>
     /// <param name="received">The node's own version vector.</param>
-    public byte[]? HandOver(long wallTicks, bool hasGaps, List<VersionVectorEntry>? received = null)
+    public byte[]? HandOver(long wallTicks, bool hasGaps, List<VersionVectorEntry> received)
     {
         var positions = CollectPositions();
         // The node's own callbacks receive everything that the peers send again.
@@ -83,7 +83,7 @@ internal sealed partial class Subscribers
         if (_storedLog.HasStore || positions.Count == 0) return null;
         // The vectors from the previous run stay valid if they cannot be advanced.
         if (!hasGaps) SetVersionVectors(positions);
-        if (!hasGaps && _log.First > 0) CoverEvicted(positions, received ?? []);
+        if (!hasGaps && _log.First > 0) CoverEvicted(positions, received);
         foreach (var position in positions)
         {
             position.Point = new ResumePoint(ResumePoint.NoBacklog, 0);

@@ -52,7 +52,8 @@ internal sealed partial class Subscribers
     {
         if (subscriber.Previous is not { } previous || _subjectsWithUncertainLoss.Contains(previous.Subject)) return;
         var mayHaveLostNotice = !subscriber.HasReturned && SubscriberIdentity.IsShared(previous.Identity);
-        if (!subscriber.HasReturned && !mayHaveLostNotice) return;
+        var hasUncountedKeys = subscriber.HasReturned && !_storedLog.HasStore;
+        if (!mayHaveLostNotice && !hasUncountedKeys) return;
         var hasGap = mayHaveLostNotice && (previous.HasLoss || previous.Point.Position < start.Position);
         if (!hasGap && CountSkippedKeys(subscriber, previous, start) == 0) return;
         _subjectsWithUncertainLoss.Add(previous.Subject);
@@ -78,8 +79,9 @@ internal sealed partial class Subscribers
 
     /// <summary>Counts the keys that last changed between a subscriber's previous position and its start.</summary>
     private int CountSkippedKeys(Subscriber subscriber, SubscriberPosition previous, SubscriptionStartPoint start) =>
-        previous.Point.KeyChange >= start.KeyChange ? 0 : KeysChangedSince(previous.Point.KeyChange)
-            .Count(entry => entry.Change <= start.KeyChange && Covers(subscriber.Topic ?? _wholeLog, entry.Message));
+        previous.Point.KeyChange >= start.KeyChange ? 0 : _keys.Count(
+            entry => entry.Change > previous.Point.KeyChange && entry.Change <= start.KeyChange
+                && Covers(subscriber.Topic ?? _wholeLog, entry.Message));
 
     /// <summary>Counts the messages of a range that have left memory. Their topics are unknown.</summary>
     private long CountEvicted(long from, long before)

@@ -3,9 +3,9 @@ using FloodActors.Log;
 namespace FloodActors.Subscriptions;
 
 /// <content>
-/// Decides where a subscriber starts. The node runs for longer than its subscribers, so it receives messages before
-/// they start and after they stop. After a graceful restart, a subscriber either resumes at the position that the
-/// previous run has recorded for it, or gets a loss notice if it starts beyond that position.
+/// Decides where a subscriber starts. A node receives messages before its subscribers start and after they stop. After
+/// a graceful restart, a subscriber either resumes at the position that the previous run has recorded, or starts later
+/// and gets a loss notice.
 /// </content>
 internal sealed partial class Subscribers
 {
@@ -20,15 +20,15 @@ internal sealed partial class Subscribers
     private int _openStartups; // the periods after the node's and the host's start can overlap
 
     /// <summary>
-    /// True once the application has waited for the initial sync, which is how it excludes history from subscriptions.
+    /// True once the application has waited for the initial sync. Later subscriptions exclude the history.
     /// </summary>
     public bool HasAwaitedSync { get; set; }
 
     public Action<string>? LogWarning { get; set; }
 
     /// <summary>
-    /// The oldest position that is kept for subscribers which have yet to start. Appends never wait for them, because
-    /// the publisher may be a service that must start first.
+    /// The oldest position that is kept for subscribers which have yet to start. Appends never wait for those
+    /// subscribers, because the publisher may be a service that must start first.
     /// </summary>
     public long ReservedFrom => _openStartups > 0 || (_previous.Count > 0 && IsStarting)
         ? Math.Max(_log.First, _runStart.Position) : long.MaxValue;
@@ -48,7 +48,7 @@ internal sealed partial class Subscribers
         if (_shutdownAtMs is null) _openStartups--;
     }
 
-    /// <summary>Moves a subscriber that has just been added to its start, and notifies it of what it misses.</summary>
+    /// <summary>Sets a new subscriber's start position, and reports the messages that the subscriber skips.</summary>
     public void Start(Subscriber subscriber, SubscriptionDescription description)
     {
         subscriber.Description = description;
@@ -132,7 +132,7 @@ internal sealed partial class Subscribers
 
     /// <summary>
     /// Resumes a subscriber that started before the node had learned of its previous run. Other peers may have linked
-    /// first, so the subscriber now gets the messages that had arrived before it.
+    /// first, so the subscriber now gets the messages that had arrived before the subscription.
     /// </summary>
     private void ResumeRunning(Subscriber subscriber)
     {

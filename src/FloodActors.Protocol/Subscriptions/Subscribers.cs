@@ -260,19 +260,14 @@ internal sealed partial class Subscribers
         Wake(subscriber, _log.Next);
     }
 
-    /// <summary>Returns the keys that have changed since a change number, oldest change first.</summary>
-    private ArraySegment<KeyEntry> KeysChangedSince(long change)
+    /// <summary>Queues the keys that have changed since a change number.</summary>
+    private void QueueKeysSince(Subscriber subscriber, long change, bool isNew)
     {
         // Sort once for all subscribers that start together, as they do at application startup.
         _byChange ??= [.. _keys.OrderBy(entry => entry.Change)];
         var first = _byChange.Length;
         while (first > 0 && _byChange[first - 1].Change > change) first--;
-        return new(_byChange, first, _byChange.Length - first);
-    }
-
-    private void QueueKeysSince(Subscriber subscriber, long change, bool isNew)
-    {
-        foreach (var entry in KeysChangedSince(change))
+        foreach (var entry in _byChange.AsSpan(first))
         {
             // Skip tombstones only for a new subscription. An existing one may have seen the value, even if its offset
             // does not show that.
