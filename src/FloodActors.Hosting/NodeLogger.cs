@@ -64,7 +64,8 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
         {
             AkkaLevel.DebugLevel => LogLevel.Debug,
             AkkaLevel.InfoLevel => LogLevel.Information,
-            AkkaLevel.WarningLevel => LogLevel.Warning,
+            // The node warns of a peer that it cannot reach again, and Akka's warning would repeat that.
+            AkkaLevel.WarningLevel => IsLostConnection(entry) ? LogLevel.Information : LogLevel.Warning,
             // Two nodes that dialled each other have two connections. If one node is killed, Akka warns about the first
             // connection, and logs the end of the second as an actor's failure. The exception's type is internal.
             _ when entry.Cause?.GetType().Name == "EndpointDisassociatedException" => LogLevel.Debug,
@@ -89,6 +90,12 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
         fields.Add(new("{OriginalFormat}", template));
         logger.Log(level, id, fields, entry.Cause, static (state, _) => state.ToString());
     }
+
+    /// <summary>True for Akka.Remote's report of a closed connection, or of a failed attempt to reopen it.</summary>
+    private static bool IsLostConnection(LogEvent entry) => $"{entry.Message}" is var text
+        && (text.StartsWith("Tried to associate with unreachable", StringComparison.Ordinal)
+            || (entry.LogClass?.Namespace == "Akka.Remote"
+                && text.Contains("Disassociated", StringComparison.Ordinal)));
 
     /// <summary>An entry's fields. Providers such as the JSON console also print the state as text.</summary>
     private sealed class LogState(string text) : List<KeyValuePair<string, object?>>

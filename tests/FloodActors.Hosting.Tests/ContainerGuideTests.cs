@@ -85,6 +85,26 @@ public sealed class ContainerGuideTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Integration")]
+    public async Task Killed_peer_causes_one_warning()
+    {
+        var port = FreePort.Next();
+        using var proxy = new TcpProxy(port);
+        var seeds = $"Flood:Seeds=127.0.0.1:{proxy.Port}";
+        await using var seed = await StartAsync(
+            "seed", seeds, $"Flood:Port={port}", $"Flood:PublicPort={proxy.Port}", "Flood:AloneAfter=100ms",
+            "Logging:LogLevel:Default=None");
+        await using var replica = await StartAsync("replica", seeds);
+        await FloodOf(replica).WhenCaughtUpAsync().WaitAsync(Eventually.DefaultTimeout);
+        // The proxy closes the connection without a goodbye, as the operating system does after a kill.
+        proxy.Cut();
+        await seed.StopAsync();
+        await _log.ExpectAsync("is unreachable; retrying");
+        Assert.Single(_log.Warnings);
+        await replica.StopAsync();
+    }
+
+    [Fact]
     public async Task First_scrape_has_the_gauges_and_the_series_of_a_peer_end_when_it_leaves()
     {
         await using var node = await DashboardTestApp.StartAsync("scraped", hasStore: false);
