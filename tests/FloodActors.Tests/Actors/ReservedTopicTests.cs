@@ -36,6 +36,40 @@ public sealed class ReservedTopicTests
         Assert.Empty(strict.Events.OfType<PeerDisconnected>());
     }
 
+    /// <summary>An earlier node treats <c>$flood.freed</c> as this node treats a topic of a later release.</summary>
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Expiring_value_of_an_unknown_reserved_topic_reaches_no_subscriber_and_ends_no_link(bool isStrict)
+    {
+        await using var earlier = TestNode.Start("earlier", "flood.max-rejected = 1", settings => settings with
+        {
+            Validator = new FloodLimits { OnlyTheseTopics = isStrict, Topics = { ["chat"] = new() } },
+        });
+        await using var later = TestNode.Start("later");
+        var matched = new ConcurrentQueue<string>();
+        await using var wildcard = await earlier.Flood.SubscribeAsync<string>(">", message =>
+        {
+            matched.Enqueue(message.Value);
+            return Task.CompletedTask;
+        });
+        await later.Flood.ConnectAsync(earlier.Address);
+
+        for (var i = 0; i < 5; i++)
+            await Topic(later, "$flood.later").AppendAsync(
+                "address", new AppendOptions { Key = $"{i}", Lifetime = TimeSpan.FromHours(1) });
+        await Eventually.HoldsAsync(
+            async () => isStrict
+                ? (await earlier.Flood.StatsAsync()).Ignored >= 5
+                : await earlier.Flood.Inspect(inside => inside.State.Keys.Latest("$flood.later").Count()) == 5,
+            "the values have arrived");
+        await later.Flood.Topic<string>("chat").AppendAsync("last");
+        await Eventually.Holds(() => !matched.IsEmpty && earlier.Received.Any(), "the last message arrives");
+
+        Assert.Equal(["last"], matched);
+        Assert.Single(earlier.Received);
+        Assert.Empty(earlier.Events.OfType<PeerDisconnected>());
+    }
+
     [Fact]
     public async Task Keys_in_a_reserved_topic_that_the_library_does_not_use_count_towards_the_key_limit()
     {
