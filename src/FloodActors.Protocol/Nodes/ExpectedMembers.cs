@@ -89,7 +89,7 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         if (peer.Incarnation == met.Incarnation || peer.Incarnation == Directory!.IncarnationAt(address)) return null;
         // Equal seeds identify a member that has restarted, except that a service name may exist in every environment.
         // A replica therefore also needs the label, and an address that no other member has advertised.
-        if (peer.SeedsHash != 0 && peer.SeedsHash == node.Self.SeedsHash
+        if (node.Self.HasSeedsOf(peer)
             && (_views.Values.All(view => view.Listed.Count == 0)
                 || (areLabelled && Directory.IncarnationAt(address) == 0))) return null;
         if (!_views.Values.Any(view => view.Listed.Contains(address)))
@@ -122,7 +122,9 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
             isWaiting = !_isReadyAlone;
         }
         var sync = node.State.CatchUp;
-        sync.Check(isWaiting);
+        // New replicas that have met only each other lack the data if a replica that they cannot reach has it.
+        sync.Check(isWaiting, needsCaughtUpPeer: IsNewcomer && AloneAfter == TimeSpan.Zero
+            && _views.Values.Any(view => view.MayMissReplicas));
         var isLinked = node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false });
         if (isLinked) (_waitingSince, _isReadyAlone) = (node.At.Now, sync.HasCaughtUp);
         // A sync with a client that is not a member, such as `flood send`, does not bring the flood's data.

@@ -20,6 +20,14 @@ internal interface INodeDriver
     {
     }
 
+    /// <summary>
+    /// Starts to connect to this node's advertised address, and calls <see cref="Node.OnAddressShared"/> if another
+    /// node with that address answers. A driver without a network does nothing.
+    /// </summary>
+    void ProbeOwnAddress()
+    {
+    }
+
     /// <summary>Returns an unpredictable number, used for link session ids and backoff jitter.</summary>
     ulong Random();
 

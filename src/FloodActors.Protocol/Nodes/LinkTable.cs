@@ -69,7 +69,12 @@ internal sealed class LinkTable(
         {
             Peer = hello.Node,
             PeerSession = hello.Session,
-            Self = setup.Self with { DroppedEcho = hello.Node.Dropped },
+            Self = setup.Self with
+            {
+                DroppedEcho = hello.Node.Dropped,
+                // An earlier node recognises only the form of the hash that it has sent.
+                SeedsHash = setup.Self.HasSeedsOf(hello.Node) ? hello.Node.SeedsHash : setup.Self.SeedsHash,
+            },
         };
         var link = new Link
         {

@@ -19,6 +19,14 @@ internal sealed partial class Node
         RunPendingWork();
     }
 
+    /// <summary>Handles the finding of <see cref="INodeDriver.ProbeOwnAddress"/>.</summary>
+    public void OnAddressShared(MonotonicAndWallTime at)
+    {
+        if (!Begin(at)) return;
+        _overlay!.OnAddressShared();
+        RunPendingWork();
+    }
+
     /// <summary>Handles the periodic report of service discovery.</summary>
     /// <param name="view">What discovery knows.</param>
     /// <param name="isNewLookup">True if a lookup has completed since the previous report.</param>

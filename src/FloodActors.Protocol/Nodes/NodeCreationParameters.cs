@@ -47,10 +47,13 @@ internal sealed record NodeCreationParameters(
         PeerTimeoutMs = (int)Settings.PeerTimeoutMs,
         Capabilities = Capabilities,
         Label = Settings.Label,
-        SeedsHash = Settings.Seeds.Count == 0 ? 0 : XxHash64.HashToUInt64(
-            Encoding.UTF8.GetBytes(string.Join(',', Settings.Seeds.Select(Qualify).Order(StringComparer.Ordinal)))),
+        SeedsHash = HashOf(Settings.Seeds.Select(Qualify)),
+        UnqualifiedSeedsHash = HashOf(Settings.Seeds),
         Log = Stored?.Log ?? 0,
     };
+
+    private static ulong HashOf(IEnumerable<string> seeds) => !seeds.Any() ? 0
+        : XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(string.Join(',', seeds.Order(StringComparer.Ordinal))));
 
     /// <summary>A host name without a dot names a different service in each search domain.</summary>
     private string Qualify(string seed) => SearchDomain.Length > 0

@@ -40,6 +40,9 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
     /// <summary>True if this node advertises the name, although it also resolves to other machines.</summary>
     public bool IsShared { get; private set; }
 
+    /// <summary>True if the name is taken for a service, whose replicas advertise their IP addresses.</summary>
+    public bool DialsAddresses => _isService ?? (_hasMismatch || IsLikelyService);
+
     /// <summary>The addresses in the latest answer, if they are dialled.</summary>
     public IEnumerable<string> Listed => DialsAddresses ? _answer : [];
 
@@ -52,8 +55,6 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
 
     private bool IsLikelyService => _ownIp is not null
         && (node.Driver.IsReplica || _answeredAt is null || _answer.Count > 1);
-
-    private bool DialsAddresses => _isService ?? (_hasMismatch || IsLikelyService);
 
     private bool DialsName => !_isService ?? (_hasMismatch || !IsLikelyService);
 
@@ -103,9 +104,6 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
 
     private string? FindProblem(bool isFailing)
     {
-        if (IsShared)
-            return $"this node advertises the name '{seed.Host}', which other machines share, so they cannot link. "
-                + "Remove PublicHostname and set Hostname to *, or give each node its own public host name";
         var isOverdue = DialsAddresses && !node.State.CatchUp.HasCaughtUp && node.At.Now - _startedAt >= CacheMs;
         if (_isService is not null || !(isFailing || isOverdue)) return null;
         return $"the seed name '{seed.Host}' resolves neither to this node ({node.Address.ShortName(seed.Path)}) nor "

@@ -30,6 +30,8 @@ internal sealed class SeedOverlay
     internal const long DialWindowMs = 3000;
 
     private const long MinCheckIntervalMs = 100;
+    private const long JoiningProbeIntervalMs = 1000;
+    private const long ProbeIntervalMs = 15_000;
 
     /// <summary>The defaults of clustering and discovery. All members must use the same values.</summary>
     private static readonly OverlayTopologySettings Shape = new(CompleteUpTo: 12, Cycles: 3, TimeSpan.FromSeconds(3));
@@ -44,6 +46,8 @@ internal sealed class SeedOverlay
     private readonly Dictionary<string, long> _dialledAt = [];
     private (long EndsAt, int Count) _dialWindow;
     private long _nextCheckAt;
+    private long _nextProbeAt;
+    private long _sharedUntil;
     private bool _isSettled;
 
     /// <summary>Joins the overlay. Called when the node starts.</summary>
@@ -79,9 +83,25 @@ internal sealed class SeedOverlay
     {
         var names = _names.FindAll(name => name.Seed.Host == host);
         foreach (var name in names) name.OnResolved(addresses, local);
+        if (names.Exists(name => name.IsShared)) OnAddressShared();
         _dialer.Expected.OnLookup(names.SelectMany(name => name.Listed).ToHashSet());
         _nextCheckAt = 0;
         Tick();
+    }
+
+    /// <summary>
+    /// Records that another node advertises this node's address. The finding outlasts a DNS cache entry, because the
+    /// next lookup or a load balancer may lead to this node alone.
+    /// </summary>
+    public void OnAddressShared()
+    {
+        _sharedUntil = _node.At.Now + SeedName.CacheMs;
+        Members.ReportOnce(
+            _node.Address.Text,
+            $"this node advertises the name '{_node.Address.Host}', which other machines share, so they cannot link. "
+                + "Remove PublicHostname and set Hostname to *, or give each node its own public host name",
+            isUnusableSeed: true);
+        _nextCheckAt = 0;
     }
 
     /// <summary>Dials the missing neighbours, and releases the addresses that are no longer neighbours.</summary>
@@ -93,11 +113,12 @@ internal sealed class SeedOverlay
         _nextCheckAt = now + MinCheckIntervalMs;
         var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where).ToHashSet();
         RefreshSeeds(linked);
+        ProbeOwnAddress(now);
         var isSeed = _seeds.Remove(_node.Address.Text);
         Members.Refresh(hasSeed: isSeed || linked.Overlaps(_seeds));
         HashSet<string> known = [.. _seeds, .. Members.Addresses];
         var isLinked = linked.Overlaps(known);
-        ReportMembers(known);
+        ReportMembers(known, linked);
         var missing = _neighbours.Evaluate(known, linked, now, isLinked ? null : _seeds).Dial;
         // An old link stays until its replacements are up or bypassed, so that dead members cannot split the flood.
         var areReplaced = _node.State.CatchUp.HasCaughtUp && !missing.Except(_neighbours.Suspects(now)).Any();
@@ -127,12 +148,23 @@ internal sealed class SeedOverlay
         }
     }
 
+    /// <summary>
+    /// A node never dials a seed that has its own address, so nodes that share that address would each start a flood.
+    /// A lookup cannot tell them from a single seed behind NAT; only a connection shows who answers there.
+    /// </summary>
+    private void ProbeOwnAddress(long now)
+    {
+        if (now < _nextProbeAt || !_configured.Contains(_node.Address.Text)) return;
+        _nextProbeAt = now + (_node.State.CatchUp.HasCaughtUp ? ProbeIntervalMs : JoiningProbeIntervalMs);
+        if (!HostPatterns.IsLoopback(_node.Address.Host)) _node.Driver.ProbeOwnAddress();
+    }
+
     /// <summary>Tells <see cref="ExpectedMembers"/> who may be running, and whether this node may be first.</summary>
-    private void ReportMembers(HashSet<string> known)
+    private void ReportMembers(HashSet<string> known, HashSet<string> linked)
     {
         var firstName = _names.Find(name => name.Seed.Text == _configured[0]);
         var isFirst = _configured[0] == _node.Address.Text && _node.Settings.Peers.Count == 0
-            && firstName is not { IsShared: true };
+            && _node.At.Now >= _sharedUntil;
         _dialer.Expected.AloneAfter = isFirst ? FirstSeedWait : _node.Settings.AloneAfter;
         // An answer without this node is older than this node, and may therefore omit running replicas too.
         var isOnly = (isFirst && known.Count == 0) || firstName is { ListsOnlySelf: true };
@@ -140,6 +172,8 @@ internal sealed class SeedOverlay
         _dialer.Expected.Update(this, new MemberView(known, listed, isOnly && _node.At.Now >= _startsAloneAt)
         {
             ListsReplicas = firstName is { HasListedSelf: true },
+            MayMissReplicas = _node.Driver.IsReplica && _names.Exists(name => name.DialsAddresses)
+                && !listed.Except(linked).Except(Members.Addresses).SequenceEqual([_node.Address.Text]),
         });
     }
 

@@ -52,7 +52,8 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
     /// Re-evaluates <see cref="HasCaughtUp"/> after a link or its sync state has changed, or time has passed.
     /// </summary>
     /// <param name="expectsPeers">True if other nodes are expected, so that an isolated node has not caught up.</param>
-    public void Check(bool expectsPeers)
+    /// <param name="needsCaughtUpPeer">True if the linked nodes may not be all that there are.</param>
+    public void Check(bool expectsPeers, bool needsCaughtUpPeer = false)
     {
         call.PendingWork &= ~PendingWork.CheckCaughtUp;
         var now = call.Now;
@@ -73,8 +74,8 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
         else if (!HasCaughtUp)
         {
             if (!areDone || HasIngestedHistory(now - since)) _oldAt = now;
-            HasCaughtUp = areDone
-                && (hasOneCaughtUp || now - since >= MaxSyncMs || now - Math.Max(since, _oldAt) >= QuietMs);
+            var isQuiet = now - since >= MaxSyncMs || now - Math.Max(since, _oldAt) >= QuietMs;
+            HasCaughtUp = areDone && (hasOneCaughtUp || (isQuiet && !needsCaughtUpPeer));
         }
         _checkedUpTo = log.Next;
     }

@@ -15,7 +15,8 @@ namespace FloodActors.Wire;
 ///   log       8 bytes, big-endian: the identity of the node's stored log
 ///   deleted   8 bytes, big-endian: the number of messages deleted from that log
 ///   removals  8 bytes, big-endian: the highest version of a tombstone that the node has dropped
-///   seeds     8 bytes, big-endian: the XxHash64 of flood.seeds, in ordinal order and joined by commas
+///   seeds     8 bytes, big-endian: the XxHash64 of flood.seeds, in ordinal order and joined by commas. A replica
+///             appends a space and its DNS search domain to each seed whose host has no dot or colon
 /// </code>
 /// Fields with their version 4 default are omitted. A reader skips unknown fields and extra bytes at the end of a
 /// value. Truncated fields are errors, because both ends must derive the same

@@ -65,6 +65,16 @@ internal sealed record NodeHandshakeInfo(string NodeName, string Address, ulong 
     /// <summary>A hash of the node's <c>flood.seeds</c>, or 0 if it has none or is an earlier release.</summary>
     public ulong SeedsHash { get; init; }
 
+    /// <summary>
+    /// The <see cref="SeedsHash"/> without the DNS search domain, as some earlier nodes calculate it. Set only in the
+    /// local node's information, and sent only in place of that hash.
+    /// </summary>
+    public ulong UnqualifiedSeedsHash { get; init; }
+
+    /// <summary>True if a peer has sent either form of this node's seeds hash.</summary>
+    public bool HasSeedsOf(NodeHandshakeInfo peer) =>
+        peer.SeedsHash != 0 && (peer.SeedsHash == SeedsHash || peer.SeedsHash == UnqualifiedSeedsHash);
+
     /// <summary>The identity of the node's stored log, or 0 if it has no store.</summary>
     public ulong Log { get; init; }
 

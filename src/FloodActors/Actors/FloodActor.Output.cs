@@ -20,6 +20,12 @@ public sealed partial class FloodActor
 
     void INodeDriver.Resolve(string host) => ResolveAsync(host).PipeTo(Self);
 
+    void INodeDriver.ProbeOwnAddress() => TransportFastPath.Of(Context.System).OwnAddress?.IsSharedAsync().PipeTo(
+        Self, success: isShared => new FloodCommand.Call((node, now) =>
+        {
+            if (isShared) node.OnAddressShared(now);
+        }));
+
     ulong INodeDriver.Random() => RandomId.Next();
 
     ILinkDriver INodeDriver.Dial(Link link, LinkSetup setup, string address)

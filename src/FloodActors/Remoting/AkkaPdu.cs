@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.Text;
 using Akka.Actor;
 using Google.Protobuf;
@@ -34,6 +35,7 @@ internal static class AkkaPdu
     internal const int LengthPrefixed = 2;
 
     // Values of the command field in AkkaControlMessage.
+    private const byte AssociateCommand = 1;
     private const byte HeartbeatCommand = 3;
     private const byte ShutdownCommand = 4;
 
@@ -50,6 +52,26 @@ internal static class AkkaPdu
     /// numbers.
     /// </summary>
     internal const ulong Unnumbered = ulong.MaxValue;
+
+    /// <summary>Encodes Akka's handshake for a transport address, whose protocol has no <c>akka.</c> prefix.</summary>
+    public static ByteString Handshake(Address origin, ulong uid)
+    {
+        const int Fixed64 = 1;
+        var number = new byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64LittleEndian(number, uid);
+        byte[] address =
+        [
+            .. Text(System, origin.System), .. Text(Hostname, origin.Host!),
+            Port << 3, .. Varint(origin.Port!.Value), .. Text(Protocol, origin.Protocol),
+        ];
+        var info = Field(HandshakeInfo, [.. Field(Origin, address), (Uid << 3) | Fixed64, .. number]);
+        return ByteString.CopyFrom(Field(Instruction, [Command << 3, AssociateCommand, .. info]));
+
+        static byte[] Text(int field, string text) => Field(field, Encoding.UTF8.GetBytes(text));
+        static byte[] Field(int field, byte[] value) =>
+            [(byte)((field << 3) | LengthPrefixed), .. Varint(value.Length), .. value];
+        static byte[] Varint(int value) => value < 0x80 ? [(byte)value] : [(byte)(value | 0x80), .. Varint(value >> 7)];
+    }
 
     /// <summary>Reads the address that the remote side announces in its handshake.</summary>
     /// <param name="pdu">The received PDU.</param>

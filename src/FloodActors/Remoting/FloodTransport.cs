@@ -92,6 +92,7 @@ internal sealed class FloodTransport : Transport
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var (address, inner) = await _tcp.Listen().ConfigureAwait(false);
+        _watch.FastPath.OwnAddress = new OwnAddressProbe(_tcp, address, _log);
         var outer = new TaskCompletionSource<IAssociationEventListener>();
         _ = outer.Task.ContinueWith(
             listener => inner.TrySetResult(new InboundListener(listener.Result, _watch, _inbound)),

@@ -298,6 +298,12 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
             if (!AkkaPdu.TryReadOrigin(pdu.Span, out var origin, out var uid))
                 return !watch.IsStrict || End("its handshake is malformed");
             if (origin is null) return true;
+            if (origin.System == OwnAddressProbe.SystemName)
+            {
+                _ended = true;
+                association._tcp.Write(watch.FastPath.OwnAddress!.Reply);
+                return false;
+            }
             if (watch.Claims is { } claims)
             {
                 if (!claims.TryClaim(origin, uid, association.IsDialled, out var holder))

@@ -1,3 +1,6 @@
+using System.IO.Hashing;
+using System.Text;
+
 namespace FloodActors.Tests.Nodes;
 
 /// <summary>Replicas that share one configuration, and get a new IP address whenever they are replaced.</summary>
@@ -176,6 +179,54 @@ public sealed class ReplicaTests
         Assert.Equal(isLinked, replica.Events.OfType<PeerConnected>().Any());
     }
 
+    /// <summary>Some earlier nodes hash the seeds as a node without a search domain does, and others as one with it.
+    /// </summary>
+    [Theory]
+    [InlineData("", "production.invalid", "shop:4053"), InlineData("production.invalid", "", "shop:4053")]
+    [InlineData("production.invalid", "production.invalid", "shop:4053 production.invalid")]
+    public void Replica_at_a_freed_address_is_linked_with_either_form_of_the_seeds_hash(
+        string diallerDomain, string domain, string hashed)
+    {
+        var settings = Shop with { Seeds = ["shop:4053"] };
+        _network.SearchDomain = diallerDomain;
+        Start(2, settings);
+        _network.Leave(1);
+        _network.Advance(5);
+        (_network.Dns, _network.SearchDomain) = ((node, _) => [node.Id], domain);
+        var replica = _network.StartReplica(1, settings);
+        _network.Advance(5);
+        Assert.Equal([2], replica.Linked);
+        Assert.Equal(XxHash64.HashToUInt64(Encoding.UTF8.GetBytes(hashed)), replica.AnsweredSeedsHash);
+    }
+
+    [Theory]
+    [InlineData(1, 2, 3), InlineData(1, 2)]
+    public void New_replicas_do_not_make_each_other_ready_while_the_data_may_be_on_another(params int[] answer)
+    {
+        Start(1);
+        _network.CutOff.Add(1);
+        List(answer);
+        InMemoryNodeNetwork.Instance[] added = [_network.StartReplica(2, Shop), _network.StartReplica(3, Shop)];
+        _network.Advance(60);
+        Assert.Equal([3], added[0].Linked);
+        Assert.All(added, replica => Assert.False(replica.Node.HasCaughtUp));
+        _network.CutOff.Clear();
+        _network.Advance(5);
+        Assert.All(added, replica => Assert.True(replica.Node.HasCaughtUp));
+    }
+
+    [Theory]
+    [InlineData(0, 1, 2), InlineData(0, 1), InlineData(60, 1, 2, 3)]
+    public void New_replicas_form_a_flood_when_one_has_met_all_that_are_listed_or_with_alone_after(
+        int aloneAfterSeconds, params int[] answer)
+    {
+        List(answer);
+        for (var id = 1; id <= 2; id++)
+            _network.StartReplica(id, Shop with { AloneAfter = TimeSpan.FromSeconds(aloneAfterSeconds) });
+        _network.Advance(3);
+        Assert.All(_network.Running.Values, replica => Assert.True(replica.Node.HasCaughtUp));
+    }
+
     [Fact]
     public void Label_keeps_out_a_stranger_that_the_name_still_lists()
     {
@@ -235,6 +286,50 @@ public sealed class ReplicaTests
             Assert.True(replica.HasLoggedError);
             Assert.Contains("Remove PublicHostname", Assert.Single(Refusals(replica)), StringComparison.Ordinal);
         }
+    }
+
+    [Theory]
+    [InlineData("shop.invalid", 1), InlineData("shop.invalid", 100), InlineData("192.0.2.100", 100)]
+    public void Shared_public_host_name_is_reported_behind_an_old_answer_or_a_load_balancer(string host, int answer)
+    {
+        var settings = Shop with { Seeds = [$"{host}:4053"] };
+        List(answer);
+        _network.Balancers[100] = 1;
+        var first = _network.StartReplica(1, settings, host);
+        _network.Advance(10);
+        var second = _network.StartReplica(2, settings, host);
+        _network.Advance(60);
+        Assert.True(first.Node.HasCaughtUp && !first.HasLoggedError);
+        Assert.True(!second.Node.HasCaughtUp && second.HasLoggedError);
+        Assert.Contains("Remove PublicHostname", Assert.Single(Refusals(second)), StringComparison.Ordinal);
+
+        _network.Kill(1);
+        _network.Advance(50);
+        Assert.True(second.Node.HasCaughtUp);
+    }
+
+    [Fact]
+    public void Shared_public_host_name_is_remembered_when_a_cache_lists_only_this_replica()
+    {
+        List(1, 2);
+        var replica = _network.StartReplica(1, Shop, "shop.invalid");
+        _network.Advance(2);
+        List(1);
+        _network.Advance(30);
+        Assert.False(replica.Node.HasCaughtUp);
+    }
+
+    [Theory]
+    [InlineData(1, false), InlineData(100, false), InlineData(100, true)]
+    public void Single_seed_that_advertises_its_name_starts_alone_even_behind_NAT(int answer, bool reachesItself)
+    {
+        List(answer);
+        if (reachesItself) _network.Balancers[100] = 1;
+        var seed = _network.StartReplica(1, Shop, "shop.invalid");
+        _network.Advance(8);
+        Assert.True(seed.Node.HasCaughtUp);
+        _network.Advance(60);
+        Assert.Empty(Refusals(seed));
     }
 
     [Theory]

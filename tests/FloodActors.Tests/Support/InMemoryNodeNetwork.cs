@@ -125,6 +125,9 @@ internal sealed class InMemoryNodeNetwork(int seed)
         /// <summary>The port of every dial since the start.</summary>
         public List<int> Dials { get; } = [];
 
+        /// <summary>The seeds hash in this node's latest answer to a hello.</summary>
+        public ulong AnsweredSeedsHash { get; private set; }
+
         public bool HasLoggedError { get; private set; }
 
         public int RecordsSent { get; set; }
@@ -142,8 +145,11 @@ internal sealed class InMemoryNodeNetwork(int seed)
             return new Endpoint(_network, this, link, setup);
         }
 
-        public ILinkDriver Accept(Link link, LinkSetup setup, IHandshakeInitiator dialler) =>
-            new Endpoint(_network, this, link, setup).Welcome((Endpoint)dialler);
+        public ILinkDriver Accept(Link link, LinkSetup setup, IHandshakeInitiator dialler)
+        {
+            AnsweredSeedsHash = setup.Self.SeedsHash;
+            return new Endpoint(_network, this, link, setup).Welcome((Endpoint)dialler);
+        }
 
         public void Raised(FloodEvent @event) => Events.Add(@event);
 
@@ -157,6 +163,12 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         public void Resolve(string host) => _network._events.Enqueue(
             () => Node.OnResolved(host, [.. _network.Dns(this, host).Select(IpOf)], [IpOf(Id)], _network.At));
+
+        public void ProbeOwnAddress() => _network._events.Enqueue(() =>
+        {
+            if (_network.Running.TryGetValue(IdOf(Address), out var other) && other != this
+                && other.Address.Equals(Address)) Node.OnAddressShared(_network.At);
+        });
 
         /// <summary>Returns the node that a connection to an address reaches.</summary>
         public int IdOf(FloodAddress address)
