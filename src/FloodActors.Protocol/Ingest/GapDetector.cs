@@ -77,12 +77,27 @@ internal sealed partial class GapDetector(
     /// <summary>Called with the count of each loss notice.</summary>
     public Action<long>? Reported { get; set; }
 
+    /// <summary>This node's own entry of the version vector, or null if it has none.</summary>
+    public VersionVectorEntry? OwnEntry => Find(self.Incarnation) is { } own ? EntryOf(own) : null;
+
     /// <summary>Initializes gap detection for a new link to a peer.</summary>
     public void OnConnected(Peer peer)
     {
         if (!peer.HasReturned) peer.Gaps.OnFirstLink(GapCount, _lastGapAt, hasEvicted: log.DataStart > 0);
         peer.Gaps.BeginLink(peer.Cursor.Acked);
         peer.Gaps.GapsFollow = _wasInterrupted && !peer.HasReturned;
+    }
+
+    /// <summary>Expects from other links the messages that a leaving peer has announced but not delivered.</summary>
+    public void OnDisconnected(Peer peer)
+    {
+        var (_, number, ageMs) = peer.Gaps.InboundLast;
+        var known = Find(peer.Incarnation);
+        if (number <= (known?.Highest ?? 0)) return;
+        var (progress, publishedAtMs) = (known ?? Add(peer.Incarnation), call.UptimeMs - ageMs);
+        SkipTo(progress, number, peer, mayBeLoss: true, completeMs: 0, publishedAtMs);
+        Advance(progress, number, publishedAtMs);
+        Settle(progress, number, isHistory: publishedAtMs < 0);
     }
 
     /// <summary>Records a message that originates on this node.</summary>
@@ -222,11 +237,7 @@ internal sealed partial class GapDetector(
     {
         List<VersionVectorEntry> entries = [];
         foreach (var progress in _origins.Values)
-        {
-            if (progress.Change > change)
-                entries.Add(
-                    new VersionVectorEntry(progress.Origin, progress.Highest, call.AgeOf(progress.PublishedAtMs)));
-        }
+            if (progress.Change > change) entries.Add(EntryOf(progress));
         return entries;
     }
 
@@ -261,6 +272,9 @@ internal sealed partial class GapDetector(
         _nextLogAt = now + LogIntervalMs;
         Warn?.Invoke(notice);
     }
+
+    private VersionVectorEntry EntryOf(OriginSequenceTracker progress) =>
+        new(progress.Origin, progress.Highest, call.AgeOf(progress.PublishedAtMs));
 
     private void Advance(OriginSequenceTracker progress, long number, long publishedAtMs) =>
         (progress.Highest, progress.PublishedAtMs, progress.Change) = (number, publishedAtMs, ++Changes);
