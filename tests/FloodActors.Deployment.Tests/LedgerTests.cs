@@ -34,6 +34,8 @@ public sealed class LedgerTests
     [Theory]
     [InlineData("1 2 restart 2 3", "repeated 1 of shop")]
     [InlineData("failure 1 2 kill 2 3", null)]
+    [InlineData("failure 1 2 3 4 kill 4", null)]
+    [InlineData("1 2 3 4 restart 4", "repeated 1 of shop")]
     public void Group_repeats_a_message_only_during_a_failure(string history, string? problem) =>
         AssertVerdict(SubscriberOf(Consumption.Group), history, problem);
 
@@ -70,6 +72,18 @@ public sealed class LedgerTests
         AssertVerdict(SubscriberOf(Consumption.Plain) with { RunsDuringLeave = runs }, history, problem);
 
     [Fact]
+    public void Listener_that_subscribes_after_the_catch_up_runs_during_the_leave()
+    {
+        var scenario = Scenario.Draw(5298);
+        var listener = scenario.Workload.SubscribersOf(scenario.Deployment, node: 2)
+            .First(one => one.Start == StartTime.AfterSync)
+            with { Name = "main", Topic = Order.Topic };
+
+        AssertVerdict(listener, "stopping 1 2 restart 2 3", problem: null);
+        AssertVerdict(listener, "1 2 restart 2 3", "repeated 1 of shop");
+    }
+
+    [Fact]
     public void Digest_covers_the_body_and_each_header()
     {
         var body = new OrderBody("orders", "shop", 1, "note");
@@ -97,12 +111,15 @@ public sealed class LedgerTests
     private static Subscriber SubscriberOf(Consumption consumption) =>
         new("main", Order.Topic, ReceivingForms.Of(HandlerKind.Lambda, consumption), StartTime.BeforeHost);
 
-    /// <summary>Publishes three orders, and replays one node's history, in which a number is a handler call.</summary>
+    /// <summary>
+    /// Publishes three orders, begins a fourth, and replays one node's history, in which a number is a handler call.
+    /// </summary>
     private static void AssertVerdict(Subscriber subscriber, string history, string? problem)
     {
         var ledger = new Ledger();
         ledger.Runs.AddRange(new NodeRun(Deployment.JobNode, "job", []), new NodeRun(0, "first", [subscriber]));
         ledger.Runs[1].Record("@ 1 subscribed main");
+        for (var number = 1; number <= 4; number++) ledger.Runs[0].Record($"@ 2 publishing shop {number}");
         for (var number = 1; number <= 3; number++) ledger.Runs[0].Record($"@ 2 published orders shop {number} intact");
 
         foreach (var step in history.Split(' '))

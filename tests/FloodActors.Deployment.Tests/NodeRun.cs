@@ -50,6 +50,9 @@ internal sealed class NodeRun
     /// <summary>If the node never returns, the time of the last settled state before it stopped.</summary>
     public long? RetiredAfter { get; set; }
 
+    /// <summary>Every publish that has begun, including those that a kill has interrupted.</summary>
+    public ConcurrentQueue<(Order Order, long At)> BegunPublishes { get; } = [];
+
     public ConcurrentQueue<Publish> Published { get; } = [];
 
     public ConcurrentQueue<string> Warnings { get; } = [];
@@ -84,6 +87,9 @@ internal sealed class NodeRun
         var at = long.Parse(timestamp, CultureInfo.InvariantCulture);
         switch (words)
         {
+            case ["publishing", var publisher, var number]:
+                BegunPublishes.Enqueue((ParseOrder(publisher, number), at));
+                return;
             case ["published", var topic, var publisher, var number, var digest]:
                 Published.Enqueue(new Publish(topic, ParseOrder(publisher, number), at, digest));
                 return;

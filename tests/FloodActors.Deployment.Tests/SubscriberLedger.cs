@@ -56,7 +56,8 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
             .Where(pair => pair.Second.Number < pair.First.Number).Select(pair => pair.Second).ToList();
         if (reordered.Count > 0) yield return $"The handler received {Order.Describe(reordered)} out of order.";
 
-        if (!IsGroup && FindOvertakenCauses(run).ToList() is [_, ..] causes)
+        var isSequential = !IsGroup && !_subscriber.Form.Traits.HasFlag(Traits.Pooled);
+        if (isSequential && FindOvertakenCauses(run).ToList() is [_, ..] causes)
             yield return $"The handler received {Order.Describe(causes)} after a message that depends on it.";
 
         foreach (var (at, notice) in run.Notices)
@@ -94,7 +95,7 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
     /// <summary>Finds messages that the subscriber repeated in another run.</summary>
     private IEnumerable<string> FindRepeatedWork()
     {
-        var duringFailures = Published
+        var duringFailures = ledger.Runs.SelectMany(run => run.BegunPublishes)
             .Where(publish => ledger.Failures.Any(failure => failure.Contains(publish.At))).Select(one => one.Order);
         var repeated = _consumption switch
         {

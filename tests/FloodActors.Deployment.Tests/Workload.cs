@@ -74,7 +74,9 @@ internal sealed record Workload(bool PlainSystem, bool Warmup, bool CustomPhase,
         List<ReceivingForm> forms = [.. Take(ReceivingForms.Taught, 3), .. Take(ReceivingForms.OtherPlain, 1)];
         if (deployment.Stores != StorePlacement.None) forms.AddRange(Take(ReceivingForms.Durable, 2));
         if (deployment.Stores == StorePlacement.AllNodes) forms.AddRange(Take(ReceivingForms.Group, 1));
-        return new Workload(isPlain, hasWarmup, hasCustomPhase, [.. forms.Select(DrawFlow)]);
+        List<Flow> flows = [.. forms.Select(DrawFlow)];
+        if (random.Next(3) == 0) flows.Add(DrawFlow(ReceivingForms.Pool, flows.Count));
+        return new Workload(isPlain, hasWarmup, hasCustomPhase, flows);
 
         bool OneIn(int count) => mayChangeHost && random.Next(count) == 0;
 
@@ -131,7 +133,7 @@ internal sealed record Workload(bool PlainSystem, bool Warmup, bool CustomPhase,
                 MayBeTold = isLate || one.Form.Traits.HasFlag(Traits.MayBeTold)
                     || (Warmup && one is { Form: Called, Start: StartTime.InService }),
                 MaxRepeats = MaxRepeatsOf(one, sharesPosition),
-                RunsDuringLeave = one.Form is StartCallbacks || (one.Start is StartTime.BeforeHost or StartTime.Late
+                RunsDuringLeave = one.Form is StartCallbacks || (one.Start != StartTime.InService
                     && (PlainSystem || !one.Form.Traits.HasFlag(Traits.StoppedByHost))),
             };
         }
@@ -141,7 +143,7 @@ internal sealed record Workload(bool PlainSystem, bool Warmup, bool CustomPhase,
             // A node without a store cannot tell which old messages a persistent actor has finished.
             if (one.Start == StartTime.AfterSync)
                 return one.Form == ReceivingForms.PersistentActor && !deployment.HasStore(node) ? Capacity : 0;
-            if (sharesPosition) return int.MaxValue;
+            if (sharesPosition || one.Form.Traits.HasFlag(Traits.Pooled)) return int.MaxValue;
             var getsHistory = !deployment.HasStore(node) && (isForgotten || one.Form.Traits.HasFlag(Traits.MayBeTold));
             // A host drains an actor, unless the application has disposed its subscription.
             var interrupted = one.Form is Registered ? 0

@@ -29,6 +29,7 @@ internal sealed class OrderPublisher(string runName, string role, Flow? flow = n
         var headers = _sender.HasHeaders ? HeadersOf(number) : [];
         try
         {
+            Report.Publishing(body);
             await _sender.Send(new Outgoing(flood, services, body, headers)).ConfigureAwait(false);
             Report.Published(body, headers, beganAt);
         }

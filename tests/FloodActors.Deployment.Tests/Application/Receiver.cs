@@ -1,5 +1,6 @@
 using System.Text.Json;
 using Akka.Actor;
+using Akka.Routing;
 
 namespace FloodActors.Deployments;
 
@@ -33,6 +34,11 @@ internal sealed class Receiver(Subscriber subscriber)
     public IActorRef Actor() => System.ActorOf(Props.Create<OrderActor>(this, false), Name);
 
     public IActorRef Replier() => System.ActorOf(Props.Create<OrderActor>(this, true), Name);
+
+    public IActorRef Pool() => System.ActorOf(
+        new ConsistentHashingPool(3, delivery => (delivery as TopicMessage<OrderBody>)?.Value.Publisher ?? "")
+            .Props(Props.Create<OrderActor>(this, false)),
+        Name);
 
     public IActorRef PersistentActor() => PersistentOrderActor.Start(System, this);
 

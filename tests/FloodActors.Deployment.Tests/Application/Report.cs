@@ -23,6 +23,9 @@ internal static class Report
     /// <summary>Reports the keys that a replica has when it becomes ready.</summary>
     public static void Keys(IEnumerable<string> keys) => Write(string.Join(' ', keys.Prepend("keys")));
 
+    /// <summary>Reports a publish before it begins, because a kill can prevent the report of its completion.</summary>
+    public static void Publishing(OrderBody body) => Write($"publishing {body.Publisher} {body.Number}");
+
     public static void Published(OrderBody body, IReadOnlyDictionary<string, string> headers, long beganAt) =>
         Console.WriteLine($"@ {beganAt} published {body.Topic} {body.Publisher} {body.Number} {body.Digest(headers)}");
 

@@ -23,6 +23,9 @@ internal enum Traits
 
     /// <summary>A host drains and stops the subscription before the node leaves.</summary>
     StoppedByHost = 16,
+
+    /// <summary>Routees share the messages by publisher. They run concurrently, and resume at the slowest.</summary>
+    Pooled = 32,
 }
 
 /// <summary>One way to receive messages. <see cref="Call"/> is its call of the public API.</summary>

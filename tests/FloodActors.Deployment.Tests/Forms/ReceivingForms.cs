@@ -18,6 +18,9 @@ internal static class ReceivingForms
         Enumeration = new Called(
             "Enumeration", to => to.Loop(to.Topic.MessagesAsync(onEvent: to.OnEvent), to.OnTopicMessage));
 
+    public static readonly ReceivingForm Pool = new Called(
+        "Pool", to => to.Keep(to.Topic.SubscribeAsync(to.Pool(), to.Options)), Batched | Pooled);
+
     /// <summary>The non-durable forms that the guides teach, which are drawn most often.</summary>
     public static readonly ReceivingForm[] Taught = [Lambda, Class, Actor, Enumeration, PersistentActor];
 
