@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.ComponentModel;
+using Akka.Event;
 
 namespace FloodActors;
 
@@ -31,28 +32,37 @@ public sealed partial class Flood
     internal void BeginShutdown(bool hasStartFailed) =>
         Tell((node, _) => node.State.Subscribers.BeginShutdown(hasStartFailed));
 
-    /// <summary>
-    /// Stops delivery to the durable subscriptions. The wait for their running calls is short, because a call may be
-    /// waiting for the token of a service that has yet to stop.
-    /// </summary>
-    internal Task StopDurableSubscriptionsAsync(CancellationToken deadline) => Task.WhenAny(
-        Task.WhenAll(DurableSubscriptions.Values.Select(subscription => subscription.StopAsync(deadline))),
-        Task.Delay(StopGrace, deadline));
+    /// <summary>Stops the durable subscriptions ahead of a host's services, while other handlers still run.</summary>
+    internal Task StopDurableSubscriptionsAsync(CancellationToken deadline) =>
+        AwaitBrieflyAsync(DurableSubscriptions.Values.Select(each => each.StopAsync(deadline)), deadline);
 
-    /// <summary>
-    /// Stops the group members and the non-durable handlers that still run, and waits briefly for their calls. The end
-    /// of the node cancels the calls that remain.
-    /// </summary>
+    /// <summary>Stops every handler and group member. The end of the node cancels the calls that remain.</summary>
     internal Task StopHandlersAsync()
     {
+        var durable = EndDurableDeliveryAsync();
         var stops = HandlerSubscriptions.Keys.Where(subscription => subscription.DurableName is null)
             .Select(subscription => subscription.StopAsync(CancellationToken.None))
             .Append(LeaveGroups?.Invoke() ?? Task.CompletedTask);
-        return Task.WhenAny(Task.WhenAll(stops), Task.Delay(StopGrace)).Unwrap();
+        return Task.WhenAll(durable, AwaitBrieflyAsync(stops, CancellationToken.None));
+    }
+
+    /// <summary>
+    /// The wait is short, because a call may be waiting for the token of a service that has yet to stop. A stop can
+    /// fail after the wait has ended, so failures are logged instead of thrown.
+    /// </summary>
+    private Task AwaitBrieflyAsync(IEnumerable<Task> stops, CancellationToken deadline)
+    {
+        return Task.WhenAny(Task.WhenAll(stops.Select(LogFailureAsync)), Task.Delay(StopGrace, deadline));
+
+        async Task LogFailureAsync(Task stop)
+        {
+            await stop.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (stop.Exception is { } e) Log.Error(e, "A handler of the flood '{Flood}' failed to stop", Name);
+        }
     }
 
     /// <summary>Ends all durable delivery, and waits up to <c>leave-timeout</c> for the running calls.</summary>
-    internal async Task EndDurableDeliveryAsync()
+    private async Task EndDurableDeliveryAsync()
     {
         if (Settings.StorePath.Length == 0) return;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_drainDeadline ?? CancellationToken.None);

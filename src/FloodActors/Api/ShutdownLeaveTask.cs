@@ -111,7 +111,7 @@ internal sealed class ShutdownLeaveTask
     private async Task StopHandlersAsync(Flood flood, string phase)
     {
         await flood.DrainIfRequestedAsync(_shutdown.Timeout(phase)).ConfigureAwait(false);
-        await Task.WhenAll(flood.EndDurableDeliveryAsync(), flood.StopHandlersAsync()).ConfigureAwait(false);
+        await flood.StopHandlersAsync().ConfigureAwait(false);
     }
 
     private async Task LeaveAsync(Flood flood, string phase)
