@@ -11,7 +11,7 @@ namespace FloodActors.Diagnostics;
 /// </summary>
 internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
 {
-    private readonly ConcurrentDictionary<(Type Type, bool IsAmbiguous), bool> _logged = new();
+    private readonly ConcurrentDictionary<(Type Type, string Report), bool> _logged = new();
     private long _fallbacks;
     private long _ambiguous;
 
@@ -22,7 +22,7 @@ internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
     public void OnFallback(FloodMessage message, Type type)
     {
         Interlocked.Increment(ref _fallbacks);
-        if (!_logged.TryAdd((type, IsAmbiguous: false), true)) return;
+        if (!_logged.TryAdd((type, nameof(OnFallback)), true)) return;
         log.Warning(
             "A message from {Origin} in the topic '{Topic}' was written without the codec or resolver that is "
                 + "configured for {Type}, and is read in the default format. Upgrade the publisher, give it the same "
@@ -31,10 +31,22 @@ internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
             message.Origin, message.Topic, type);
     }
 
+    public void OnChanged(FloodMessage message, Type type)
+    {
+        Interlocked.Increment(ref _ambiguous);
+        if (!_logged.TryAdd((type, nameof(OnChanged)), true)) return;
+        log.Warning(
+            "A message from {Origin} in the topic '{Topic}' is read in the default format, and the codec that is "
+                + "configured for {Type} would change its value. A member keeps its stored value unless the codec may "
+                + "remove it. Write stored values again to apply the codec, or read them with FloodCodec.Json<T>(). "
+                + "Further occurrences are counted in flood.messages.ambiguous and not logged",
+            message.Origin, message.Topic, type);
+    }
+
     public void OnAmbiguous(FloodMessage message, Type type)
     {
         Interlocked.Increment(ref _ambiguous);
-        if (!_logged.TryAdd((type, IsAmbiguous: true), true)) return;
+        if (!_logged.TryAdd((type, nameof(OnAmbiguous)), true)) return;
         log.Warning(
             "A message from {Origin} in the topic '{Topic}' has one value in the default format, and another with the "
                 + "codec that is configured for {Type}. The configured codec's value is delivered. If the publisher "

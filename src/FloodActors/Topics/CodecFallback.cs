@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
+using System.Text;
+using System.Text.Json.Nodes;
 using FloodActors.Diagnostics;
 
 namespace FloodActors.Topics;
@@ -46,18 +48,23 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
         (message.IsRemoval || TopicCodecAndKey.VariantOf(message.Header) == CodecVariant.Unrecorded)
         && _earlier.Value is { } earlier && earlier.Name == message.Codec ? earlier : null;
 
-    /// <summary>Passes an earlier codec's value through the configured codec, which may remove secrets.</summary>
-    public T WithoutRemovedMembers(T value)
+    /// <summary>Takes from an earlier codec's value the members that the configured codec removes.</summary>
+    public T WithoutRemovedMembers(FloodMessage message, T value, CodecFallbackReporter? reporter)
     {
+        reporter?.OnFallback(message, typeof(T));
+        T passed;
         try
         {
-            return configured.Decode(Encode(configured, value)) ?? value;
+            passed = RoundTrip(value) ?? value;
         }
         // A codec that cannot write, for example because it has no signing key, removes nothing.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             return value;
         }
+        value = Restore(_earlier.Value!, value, passed, out var isChanged);
+        if (isChanged) reporter?.OnChanged(message, typeof(T));
+        return value;
     }
 
     /// <summary>Reads a message that names the configured codec, if an earlier codec of that name wrote it.</summary>
@@ -73,18 +80,19 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
         value = default;
         var variant = TopicCodecAndKey.VariantOf(message.Header);
         if (variant != CodecVariant.Unrecorded && (variant != CodecVariant.DefaultJson || isRefused)) return false;
-        var isAmbiguous = false;
+        var (isAmbiguous, isChanged) = (false, false);
         HashSet<JsonMember>? best = null;
         foreach (var earlier in EarlierJsonCodecs)
         {
-            var writer = FindWriter(message.Body, earlier, isRefused, read, out var reading, out var restored);
+            var writer = FindWriter(message, earlier, isRefused, read, out var reading);
             isAmbiguous |= writer == Writer.Either;
             // Two earlier codecs can share some names. The writer restores those members, and the others too.
-            if (writer == Writer.Earlier && (best is null || restored!.IsProperSupersetOf(best)))
-                (value, best) = (reading, restored);
+            if (writer == Writer.Earlier && (best is null || reading.Members.IsProperSupersetOf(best)))
+                (value, best, isChanged) = reading;
         }
         if (best is not null) reporter?.OnFallback(message, typeof(T));
         else if (isAmbiguous) reporter?.OnAmbiguous(message, typeof(T));
+        if (isChanged) reporter?.OnChanged(message, typeof(T));
         return best is not null;
     }
 
@@ -92,11 +100,10 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
     /// A member that only one of the codecs writes identifies the writer. Members that neither writes, nulls and
     /// missing members identify nothing, because types change between versions.
     /// </summary>
-    private Writer FindWriter(
-        ReadOnlyMemory<byte> body, JsonCodec<T> earlier, bool isRefused, T read, out T value,
-        out HashSet<JsonMember>? restored)
+    private Writer FindWriter(FloodMessage message, JsonCodec<T> earlier, bool isRefused, T read, out Reading reading)
     {
-        (value, restored) = (read, null);
+        reading = default;
+        var body = message.Body;
         try
         {
             // A value without member names, such as a list of numbers, has a second reading only after a refusal.
@@ -109,14 +116,20 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
 
             // Pass the value through the configured codec, so that the members which it removes stay removed.
             var configuredJson = Encode(configured, unfiltered);
-            if ((value = configured.Decode(configuredJson)) is null) return Writer.Configured;
+            if (configured.Decode(configuredJson) is not { } passed) return Writer.Configured;
             JsonMembers sent = new(body), earlierForm = new(earlierJson), configuredForm = new(configuredJson);
             var rewritten = new JsonMembers(isRefused ? NullJson : EncodeOrNull(configured, read));
             if (sent.All.Where(member => !earlierForm.HasPath(member))
                 .Any(member => configuredForm.HasPath(member) || rewritten.HasPath(member)))
                 return Writer.Configured;
 
-            restored = [.. sent.All.Intersect(new JsonMembers(Encode(earlier, value)).All)];
+            var value = Restore(earlier, unfiltered, passed, out var isChanged);
+            HashSet<JsonMember> restored = [.. sent.All.Intersect(new JsonMembers(Encode(earlier, value)).All)];
+            reading = new Reading(value, restored, isChanged);
+            // A codec that only wraps the default format, as a signature does, refuses it on purpose. Keyed values are
+            // exempt: the store keeps them for good, so a map would lose the entries that an earlier release wrote.
+            if (isRefused && message.Key is null && restored.All(configuredForm.HasAtAnyLevel))
+                return Writer.Configured;
             // A refusal of the codec's own format stands, for example that of a wrong signature.
             if (isRefused) return restored.All(configuredForm.HasPathAndKind) ? Writer.Configured : Writer.Earlier;
 
@@ -130,6 +143,32 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
         {
             return Writer.Configured;
         }
+    }
+
+    private T RoundTrip(T value) => configured.Decode(Encode(configured, value));
+
+    /// <summary>Undoes the changes that the configured codec has made to a stored value, except its removals.</summary>
+    private T Restore(IFloodCodec<T> earlier, T stored, T passed, out bool isChanged)
+    {
+        isChanged = true;
+        try
+        {
+            var (storedJson, passedJson) = (Encode(earlier, stored), Encode(earlier, passed));
+            isChanged = !storedJson.Span.SequenceEqual(passedJson.Span);
+            if (!isChanged || earlier is not JsonCodec<T>) return stored;
+            var (original, result) = (JsonNode.Parse(storedJson.Span), JsonNode.Parse(passedJson.Span));
+            if (LossyRoundTrip.IsPlain(original)) return stored;
+            isChanged = LossyRoundTrip.Restore(
+                original, result, blank => JsonNode.Parse(Encode(earlier, RoundTrip(Decode(blank))).Span));
+            return isChanged ? Decode(result!) : passed;
+        }
+        // The type or the codec needs a changed member. It may be a secret, so the codec's value stands.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return passed;
+        }
+
+        T Decode(JsonNode json) => earlier.Decode(Encoding.UTF8.GetBytes(json.ToJsonString()));
     }
 
     private static ReadOnlyMemory<byte> Encode(IFloodCodec<T> codec, T value)
@@ -151,6 +190,9 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
             return NullJson;
         }
     }
+
+    /// <summary>A value, the message's members that it has, and whether a round trip changes it.</summary>
+    private readonly record struct Reading(T Value, HashSet<JsonMember> Members, bool IsChanged);
 
     private enum Writer
     {

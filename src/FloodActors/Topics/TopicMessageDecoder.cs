@@ -81,11 +81,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         if (Fallback is { } fallback)
         {
             var (reporter, isRefused) = (flood?.NodeDiagnostics?.CodecFallbacks, refusal is not null || value is null);
-            if (writer != codec && !isRefused)
-            {
-                reporter?.OnFallback(message, typeof(T));
-                value = fallback.WithoutRemovedMembers(value);
-            }
+            if (writer != codec && !isRefused) value = fallback.WithoutRemovedMembers(message, value, reporter);
             else if (fallback.TryRead(message, isRefused, value, reporter, out var earlier)) return earlier;
         }
         if (refusal is not null) throw Unreadable(refusal.Message, refusal);

@@ -97,10 +97,7 @@ public sealed class CodecFallbackTests : IAsyncLifetime
     [InlineData("json"), InlineData("signed")]
     public async Task Refusal_is_bypassed_only_for_the_default_format_of_an_earlier_release(string name)
     {
-        await RegisterAsync(new TextualCodec<Price>(
-            name, value => JsonSerializer.Serialize(new Signed(value, "valid")),
-            json => JsonSerializer.Deserialize<Signed>(json) is (var value, "valid")
-                ? value : throw new InvalidDataException("The signature is wrong.")));
+        await RegisterAsync(SigningCodec(name));
         var price = new Price(5);
 
         Assert.Equal(price, await PublishAsync(price));
@@ -108,8 +105,8 @@ public sealed class CodecFallbackTests : IAsyncLifetime
         Assert.Equal(Undecodable, await PublishAsync(JsonSerializer.SerializeToElement(price)));
         Assert.Equal(Undecodable, await FromEarlierReleaseAsync(new { Amount = 5, Signature = "wrong" }, name));
 
-        Assert.Equal(price, await FromEarlierReleaseAsync(price));
-        Assert.Equal(price, await FromEarlierReleaseAsync(price));
+        Assert.Equal(price, await FromEarlierReleaseAsync(price, key: "a"));
+        Assert.Equal(price, await FromEarlierReleaseAsync(price, key: "b"));
         Assert.Equal(2, Count("fallback"));
         Assert.Single(await WarningsAsync(), warning => warning.Contains("flood.messages.fallback"));
     }
@@ -138,6 +135,80 @@ public sealed class CodecFallbackTests : IAsyncLifetime
             "public", value => JsonSerializer.Serialize(value with { Password = null }),
             json => JsonSerializer.Deserialize<Account>(json)!));
         Assert.Equal(new Account(17, 99.5m, null), await FromEarlierReleaseAsync(new Account(17, 99.5m, "secret")));
+    }
+
+    [Theory]
+    [InlineData("json"), InlineData("compact")]
+    public async Task Lossy_codec_changes_no_stored_member_but_removes_secrets_and_the_user_is_told(string name)
+    {
+        await RegisterAsync(new TextualCodec<Account[]>(
+            name,
+            all => JsonSerializer.Serialize(
+                all.Select(one => new Account(one.AccountId, Math.Round(one.Total), "***")), Snake),
+            json => JsonSerializer.Deserialize<Account[]>(json, Snake)!));
+
+        var read = await FromEarlierReleaseAsync(new[] { new Account(17, 99.5m, "secret") });
+
+        Assert.Equal([new Account(17, 99.5m, "***")], (Account[])read);
+        Assert.Equal((1, 1), (Count("ambiguous"), Count("fallback")));
+        Assert.Single(await WarningsAsync(), warning => warning.Contains("would change its value"));
+    }
+
+    [Fact]
+    public async Task Lossy_codec_changes_no_stored_value_without_members()
+    {
+        await RegisterAsync(new TextualCodec<string>("lower", text => text.ToLowerInvariant(), text => text));
+        var payload = TopicValueEncoder.Write(FloodCodec.Text, "Ada", TopicCodecAndKey.Of("t", "text"));
+        await _flood.AppendAsync(payload).OrThrow();
+        Assert.Equal("Ada", await _received.Reader.ReadAsync().AsTask().WaitAsync(Eventually.DefaultTimeout));
+    }
+
+    [Fact]
+    public async Task Wrapping_codec_named_json_refuses_an_unsigned_message_of_an_earlier_release()
+    {
+        await RegisterAsync(SigningCodec("json"));
+        Assert.Equal(Undecodable, await FromEarlierReleaseAsync(new Price(5, "net")));
+        Assert.Equal(0, Count("fallback"));
+    }
+
+    [Theory]
+    [InlineData("json"), InlineData("signed")]
+    public async Task Upgrade_step_of_passing_the_signature_codec_refuses_every_unsigned_value(string name)
+    {
+        var (codec, price) = (SigningCodec(name), new Price(5));
+        _registered = codec;
+        await SubscribeAsync(_flood.Topic("t", codec));
+
+        Assert.Equal(Undecodable, await FromEarlierReleaseAsync(price));
+        Assert.Equal(Undecodable, await FromEarlierReleaseAsync(price, key: "a"));
+        Assert.Equal(price, await FromEarlierReleaseAsync(new Signed(price, "valid"), name));
+    }
+
+    [Theory]
+    [InlineData("Amount"), InlineData("Cents")]
+    public async Task Upgrade_step_of_renaming_a_converted_member_makes_stored_values_unambiguous(string name)
+    {
+        var codec = FloodCodec.Json<Price>(new JsonSerializerOptions { TypeInfoResolver = new CentsResolver(name) });
+        await SubscribeAsync(_flood.Topic("t", codec));
+        var isRenamed = name != "Amount";
+
+        Assert.Equal(new Price(isRenamed ? 10 : 0.1m), await FromEarlierReleaseAsync(new Price(10)));
+        Assert.Equal(new Price(10), await PublishAsync(new Price(10), codec));
+        Assert.Equal(isRenamed ? 0 : 1, Count("ambiguous"));
+    }
+
+    [Fact]
+    public async Task Upgrade_step_of_turning_off_the_renaming_suits_earlier_nodes_and_still_omits_secrets()
+    {
+        var codec = FloodCodec.Json<Account>(new JsonSerializerOptions(Snake) { TypeInfoResolver = new Resolver("") });
+        await SubscribeAsync(_flood.Topic("t", codec));
+        // Earlier nodes use the same options without the subclass.
+        var (earlier, account) = (FloodCodec.Json<Account>(Snake), new Account(17, 99.5m, null));
+        var written = new ArrayBufferWriter<byte>();
+        codec.Encode(account with { Password = "x" }, written);
+
+        Assert.Equal(account, earlier.Decode(written.WrittenMemory));
+        Assert.Equal(account, await FromEarlierReleaseAsync(new { account_id = 17, total = 99.5m }));
     }
 
     [Fact]
@@ -186,6 +257,11 @@ public sealed class CodecFallbackTests : IAsyncLifetime
         Assert.Equal(new Price(9.95m), await FromEarlierReleaseAsync(new { Amount = 995, Extra = 1 }));
     }
 
+    private static TextualCodec<Price> SigningCodec(string name) => new(
+        name, value => JsonSerializer.Serialize(new Signed(value, "valid")),
+        json => JsonSerializer.Deserialize<Signed>(json) is (var value, "valid")
+            ? value : throw new InvalidDataException("The signature is wrong."));
+
     private Task RegisterAsync<T>(IFloodCodec<T> codec)
     {
         _registered = codec;
@@ -204,10 +280,12 @@ public sealed class CodecFallbackTests : IAsyncLifetime
     }
 
     /// <summary>Sends default JSON with the header of earlier releases. Returns what the subscriber receives.</summary>
-    private async Task<object> FromEarlierReleaseAsync<T>(T value, string codec = "json")
+    private async Task<object> FromEarlierReleaseAsync<T>(T value, string codec = "json", string? key = null)
     {
-        var payload = TopicValueEncoder.Write(FloodCodec.Json<T>(), value, TopicCodecAndKey.Of("t", codec));
-        await _flood.AppendAsync(payload.MayRepeat()).OrThrow();
+        var subject = TopicCodecAndKey.Of("t", codec);
+        if (key is not null) subject = subject.WithKey(key, removes: false);
+        var payload = TopicValueEncoder.Write(FloodCodec.Json<T>(), value, subject);
+        await _flood.AppendAsync(key is null ? payload.MayRepeat() : payload).OrThrow();
         return await _received.Reader.ReadAsync().AsTask().WaitAsync(Eventually.DefaultTimeout);
     }
 
@@ -258,7 +336,7 @@ public sealed class CodecFallbackTests : IAsyncLifetime
     }
 
     /// <summary>Removes passwords, and renames the other members.</summary>
-    private sealed class Resolver : DefaultJsonTypeInfoResolver
+    private sealed class Resolver(string prefix = "x_") : DefaultJsonTypeInfoResolver
     {
         public override JsonTypeInfo GetTypeInfo(Type type, JsonSerializerOptions options)
         {
@@ -266,8 +344,20 @@ public sealed class CodecFallbackTests : IAsyncLifetime
             foreach (var member in contract.Properties.ToList())
             {
                 if (member.Name == "password") contract.Properties.Remove(member);
-                else member.Name = $"x_{member.Name}";
+                else member.Name = prefix + member.Name;
             }
+            return contract;
+        }
+    }
+
+    /// <summary>Writes amounts as cents under the given name.</summary>
+    private sealed class CentsResolver(string name) : DefaultJsonTypeInfoResolver
+    {
+        public override JsonTypeInfo GetTypeInfo(Type type, JsonSerializerOptions options)
+        {
+            var contract = base.GetTypeInfo(type, options);
+            foreach (var member in contract.Properties.Where(member => member.Name == "Amount"))
+                (member.Name, member.CustomConverter) = (name, new CentsConverter());
             return contract;
         }
     }
