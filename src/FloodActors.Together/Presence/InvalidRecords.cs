@@ -37,7 +37,7 @@ internal static class InvalidRecords
                 + "this topic. Further invalid records are counted in flood.records.invalid and not logged. "
                 + "Reason: {Reason}",
             UntrustedTextSanitizer.Escape(origin), topic,
-            string.Concat(reason.Take(MaxReasonLength).Select(c => char.IsControl(c) ? '?' : c)));
+            UntrustedTextSanitizer.Sanitize(reason, MaxReasonLength));
     }
 
     /// <summary>Reports the record of a subscription's <see cref="MessageUndecodable"/> event.</summary>

@@ -141,11 +141,11 @@ internal sealed class ShutdownLeaveTask
                 if (outcome == FlushOutcome.Skipped)
                     _log.Warning(
                         "Flood '{Flood}' has left, and {Peer} may lack {Count} messages that were not sent to it",
-                        flood.Name, peer, notSent);
+                        flood.Name, UntrustedTextSanitizer.Escape(peer), notSent);
                 else if (outcome != FlushOutcome.Taken)
                     _log.Warning(
                         "Flood '{Flood}' has left, and {Peer} may be missing messages: {Outcome}",
-                        flood.Name, peer, outcome);
+                        flood.Name, UntrustedTextSanitizer.Escape(peer), outcome);
             }
         }
         catch (TimeoutException)

@@ -28,7 +28,7 @@ internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
                 + "configured for {Type}, and is read in the default format. Upgrade the publisher, give it the same "
                 + "codec, and write stored values again. Further occurrences are counted in flood.messages.fallback "
                 + "and not logged",
-            message.Origin, message.Topic, type);
+            UntrustedTextSanitizer.Escape(message.Origin), message.Topic, type);
     }
 
     public void OnChanged(FloodMessage message, Type type)
@@ -52,6 +52,6 @@ internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
                 + "codec that is configured for {Type}. The configured codec's value is delivered. If the publisher "
                 + "meant the default format, read the topic with FloodCodec.Json<T>(). Further occurrences are "
                 + "counted in flood.messages.ambiguous and not logged",
-            message.Origin, message.Topic, type);
+            UntrustedTextSanitizer.Escape(message.Origin), message.Topic, type);
     }
 }

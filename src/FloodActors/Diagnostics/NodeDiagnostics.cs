@@ -98,7 +98,7 @@ internal sealed class NodeDiagnostics(
         _loggedReservedViolation = true;
         log.Warning(
             "A record from {Origin} was dropped: {Reason}. Further occurrences are counted as ignored messages "
-                + "and not logged", violation.Origin, violation.Reason);
+                + "and not logged", UntrustedTextSanitizer.Escape(violation.Origin), violation.Reason);
     }
 
     /// <summary>
@@ -155,7 +155,7 @@ internal sealed class NodeDiagnostics(
                 + "default values for the missing members. Keep the old name of a renamed member with "
                 + "[JsonPropertyName], and give each type its own topic. Further occurrences are counted in "
                 + "flood.messages.mismatched and not logged",
-            message.Origin, message.Topic, type, reason);
+            UntrustedTextSanitizer.Escape(message.Origin), message.Topic, type, reason);
     }
 
     public IEnumerable<Measurement<long>> Mismatched() => [new(Volatile.Read(ref _mismatched), _tags)];

@@ -159,17 +159,17 @@ internal sealed class DeliveryAttemptJournal(string path, ILoggingAdapter log) :
 
         /// <summary>
         /// The rest of the retry delay, in milliseconds; null unless the last attempt failed. Only the wall clock spans
-        /// a restart, so the result is limited to the whole delay.
+        /// a restart, so the result is limited to the whole delay, if the record could hold it.
         /// </summary>
         public long? RemainingDelayMs => record.DelayMs <= 0 ? null : Math.Clamp(
             record.DelayMs - ((DateTime.UtcNow.Ticks - record.Ticks) / TimeSpan.TicksPerMillisecond),
-            0, record.DelayMs);
+            0, record.DelayMs < int.MaxValue ? record.DelayMs : long.MaxValue);
 
         /// <summary>Records that an attempt is about to start.</summary>
         public void RecordStart(int attempt) => Write(attempt, delayMs: 0);
 
         /// <summary>Records that an attempt has failed, and the delay before the next one.</summary>
-        public void RecordFailure(int attempt, long delayMs) => Write(attempt, (int)Math.Max(1, delayMs));
+        public void RecordFailure(int attempt, long delayMs) => Write(attempt, Math.Max(1, delayMs));
 
         /// <summary>
         /// Keeps the entry for the subscription's next start. An attempt that the stop interrupted does not count.
@@ -186,8 +186,13 @@ internal sealed class DeliveryAttemptJournal(string path, ILoggingAdapter log) :
             if (Interlocked.Exchange(ref _isRemoved, 1) == 0) journal.Free(index, wasWritten: record.Ticks != 0);
         }
 
-        private void Write(int attempts, int delayMs) => journal.Write(
-            index, record = new AttemptCountFileRecord(record.Key, attempts, delayMs, DateTime.UtcNow.Ticks));
+        private void Write(int attempts, long delayMs)
+        {
+            // The record holds at most 24 days, so a longer delay is stored as one that starts in the future.
+            var storedMs = (int)Math.Min(delayMs, int.MaxValue);
+            var start = DateTime.UtcNow.AddMilliseconds(delayMs - storedMs);
+            journal.Write(index, record = new AttemptCountFileRecord(record.Key, attempts, storedMs, start.Ticks));
+        }
     }
 
     /// <summary>Identifies a delivery by the hash of the subscription's name and topic, and by the message.</summary>

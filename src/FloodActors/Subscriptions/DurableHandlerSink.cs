@@ -11,6 +11,9 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
 {
     private const int TestClockPollMs = 20;
 
+    /// <summary>A thousand years, which keeps every due time within the calendar.</summary>
+    private const long MaxDelayMs = 365_000 * TimeSpan.MillisecondsPerDay;
+
     private readonly HandlerRetryState _retry = new(options.Attempts, BackoffOf(options), options.RetriesDeadLetters);
     private DateTimeOffset? _dueByTestClock;
     private long _postponedMs; // the sum of the delays that the handler has requested for the current message
@@ -129,7 +132,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     private static Func<int, long>? BackoffOf(SubscriberOptions options) =>
         options.Backoff is { } backoff ? failures => ToMilliseconds(backoff.DelayAfter(failures)) : null;
 
-    private static long ToMilliseconds(TimeSpan delay) => (long)Math.Min(delay.TotalMilliseconds, int.MaxValue);
+    private static long ToMilliseconds(TimeSpan delay) => (long)Math.Min(delay.TotalMilliseconds, MaxDelayMs);
 
     private void OnFailed(Exception e, FloodMessage message, bool isDeadLettered)
     {
@@ -170,6 +173,12 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
         var ending = Stopping;
         // Stopping completes asynchronously, so check IsClosed too.
         if (IsClosed || ending.IsCompleted) return true;
-        return waitMs > 0 && await Task.WhenAny(Task.Delay((int)waitMs), ending).ConfigureAwait(false) == ending;
+        // One timer cannot cover more than 24 days.
+        for (; waitMs > 0; waitMs -= int.MaxValue)
+        {
+            var timer = Task.Delay((int)Math.Min(waitMs, int.MaxValue));
+            if (await Task.WhenAny(timer, ending).ConfigureAwait(false) == ending) return true;
+        }
+        return false;
     }
 }

@@ -138,6 +138,60 @@ public sealed class PostponedJobTests : InFolder
         async Task<long> CountAsync() => await successor.DeadLetters.CountAsync() + successor.Status.Lag;
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Quarterly_jobs_beyond_the_space_for_copies_become_dead_letters_that_can_be_retried(bool isKeyed)
+    {
+        // The space for copies is 32 MiB, which these jobs exceed by two.
+        const int Jobs = 70;
+        var options = new ConsumerOptions<Order> { OrderingKey = isKeyed ? order => $"{order.Number % 2}" : null };
+        await using var node = new TogetherNode("one", Folder) { KeepBytes = 128 << 20 }.Start();
+        for (var number = 0; number < Jobs; number++)
+            await node.Orders.PublishAsync(new Order(number, new string('x', 500_000)), OnDisk);
+        await using (var first = await node.Orders.ConsumeAsync("send", Postpone(Quarter), options))
+        {
+            await Eventually.HoldsAsync(async () => await first.DeadLetters.CountAsync() == 2, "two jobs have no copy");
+            Assert.All(await first.DeadLetters.ListAsync(), letter => Assert.Contains("keep-bytes", letter.Reason));
+        }
+
+        await using var consumer = await node.Orders.ConsumeAsync("send", AddTo(_handled), options);
+        await consumer.DeadLetters.RetryAsync();
+
+        await Eventually.Holds(() => _handled.Count == 2 && consumer.Status.Lag == Jobs - 2, "only those two have run");
+    }
+
+    [Fact]
+    public async Task Durable_subscription_keeps_a_quarterly_delay_whole_also_after_a_restart()
+    {
+        for (var run = 0; run < 2; run++)
+        {
+            await using var node = Start("one");
+            await using var subscription =
+                await node.Orders.SubscribeAsync(Postpone(Quarter), new SubscriptionOptions { DurableName = "audit" });
+            if (run == 0) await node.Orders.PublishAsync(new Order(1, ""), OnDisk);
+
+            await Eventually.HoldsAsync(async () => await DueAtAsync() is not null, "the job is postponed");
+            Assert.True(await DueAtAsync() > DateTimeOffset.UtcNow.AddDays(89));
+
+            async Task<DateTimeOffset?> DueAtAsync() =>
+                (await node.Flood.Store.ListSubscriptionsAsync()).Single(one => one.Name == "audit").DueAt;
+        }
+        Assert.Equal(1, _postponed);
+    }
+
+    [Fact]
+    public async Task Failure_reason_is_escaped_in_the_log()
+    {
+        await using var node = Start("one");
+        using var log = Akka.Actor.Inbox.Create(node.System);
+        node.System.EventStream.Subscribe(log.Receiver, typeof(Akka.Event.Error));
+        await using var consumer = await node.Orders.ConsumeAsync("send", _ => throw new IOException("a\r\n\e[2J"));
+
+        await node.Orders.PublishAsync(new Order(1, ""));
+
+        var line = (Akka.Event.Error)await log.ReceiveAsync(Eventually.DefaultTimeout);
+        Assert.EndsWith(@"a\u000D\u000A\u001B[2J", $"{line.Message}");
+    }
+
     [Fact]
     public async Task Age_counts_from_when_a_job_is_due_on_members_producers_and_durable_subscriptions()
     {

@@ -22,8 +22,13 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
 
     public long LogStart { get; private set; }
 
+    bool IPostponedMessageStore.IsFull => !HasRoomForCopy;
+
     /// <summary>Whether this member has had a copy of a postponed message at any time.</summary>
     public bool HasCopiedPostponed { get; private set; }
+
+    private bool HasRoomForCopy =>
+        Volatile.Read(ref _postponedBytes) < PostponedCopies.MaxBytes(flood.Settings.StoreKeepBytes);
 
     private string PostponedName => PostponedCopies.Prefix + definition.Name;
 
@@ -49,8 +54,7 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         try
         {
             var hasCopy = _postponed.ContainsKey(item.Id);
-            if (!hasCopy && (_postponedBytes >= PostponedCopies.MaxBytes(flood.Settings.StoreKeepBytes)
-                || (after is { } previous && !_postponed.ContainsKey(previous)))) return;
+            if (!hasCopy && (!HasRoomForCopy || (after is { } previous && !_postponed.ContainsKey(previous)))) return;
             if ((item.Payload as FloodMessage ?? await ReadAsync(item).ConfigureAwait(false)) is not { } message)
                 return;
             var state = JsonSerializer.Serialize(

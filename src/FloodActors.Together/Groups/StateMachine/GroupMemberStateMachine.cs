@@ -63,11 +63,10 @@ internal sealed partial class GroupMemberStateMachine
         _progress = new MessageOutcomeRecorder(_context, _deadLetters, _attempts);
         _intake = new UnfinishedMessageLoader(_context, TryDismiss);
         _failures = new HandlerCircuitBreaker(_context, _attempts);
-        _calls = new HandlerCallScheduler(
-            _context, _coordinator, _attempts, _failures,
-            new RetryOrDeadLetterDecider(_context, _progress, _deadLetters, _attempts, _failures));
+        var decider = new RetryOrDeadLetterDecider(_context, _progress, _deadLetters, _attempts, _failures);
+        _calls = new HandlerCallScheduler(_context, _coordinator, _attempts, _failures, decider);
         _checkpoints = new CheckpointPublisher(_context, _progress, _directory);
-        Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _intake);
+        Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _intake, decider);
         _status = new GroupStatusReporter(
             _context, _directory, _coordinator, _intake, _calls, _failures, _deadLetters, Postponed);
         (_hasReplacement, _isRunning) = (_coordinator.HasReplacement, _calls.IsRunning);

@@ -6,6 +6,9 @@ internal interface IPostponedMessageStore
     /// <summary>Retention has deleted the log before this position. The value may be a few seconds old.</summary>
     long LogStart { get; }
 
+    /// <summary>Whether the copies have used up their space, so that no further message gets one.</summary>
+    bool IsFull => false;
+
     /// <summary>
     /// Copies a message in the node's store, and then calls <see cref="PostponedMessageKeeper.OnSaved"/>.
     /// </summary>

@@ -10,15 +10,19 @@ namespace FloodActors.Together.Groups;
 /// <remarks>
 /// Keyed values have a small quota and no order, so messages beyond the quota or with an ordering key have no replica.
 /// They stay in the log for as long as retention allows. An owner that still lacks one dead-letters it when asked.
+/// When the space for copies is full, the owner dead-letters each further message that the log will not keep.
 /// </remarks>
 internal sealed class PostponedMessageKeeper(
     GroupContext context, DeliveryAttemptTracker attempts, GroupDeadLetterTracker deadLetters,
-    UnfinishedMessageLoader intake)
+    UnfinishedMessageLoader intake, RetryOrDeadLetterDecider decider)
 {
     private const long SweepIntervalMs = 1_000;
     private const long SaveRetryMs = 5_000;
     private const long HandoverMs = 2_000;
     private const int MaxPendingSaves = 20_000;
+
+    private const string NoRoomForCopy = "The space for postponed messages is full, so retention could have deleted "
+        + "this message before it was due. Raise flood.store.keep-bytes, and retry the message.";
 
     private readonly Dictionary<MessageId, Copy> _copies = [];
     private readonly Dictionary<MessageId, (LogEntry Entry, AttemptRecord Attempt)> _replicas = [];
@@ -92,6 +96,11 @@ internal sealed class PostponedMessageKeeper(
         }
         DueUnixMs = intake.PendingSinceUnixMs;
         var (oldestNeeded, isAnyReleased) = (Math.Min(intake.AdmittedUpTo, deadLetters.OldestNeededPosition()), false);
+        if (isSettled && Store is { IsFull: true })
+        {
+            foreach (var first in context.Queues.Items.Where(item => item.Previous is null).ToList())
+                DeadLetterUncopied(first);
+        }
         foreach (var item in context.Queues.Items)
         {
             if (item.Previous is null or { IsClosed: true }) SweepOrderingKey(item);
@@ -133,6 +142,29 @@ internal sealed class PostponedMessageKeeper(
             || context.Driver.UnixTimeMs - item.ReceivedUnixMs >= context.Timeouts.KeepUnhandledMs * 0.75);
 
     private bool IsOnlyInCopies(WorkItem item) => !NeedsLog(item) && !_replicas.ContainsKey(item.Id);
+
+    /// <summary>Dead-letters the messages of one ordering key that have no copy and would outlast the log.</summary>
+    private void DeadLetterUncopied(WorkItem first)
+    {
+        if (first is not { State: WorkItemState.Delayed, IsDeadLetterRetry: false } || !context.Queues.MayStart(first)
+            || attempts.Find(first.Id) is not { Postponement.RetryAtUnixMs: var dueUnixMs } history
+            || dueUnixMs <= context.Driver.UnixTimeMs) return;
+        var isFarOff = dueUnixMs - context.Driver.UnixTimeMs >= context.Timeouts.KeepForMs;
+        for (WorkItem? item = first, next; item is not null; item = next)
+        {
+            next = item.Next;
+            if (_copies.GetValueOrDefault(item.Id) is { IsSaved: true } or { Attempt: not null }) continue;
+            // A message that has left the log can be saved only from memory.
+            var isAtRisk = item.Position < Store!.LogStart ? item.Payload is not null
+                : isFarOff || dueUnixMs - item.ReceivedUnixMs >= context.Timeouts.KeepUnhandledMs;
+            if (!isAtRisk) continue;
+            var count = item == first ? history.Count : 0;
+            if (!decider.TryDeadLetter(item, NoRoomForCopy, count, error: null, mayBeOutage: false)) return;
+            if (item != first) continue;
+            // The later messages of the key no longer wait for this one.
+            for (; next is not null; next = next.Next) next.DueUnixMs = context.Driver.UnixTimeMs;
+        }
+    }
 
     private void SweepOrderingKey(WorkItem first)
     {

@@ -187,7 +187,8 @@ internal sealed class RetryOrDeadLetterDecider(
             && _deadLetteredSinceSuccess < Policy.MaxConcurrency && result.Outcome != HandlerCallOutcome.Unreadable);
     }
 
-    private bool TryDeadLetter(WorkItem item, string reason, int count, Exception? error, bool mayBeOutage)
+    /// <summary>Dead-letters a message. Returns false if the dead-letter queue is full.</summary>
+    public bool TryDeadLetter(WorkItem item, string reason, int count, Exception? error, bool mayBeOutage)
     {
         if (deadLetters.IsFull && !item.IsDeadLetterRetry) return false;
         _deadLetteredSinceSuccess++;
