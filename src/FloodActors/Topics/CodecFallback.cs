@@ -84,7 +84,7 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
         HashSet<JsonMember>? best = null;
         foreach (var earlier in EarlierJsonCodecs)
         {
-            var writer = FindWriter(message, earlier, isRefused, read, out var reading);
+            var writer = FindWriter(message.Body, earlier, isRefused, read, out var reading);
             isAmbiguous |= writer == Writer.Either;
             // Two earlier codecs can share some names. The writer restores those members, and the others too.
             if (writer == Writer.Earlier && (best is null || reading.Members.IsProperSupersetOf(best)))
@@ -100,10 +100,10 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
     /// A member that only one of the codecs writes identifies the writer. Members that neither writes, nulls and
     /// missing members identify nothing, because types change between versions.
     /// </summary>
-    private Writer FindWriter(FloodMessage message, JsonCodec<T> earlier, bool isRefused, T read, out Reading reading)
+    private Writer FindWriter(
+        ReadOnlyMemory<byte> body, JsonCodec<T> earlier, bool isRefused, T read, out Reading reading)
     {
         reading = default;
-        var body = message.Body;
         try
         {
             // A value without member names, such as a list of numbers, has a second reading only after a refusal.
@@ -126,10 +126,6 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
             var value = Restore(earlier, unfiltered, passed, out var isChanged);
             HashSet<JsonMember> restored = [.. sent.All.Intersect(new JsonMembers(Encode(earlier, value)).All)];
             reading = new Reading(value, restored, isChanged);
-            // A codec that only wraps the default format, as a signature does, refuses it on purpose. Keyed values are
-            // exempt: the store keeps them for good, so a map would lose the entries that an earlier release wrote.
-            if (isRefused && message.Key is null && restored.All(configuredForm.HasAtAnyLevel))
-                return Writer.Configured;
             // A refusal of the codec's own format stands, for example that of a wrong signature.
             if (isRefused) return restored.All(configuredForm.HasPathAndKind) ? Writer.Configured : Writer.Earlier;
 

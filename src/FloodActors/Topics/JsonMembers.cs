@@ -7,9 +7,8 @@ namespace FloodActors.Topics;
 /// <summary>A value at any level of a JSON document. The elements of an array share a path.</summary>
 /// <param name="Path">A hash of the names that lead to the value. A hash keeps the cost linear for long names.</param>
 /// <param name="CaselessPath">The hash of those names in upper case.</param>
-/// <param name="Name">The hash of the last of those names; null at the top level.</param>
 /// <param name="Value">A string, a double or a Boolean; the <see cref="JsonValueKind"/> of an object or array.</param>
-internal readonly record struct JsonMember(long Path, long CaselessPath, long? Name, object Value)
+internal readonly record struct JsonMember(long Path, long CaselessPath, object Value)
 {
     /// <summary>The kind of value, which a converter may change. 9.95, 995 and "995" all differ in kind.</summary>
     public object Kind => Value switch
@@ -26,13 +25,12 @@ internal sealed class JsonMembers
     private readonly HashSet<long> _paths = [];
     private readonly HashSet<(long Path, object Kind)> _kinds = [];
     private readonly HashSet<(long CaselessPath, object Value)> _caseless = [];
-    private readonly HashSet<(long? Name, object Kind)> _names = [];
 
     /// <exception cref="JsonException">The document is not JSON.</exception>
     public JsonMembers(ReadOnlyMemory<byte> json)
     {
         using var document = JsonDocument.Parse(json);
-        Add(document.RootElement, path: 0, caselessPath: 0, name: null);
+        Add(document.RootElement, path: 0, caselessPath: 0);
     }
 
     public HashSet<JsonMember> All { get; } = [];
@@ -41,16 +39,14 @@ internal sealed class JsonMembers
 
     public bool HasPathAndKind(JsonMember member) => _kinds.Contains((member.Path, member.Kind));
 
-    public bool HasAtAnyLevel(JsonMember member) => member.Name is null || _names.Contains((member.Name, member.Kind));
-
     /// <summary>True if the document has the member's value under names that differ in case.</summary>
     public bool HasInOtherCase(JsonMember member) =>
         !HasPath(member) && _caseless.Contains((member.CaselessPath, member.Value));
 
-    private void Add(JsonElement element, long path, long caselessPath, long? name)
+    private void Add(JsonElement element, long path, long caselessPath)
     {
         if (element.ValueKind == JsonValueKind.Null) return;
-        var member = new JsonMember(path, caselessPath, name, element.ValueKind switch
+        var member = new JsonMember(path, caselessPath, element.ValueKind switch
         {
             JsonValueKind.String => element.GetString()!,
             JsonValueKind.Number => element.GetDouble(),
@@ -59,17 +55,13 @@ internal sealed class JsonMembers
         });
         All.Add(member);
         _paths.Add(path);
-        _names.Add((name, member.Kind));
         _kinds.Add((path, member.Kind));
         _caseless.Add((caselessPath, member.Value));
         if (element.ValueKind == JsonValueKind.Array)
-            foreach (var item in element.EnumerateArray()) Add(item, path, caselessPath, name);
+            foreach (var item in element.EnumerateArray()) Add(item, path, caselessPath);
         if (element.ValueKind != JsonValueKind.Object) return;
         foreach (var child in element.EnumerateObject())
-        {
-            var caseless = Extend(caselessPath, child.Name.ToUpperInvariant());
-            Add(child.Value, Extend(path, child.Name), caseless, Extend(path: 0, child.Name));
-        }
+            Add(child.Value, Extend(path, child.Name), Extend(caselessPath, child.Name.ToUpperInvariant()));
     }
 
     private static long Extend(long path, ReadOnlySpan<char> name) =>

@@ -105,8 +105,8 @@ public sealed class CodecFallbackTests : IAsyncLifetime
         Assert.Equal(Undecodable, await PublishAsync(JsonSerializer.SerializeToElement(price)));
         Assert.Equal(Undecodable, await FromEarlierReleaseAsync(new { Amount = 5, Signature = "wrong" }, name));
 
-        Assert.Equal(price, await FromEarlierReleaseAsync(price, key: "a"));
-        Assert.Equal(price, await FromEarlierReleaseAsync(price, key: "b"));
+        Assert.Equal(price, await FromEarlierReleaseAsync(price));
+        Assert.Equal(price, await FromEarlierReleaseAsync(price));
         Assert.Equal(2, Count("fallback"));
         Assert.Single(await WarningsAsync(), warning => warning.Contains("flood.messages.fallback"));
     }
@@ -161,14 +161,6 @@ public sealed class CodecFallbackTests : IAsyncLifetime
         var payload = TopicValueEncoder.Write(FloodCodec.Text, "Ada", TopicCodecAndKey.Of("t", "text"));
         await _flood.AppendAsync(payload).OrThrow();
         Assert.Equal("Ada", await _received.Reader.ReadAsync().AsTask().WaitAsync(Eventually.DefaultTimeout));
-    }
-
-    [Fact]
-    public async Task Wrapping_codec_named_json_refuses_an_unsigned_message_of_an_earlier_release()
-    {
-        await RegisterAsync(SigningCodec("json"));
-        Assert.Equal(Undecodable, await FromEarlierReleaseAsync(new Price(5, "net")));
-        Assert.Equal(0, Count("fallback"));
     }
 
     [Theory]
