@@ -70,7 +70,9 @@ public static class FloodNodeHosting
                 throw new FloodConfigurationException(
                     $"AddFloodNode adds the default flood, so its Name cannot be '{options.Name}'. To add a named "
                     + $"flood, add Instances:{options.Name} to the configuration section.");
-            NodeLogger.AddTo(akka, provider.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance);
+            NodeLogger.AddTo(
+                akka, provider.GetService<ILoggerFactory>() ?? NullLoggerFactory.Instance,
+                hasSeeds: configuration.GetSection("Seeds").AsEnumerable().Any(seed => seed.Value is { Length: > 0 }));
             akka.AddHocon(node.ToHocon(), HoconAddMode.Prepend).Add<FloodKey>(options);
             if (node.IsReplica) akka.AddSetup(new ReplicaSetup());
             configureAkka?.Invoke(akka);

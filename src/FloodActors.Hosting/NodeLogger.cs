@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using Akka.Actor;
+using Akka.Actor.Setup;
 using Akka.Dispatch;
 using Akka.Event;
 using Akka.Hosting;
@@ -38,12 +39,15 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
     private readonly ILoggerFactory _factory =
         Context.System.Settings.Setup.Get<LoggerFactorySetup>().Value.LoggerFactory;
 
+    private readonly bool _hasSeeds = Context.System.Settings.Setup.Get<LoggerSetup>().Value.HasSeeds;
+
     /// <summary>
     /// Makes this logger the actor system's only one. Akka fixes its level at start-up, so debug entries are created
     /// only if a category wants them then.
     /// </summary>
-    public static void AddTo(AkkaConfigurationBuilder akka, ILoggerFactory factory) => akka
+    public static void AddTo(AkkaConfigurationBuilder akka, ILoggerFactory factory, bool hasSeeds) => akka
         .AddSetup(new LoggerFactorySetup(factory))
+        .AddSetup(new LoggerSetup(hasSeeds))
         .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLogger<NodeLogger>().LogLevel =
             Categories.Any(entry => factory.CreateLogger(entry.Category).IsEnabled(LogLevel.Debug))
                 ? AkkaLevel.DebugLevel : AkkaLevel.InfoLevel);
@@ -51,11 +55,11 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
     protected override void OnReceive(object message)
     {
         if (message is InitializeLogger) Sender.Tell(new LoggerInitialized());
-        else if (message is LogEvent entry) Write(_factory, entry);
+        else if (message is LogEvent entry) Write(_factory, entry, _hasSeeds);
         else Unhandled(message);
     }
 
-    public static void Write(ILoggerFactory factory, LogEvent entry)
+    public static void Write(ILoggerFactory factory, LogEvent entry, bool hasSeeds = false)
     {
         var className = entry.LogClass?.FullName ?? "";
         var category = Categories.First(c => className.StartsWith(c.Prefix, StringComparison.Ordinal)).Category;
@@ -64,8 +68,9 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
         {
             AkkaLevel.DebugLevel => LogLevel.Debug,
             AkkaLevel.InfoLevel => LogLevel.Information,
-            // The node warns of a peer that it cannot reach again, and Akka's warning would repeat that.
-            AkkaLevel.WarningLevel => IsLostConnection(entry) ? LogLevel.Information : LogLevel.Warning,
+            // A node with seeds redials every lost neighbour, and warns if that fails. A node that only accepts links
+            // does not, so it keeps Akka's warning.
+            AkkaLevel.WarningLevel => hasSeeds && IsLostConnection(entry) ? LogLevel.Information : LogLevel.Warning,
             // Two nodes that dialled each other have two connections. If one node is killed, Akka warns about the first
             // connection, and logs the end of the second as an actor's failure. The exception's type is internal.
             _ when entry.Cause?.GetType().Name == "EndpointDisassociatedException" => LogLevel.Debug,
@@ -96,6 +101,11 @@ internal sealed class NodeLogger : UntypedActor, IRequiresMessageQueue<ILoggerMe
         && (text.StartsWith("Tried to associate with unreachable", StringComparison.Ordinal)
             || (entry.LogClass?.Namespace == "Akka.Remote"
                 && text.Contains("Disassociated", StringComparison.Ordinal)));
+
+    private sealed class LoggerSetup(bool hasSeeds) : Setup
+    {
+        public bool HasSeeds => hasSeeds;
+    }
 
     /// <summary>An entry's fields. Providers such as the JSON console also print the state as text.</summary>
     private sealed class LogState(string text) : List<KeyValuePair<string, object?>>

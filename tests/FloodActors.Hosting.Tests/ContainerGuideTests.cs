@@ -105,6 +105,21 @@ public sealed class ContainerGuideTests : IDisposable
     }
 
     [Fact]
+    [Trait("Tier", "Integration")]
+    public async Task Node_that_only_accepts_links_warns_of_a_killed_peer()
+    {
+        var port = FreePort.Next();
+        using var proxy = new TcpProxy(port);
+        await using var hub = await StartAsync("hub", $"Flood:Port={port}", $"Flood:PublicPort={proxy.Port}");
+        await using var spoke = await StartAsync(
+            "spoke", $"Flood:Peers=127.0.0.1:{proxy.Port}", "Logging:LogLevel:Default=None");
+        await FloodOf(hub).WhenConnectedAsync(1).WaitAsync(Eventually.DefaultTimeout);
+        proxy.Cut();
+        await Eventually.Holds(() => _log.Warnings.Any(line => line.Contains("Disassociated")), "the hub warns");
+        await Task.WhenAll(spoke.StopAsync(), hub.StopAsync());
+    }
+
+    [Fact]
     public async Task First_scrape_has_the_gauges_and_the_series_of_a_peer_end_when_it_leaves()
     {
         await using var node = await DashboardTestApp.StartAsync("scraped", hasStore: false);
