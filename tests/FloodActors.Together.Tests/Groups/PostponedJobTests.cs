@@ -183,8 +183,10 @@ public sealed class PostponedJobTests : InFolder
     {
         await using var node = Start("one");
         using var log = Akka.Actor.Inbox.Create(node.System);
+        node.System.EventStream.SetLogLevel(Akka.Event.LogLevel.ErrorLevel);
         node.System.EventStream.Subscribe(log.Receiver, typeof(Akka.Event.Error));
-        await using var consumer = await node.Orders.ConsumeAsync("send", _ => throw new IOException("a\r\n\e[2J"));
+        await using var consumer = await node.Orders.ConsumeAsync(
+            "send", _ => throw new DeadLetterException("a\r\n\e[2J"));
 
         await node.Orders.PublishAsync(new Order(1, ""));
 
