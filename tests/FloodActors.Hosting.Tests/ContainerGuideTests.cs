@@ -110,9 +110,10 @@ public sealed class ContainerGuideTests : IDisposable
     {
         var port = FreePort.Next();
         using var proxy = new TcpProxy(port);
-        await using var hub = await StartAsync("hub", $"Flood:Port={port}", $"Flood:PublicPort={proxy.Port}");
+        await using var hub = await StartAsync(
+            "hub", "Flood:Seeds=", $"Flood:Port={port}", $"Flood:PublicPort={proxy.Port}");
         await using var spoke = await StartAsync(
-            "spoke", $"Flood:Peers=127.0.0.1:{proxy.Port}", "Logging:LogLevel:Default=None");
+            "spoke", "Flood:Seeds=", $"Flood:Peers=127.0.0.1:{proxy.Port}", "Logging:LogLevel:Default=None");
         await FloodOf(hub).WhenConnectedAsync(1).WaitAsync(Eventually.DefaultTimeout);
         proxy.Cut();
         await Eventually.Holds(() => _log.Warnings.Any(line => line.Contains("Disassociated")), "the hub warns");
