@@ -23,7 +23,7 @@ internal sealed partial class Node
     public void OnAddressShared(MonotonicAndWallTime at)
     {
         if (!Begin(at)) return;
-        _overlay!.OnAddressShared();
+        _overlay!.ReportSharedAddress();
         RunPendingWork();
     }
 

@@ -83,26 +83,26 @@ internal sealed class SeedOverlay
     {
         var names = _names.FindAll(name => name.Seed.Host == host);
         foreach (var name in names) name.OnResolved(addresses, local);
-        if (names.Exists(name => name.IsShared)) OnAddressShared();
+        if (names.Exists(name => name.IsShared))
+        {
+            // The finding outlasts a DNS cache entry, because the next lookup may list this node alone.
+            _sharedUntil = _node.At.Now + SeedName.CacheMs;
+            ReportSharedAddress();
+        }
         _dialer.Expected.OnLookup(names.SelectMany(name => name.Listed).ToHashSet());
         _nextCheckAt = 0;
         Tick();
     }
 
     /// <summary>
-    /// Records that another node advertises this node's address. The finding outlasts a DNS cache entry, because the
-    /// next lookup or a load balancer may lead to this node alone.
+    /// Reports that another node advertises this node's address. That alone does not delay readiness: the other node
+    /// may be a single seed's previous process, which a rolling update stops only when this one is ready.
     /// </summary>
-    public void OnAddressShared()
-    {
-        _sharedUntil = _node.At.Now + SeedName.CacheMs;
-        Members.ReportOnce(
-            _node.Address.Text,
-            $"this node advertises the name '{_node.Address.Host}', which other machines share, so they cannot link. "
-                + "Remove PublicHostname and set Hostname to *, or give each node its own public host name",
-            isUnusableSeed: true);
-        _nextCheckAt = 0;
-    }
+    public void ReportSharedAddress() => Members.ReportOnce(
+        _node.Address.Text,
+        $"this node advertises the name '{_node.Address.Host}', which other machines share, so they cannot link. "
+            + "Remove PublicHostname and set Hostname to *, or give each node its own public host name",
+        isUnusableSeed: true);
 
     /// <summary>Dials the missing neighbours, and releases the addresses that are no longer neighbours.</summary>
     public void Tick()

@@ -300,11 +300,9 @@ public sealed class ReplicaTests
         var second = _network.StartReplica(2, settings, host);
         _network.Advance(60);
         Assert.True(first.Node.HasCaughtUp && !first.HasLoggedError);
-        Assert.True(!second.Node.HasCaughtUp && second.HasLoggedError);
+        Assert.True(second.HasLoggedError);
         Assert.Contains("Remove PublicHostname", Assert.Single(Refusals(second)), StringComparison.Ordinal);
-
-        _network.Kill(1);
-        _network.Advance(50);
+        // The rolling update of a single seed stops the first process only when the second is ready.
         Assert.True(second.Node.HasCaughtUp);
     }
 
