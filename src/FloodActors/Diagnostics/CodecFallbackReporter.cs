@@ -37,10 +37,11 @@ internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
         if (!_logged.TryAdd((type, nameof(OnChanged)), true)) return;
         log.Warning(
             "A message from {Origin} in the topic '{Topic}' is read in the default format, and the codec that is "
-                + "configured for {Type} would change its value. A member keeps its stored value unless the codec may "
-                + "remove it. Write stored values again to apply the codec, or read them with FloodCodec.Json<T>(). "
-                + "Further occurrences are counted in flood.messages.ambiguous and not logged",
-            message.Origin, message.Topic, type);
+                + "configured for {Type} would change its value. Members that the codec removes stay removed, and "
+                + "most others keep their stored values. Write stored values again to apply the codec, or read them "
+                + "with FloodCodec.Json<T>(). Further occurrences are counted in flood.messages.ambiguous and not "
+                + "logged",
+            UntrustedTextSanitizer.Escape(message.Origin), message.Topic, type);
     }
 
     public void OnAmbiguous(FloodMessage message, Type type)

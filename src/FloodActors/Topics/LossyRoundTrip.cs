@@ -46,8 +46,10 @@ internal static class LossyRoundTrip
             return items.SelectMany(
                 (item, i) => ChangesOf(storedItems[i], item, (probe as JsonArray)?.ElementAtOrDefault(i)));
         }
-        if (stored is not JsonObject || passed is not JsonObject owner) return [];
-        return owner.Where(member => member.Value is not null && !JsonNode.DeepEquals(member.Value, stored[member.Key]))
+        if (stored is not JsonObject members || passed is not JsonObject owner) return [];
+        // A member that was not stored, such as a renamed dictionary key, has no value to restore.
+        return owner.Where(member => member.Value is not null && members.ContainsKey(member.Key)
+                && !JsonNode.DeepEquals(member.Value, stored[member.Key]))
             .Select(member => new Change(owner, member.Key, stored[member.Key], (probe as JsonObject)?[member.Key]))
             .SelectMany(change => IsPlain(change.Stored)
                 ? [change] : ChangesOf(change.Stored, owner[change.Name], change.Probed));

@@ -155,6 +155,19 @@ public sealed class CodecFallbackTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Codec_that_renames_dictionary_keys_keeps_their_values_and_the_user_is_told()
+    {
+        await RegisterAsync(new TextualCodec<Dictionary<string, string>>(
+            "lower", all => JsonSerializer.Serialize(all.ToDictionary(x => x.Key.ToLowerInvariant(), x => x.Value)),
+            json => JsonSerializer.Deserialize<Dictionary<string, string>>(json)!));
+
+        var read = await FromEarlierReleaseAsync(new Dictionary<string, string> { ["A"] = "x" });
+
+        Assert.Equal(new Dictionary<string, string> { ["a"] = "x" }, read);
+        Assert.Equal(1, Count("ambiguous"));
+    }
+
+    [Fact]
     public async Task Lossy_codec_changes_no_stored_value_without_members()
     {
         await RegisterAsync(new TextualCodec<string>("lower", text => text.ToLowerInvariant(), text => text));
