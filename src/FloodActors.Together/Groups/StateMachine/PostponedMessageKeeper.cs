@@ -150,19 +150,22 @@ internal sealed class PostponedMessageKeeper(
             || attempts.Find(first.Id) is not { Postponement.RetryAtUnixMs: var dueUnixMs } history
             || dueUnixMs <= context.Driver.UnixTimeMs) return;
         var isFarOff = dueUnixMs - context.Driver.UnixTimeMs >= context.Timeouts.KeepForMs;
+        var retentionMs = Math.Max(context.Timeouts.KeepForMs, context.Timeouts.KeepUnhandledMs);
         for (WorkItem? item = first, next; item is not null; item = next)
         {
             next = item.Next;
-            if (_copies.GetValueOrDefault(item.Id) is { IsSaved: true } or { Attempt: not null }) continue;
+            if (_copies.GetValueOrDefault(item.Id) is { IsSaved: true } or { Attempt: not null }
+                || _replicas.ContainsKey(item.Id)) continue;
             // A message that has left the log can be saved only from memory.
             var isAtRisk = item.Position < Store!.LogStart ? item.Payload is not null
-                : isFarOff || dueUnixMs - item.ReceivedUnixMs >= context.Timeouts.KeepUnhandledMs;
+                : isFarOff || dueUnixMs - item.ReceivedUnixMs >= retentionMs;
             if (!isAtRisk) continue;
             var count = item == first ? history.Count : 0;
             if (!decider.TryDeadLetter(item, NoRoomForCopy, count, error: null, mayBeOutage: false)) return;
             if (item != first) continue;
             // The later messages of the key no longer wait for this one.
             for (; next is not null; next = next.Next) next.DueUnixMs = context.Driver.UnixTimeMs;
+            return;
         }
     }
 
