@@ -93,8 +93,10 @@ internal sealed partial class GapDetector(
     {
         var (_, number, ageMs) = peer.Gaps.InboundLast;
         var known = Find(peer.Incarnation);
-        if (number <= (known?.Highest ?? 0)) return;
-        var (progress, publishedAtMs) = (known ?? Add(peer.Incarnation), call.UptimeMs - ageMs);
+        var publishedAtMs = call.UptimeMs - ageMs;
+        // The node may have received the messages of an origin that it has since evicted.
+        if (number <= (known?.Highest ?? 0) || (known is null && publishedAtMs <= _evictedUpToMs)) return;
+        var progress = known ?? Add(peer.Incarnation);
         SkipTo(progress, number, peer, mayBeLoss: true, completeMs: 0, publishedAtMs);
         Advance(progress, number, publishedAtMs);
         Settle(progress, number, isHistory: publishedAtMs < 0);
