@@ -135,7 +135,7 @@ internal sealed partial class GapDetector(
         }
         else if (Find(origin) is { } progress)
         {
-            OnContinued(progress, entry, orderedBy);
+            OnContinued(progress, entry, orderedBy, mayBeOtherAppend);
         }
     }
 
