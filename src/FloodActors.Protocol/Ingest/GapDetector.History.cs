@@ -70,8 +70,7 @@ internal sealed partial class GapDetector
     }
 
     /// <summary>Adds an accepted message to its origin's run.</summary>
-    private void OnContinued(
-        OriginSequenceTracker progress, in ReceivedRecord entry, Peer orderedBy, bool mayBeOtherAppend)
+    private void OnContinued(OriginSequenceTracker progress, in ReceivedRecord entry, Peer orderedBy)
     {
         progress.AcceptedCount++;
         if (entry.IsLate)
@@ -82,8 +81,7 @@ internal sealed partial class GapDetector
         }
         if (progress.Received.Count == 0 && IsSendingPartialHistory(orderedBy)) _leadingSlot = orderedBy.Slot;
         progress.Received = progress.Received.With(entry.Number);
-        // A peer that meant an equal value of another origin says nothing about where the previous run stopped here.
-        if (!mayBeOtherAppend) OnResumedAt(progress, entry.Number, orderedBy);
+        OnResumedAt(progress, entry.Number, orderedBy);
         // A link that may be sending backfill does not take over a run, because it could not continue the run.
         if (progress.SupplierSlot == orderedBy.Slot
             || (progress.SupplierSlot >= 0 && entry.Number <= progress.PeerBackfillEnd)) return;
