@@ -136,6 +136,24 @@ public sealed class LossNoticeRegressionTests
         Run(options);
     }
 
+    [Theory]
+    [InlineData(MessageIdMode.Content, 60, true), InlineData(MessageIdMode.Sequence, 60, true)]
+    [InlineData(MessageIdMode.Content, 20, false), InlineData(MessageIdMode.Sequence, 20, false)]
+    public void Slow_leave_causes_notices_on_all_other_nodes_only_if_it_times_out(
+        MessageIdMode mode, int count, bool timesOut)
+    {
+        // The link carries ten messages a second, and leave-timeout is four seconds.
+        var notified = Run(new SimulationOptions
+        {
+            Topology = Topology.Line(3),
+            Settings = new FloodSettings { MessageId = mode },
+            Network = new NetworkConditions { BytesPerSecond = 1_000_000 },
+            Appends = [.. Enumerable.Range(0, count).Select(i => new SimulatedAppend(S(3), 0, 100_000, i))],
+            Faults = [new LeaveFault(S(3.1), S(10), 0, Restarts: false)],
+        });
+        Assert.Equal(timesOut ? [1, 2] : [], notified);
+    }
+
     private static TimeSpan S(double seconds) => TimeSpan.FromSeconds(seconds);
 
     /// <summary>Returns the nodes on which a subscriber received a loss notice.</summary>

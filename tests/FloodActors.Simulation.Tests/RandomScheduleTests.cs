@@ -33,6 +33,7 @@ public sealed class RandomScheduleTests(ITestOutputHelper output)
     [InlineData(5274), InlineData(6052), InlineData(8086)] // a message from a node's downtime is too large for it
     [InlineData(3730)] // a message from a node's downtime is deleted between its offer and the request
     [InlineData(7518)] // only peers that did not know a node's previous run can supply what it has missed
+    [InlineData(4284)] // an announced value equals another origin's message, whose predecessor a restarted node lacks
     [InlineData(91000249)] // a link comes up while a leaving node has paused its intake
     [InlineData(91002109)] // a leaving node evicts a tombstone between two links to a peer
     [InlineData(91033257)] // a durable subscription stops within a batch that retention has deleted from the store

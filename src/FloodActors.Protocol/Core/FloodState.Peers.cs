@@ -116,6 +116,7 @@ internal sealed partial class FloodState
         peer.Disconnect(now);
         peer.DirtyKeys?.Clear();
         Orderer.OnLinkLost(peer);
+        Gaps.OnDisconnected(peer);
         Routes.OnLinkLost(peer);
         KeyReplicator.Router.Sources.OnLinkLost(peer);
         Addressed.OnLinkLost(peer);

@@ -67,10 +67,13 @@ internal sealed partial class GapDetector
     {
         OnRefused(ref entry, orderedBy, isMissed: false);
         AnnounceGap();
+        if (Find(entry.Author.Incarnation) is { UnverifiedResumePeer: not null } progress)
+            progress.UnverifiedSurplusEnd = Math.Max(progress.UnverifiedSurplusEnd, entry.Number);
     }
 
     /// <summary>Adds an accepted message to its origin's run.</summary>
-    private void OnContinued(OriginSequenceTracker progress, in ReceivedRecord entry, Peer orderedBy)
+    private void OnContinued(
+        OriginSequenceTracker progress, in ReceivedRecord entry, Peer orderedBy, bool mayBeOtherAppend)
     {
         progress.AcceptedCount++;
         if (entry.IsLate)
@@ -81,7 +84,7 @@ internal sealed partial class GapDetector
         }
         if (progress.Received.Count == 0 && IsSendingPartialHistory(orderedBy)) _leadingSlot = orderedBy.Slot;
         progress.Received = progress.Received.With(entry.Number);
-        OnResumedAt(progress, entry.Number, orderedBy);
+        OnResumedAt(progress, entry.Number, orderedBy, isVerified: !mayBeOtherAppend);
         // A link that may be sending backfill does not take over a run, because it could not continue the run.
         if (progress.SupplierSlot == orderedBy.Slot
             || (progress.SupplierSlot >= 0 && entry.Number <= progress.PeerBackfillEnd)) return;

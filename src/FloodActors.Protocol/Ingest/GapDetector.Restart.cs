@@ -25,11 +25,16 @@ internal sealed partial class GapDetector
 
     private long UnreportedRestartLoss => _lowestInformedCount ?? _highestCount;
 
+    /// <summary>Returns the <see cref="OriginSequenceTracker.UnverifiedResumePeer"/> of a message's origin.</summary>
+    public Peer? UnverifiedResumePeerOf(in ReceivedRecord entry) =>
+        Find(entry.Author.Incarnation)?.UnverifiedResumePeer;
+
     /// <summary>Records that a peer has sent all that it has of what the previous run has missed.</summary>
     private void OnResumed(Peer from, VersionVectorProgressRecord initial)
     {
+        VerifyResumePoints(from, initial.Entries);
         foreach (var entry in initial.Entries)
-            if (Find(entry.Origin) is { } progress) OnResumedAt(progress, entry.Number + 1, from);
+            if (Find(entry.Origin) is { } progress) OnResumedAt(progress, entry.Number + 1, from, isVerified: true);
         // A node's own stored vector is more exact, and a peer with a store sends another store its whole log.
         if (_hasRunBefore || from.LogId != 0 || !from.Capabilities.Has(LinkFeatures.Preambles)) return;
         var known = initial.Entries.ToLookup(entry => entry.Origin, entry => entry.Number);
@@ -39,9 +44,29 @@ internal sealed partial class GapDetector
         _resumedAt ??= call.Now;
     }
 
-    private static void OnResumedAt(OriginSequenceTracker progress, long number, Peer from)
+    private static void OnResumedAt(OriginSequenceTracker progress, long number, Peer from, bool isVerified)
     {
-        if (from.Gaps is { InboundIsResumed: true, InboundMissed: 0 }) progress.ResumedFrom ??= number;
+        if (progress.ResumedFrom is not null || from.Gaps is not { InboundIsResumed: true, InboundMissed: 0 }) return;
+        (progress.ResumedFrom, progress.UnverifiedResumePeer) = (number, isVerified ? null : from);
+    }
+
+    /// <summary>
+    /// Checks the resume points that rest on a peer's announcements. The peer can vouch only for the numbers in its
+    /// version vector, so the messages above them that were dropped as history count as lost.
+    /// </summary>
+    private void VerifyResumePoints(Peer from, IReadOnlyList<VersionVectorEntry> vector)
+    {
+        ILookup<ulong, long>? numbers = null;
+        foreach (var progress in _origins.Values)
+        {
+            if (progress.UnverifiedResumePeer != from) continue;
+            progress.UnverifiedResumePeer = null;
+            numbers ??= vector.ToLookup(entry => entry.Origin, entry => entry.Number);
+            var known = numbers[progress.Origin].FirstOrDefault();
+            if (known + 1 >= progress.ResumedFrom) continue;
+            progress.ResumedFrom = known + 1;
+            _missed += new MissedMessageCounts(SinceStart: 0, Math.Max(0, progress.UnverifiedSurplusEnd - known));
+        }
     }
 
     /// <summary>Counts the previous run's loss, once other peers have had time to supply the messages.</summary>

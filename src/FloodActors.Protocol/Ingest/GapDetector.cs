@@ -77,12 +77,33 @@ internal sealed partial class GapDetector(
     /// <summary>Called with the count of each loss notice.</summary>
     public Action<long>? Reported { get; set; }
 
+    /// <summary>This node's own entry of the version vector, or null if it has none.</summary>
+    public VersionVectorEntry? OwnEntry => Find(self.Incarnation) is { } own ? EntryOf(own) : null;
+
     /// <summary>Initializes gap detection for a new link to a peer.</summary>
     public void OnConnected(Peer peer)
     {
         if (!peer.HasReturned) peer.Gaps.OnFirstLink(GapCount, _lastGapAt, hasEvicted: log.DataStart > 0);
         peer.Gaps.BeginLink(peer.Cursor.Acked);
         peer.Gaps.GapsFollow = _wasInterrupted && !peer.HasReturned;
+    }
+
+    /// <summary>
+    /// Stops waiting for a peer's version vector, and expects from other links the messages that a leaving peer has
+    /// announced but not delivered.
+    /// </summary>
+    public void OnDisconnected(Peer peer)
+    {
+        VerifyResumePoints(peer, vector: []);
+        var (_, number, ageMs) = peer.Gaps.InboundLast;
+        var known = Find(peer.Incarnation);
+        var publishedAtMs = call.UptimeMs - ageMs;
+        // The node may have received the messages of an origin that it has since evicted.
+        if (number <= (known?.Highest ?? 0) || (known is null && publishedAtMs <= _evictedUpToMs)) return;
+        var progress = known ?? Add(peer.Incarnation);
+        SkipTo(progress, number, peer, mayBeLoss: true, completeMs: 0, publishedAtMs);
+        Advance(progress, number, publishedAtMs);
+        Settle(progress, number, isHistory: publishedAtMs < 0);
     }
 
     /// <summary>Records a message that originates on this node.</summary>
@@ -118,7 +139,7 @@ internal sealed partial class GapDetector(
         }
         else if (Find(origin) is { } progress)
         {
-            OnContinued(progress, entry, orderedBy);
+            OnContinued(progress, entry, orderedBy, mayBeOtherAppend);
         }
     }
 
@@ -222,11 +243,7 @@ internal sealed partial class GapDetector(
     {
         List<VersionVectorEntry> entries = [];
         foreach (var progress in _origins.Values)
-        {
-            if (progress.Change > change)
-                entries.Add(
-                    new VersionVectorEntry(progress.Origin, progress.Highest, call.AgeOf(progress.PublishedAtMs)));
-        }
+            if (progress.Change > change) entries.Add(EntryOf(progress));
         return entries;
     }
 
@@ -261,6 +278,9 @@ internal sealed partial class GapDetector(
         _nextLogAt = now + LogIntervalMs;
         Warn?.Invoke(notice);
     }
+
+    private VersionVectorEntry EntryOf(OriginSequenceTracker progress) =>
+        new(progress.Origin, progress.Highest, call.AgeOf(progress.PublishedAtMs));
 
     private void Advance(OriginSequenceTracker progress, long number, long publishedAtMs) =>
         (progress.Highest, progress.PublishedAtMs, progress.Change) = (number, publishedAtMs, ++Changes);

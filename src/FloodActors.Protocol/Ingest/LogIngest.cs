@@ -104,7 +104,7 @@ internal sealed class LogIngest(
             return true;
         }
         entry.IsLate = gaps.IsLate(entry);
-        if (gaps.IsSurplusHistory(entry) && !seen.Contains(entry.Id, now, out _))
+        if (gaps.IsSurplusHistory(entry) && !seen.Contains(entry.Id, now, out _) && !RefutesResumePoint(item))
         {
             // Do not mark the id as seen: no local subscriber has had the value, so an equal value is still new.
             gaps.OnSurplusHistory(ref entry, item.InOrderOf);
@@ -183,6 +183,12 @@ internal sealed class LogIngest(
     private bool MayBeOtherAppend(in IngestItem item) =>
         item.Carrier != item.InOrderOf && !item.InOrderOf.InitialSync.IsDone
             && settings.MessageId == MessageIdMode.Content;
+
+    /// <summary>True if the peer on which an unverified resume point rests offers a message before that point.</summary>
+    private bool RefutesResumePoint(in IngestItem item) =>
+        gaps.UnverifiedResumePeerOf(item.Entry) is { } peer
+            && (peer == item.InOrderOf
+                || (pending.TryFind(item.Entry.Id, out var message) && message.Announced.Holders.Contains(peer.Slot)));
 
     private void Accept(in IngestItem item)
     {

@@ -1,3 +1,4 @@
+using FloodActors.Peers;
 using FloodActors.Wire;
 
 namespace FloodActors.Ingest;
@@ -57,6 +58,15 @@ internal sealed class OriginSequenceTracker(ulong origin)
 
     /// <summary>This node's previous run had the lower numbers, according to a peer that continues that run.</summary>
     public long? ResumedFrom { get; set; }
+
+    /// <summary>
+    /// The peer whose announcement has set <see cref="ResumedFrom"/>, until its version vector arrives. The peer
+    /// announced only a content id, so it may have meant an equal value of another origin.
+    /// </summary>
+    public Peer? UnverifiedResumePeer { get; set; }
+
+    /// <summary>The highest number that was dropped as history while the resume point was unverified.</summary>
+    public long UnverifiedSurplusEnd { get; set; }
 
     /// <summary>The highest number that a link skipped before this node knew what its previous run had.</summary>
     public long SkippedBeforeResume { get; set; }

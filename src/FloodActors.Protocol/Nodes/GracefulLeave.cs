@@ -30,8 +30,10 @@ internal sealed class GracefulLeave(
     private long _evictedBeforeLeave; // tombstones
     private long _leaveBy;
     private long _sendByeBy;
+    private long _slowFrom;
     private long _phaseEndsAt = long.MaxValue;
     private bool _hasOtherNodes;
+    private bool _hasHandedOver; // another node has acknowledged the whole log
     private bool _isDialling;
     private byte[]? _subscriberPositions;
     private PendingFlush? _flush;
@@ -60,6 +62,7 @@ internal sealed class GracefulLeave(
         var (now, timeout) = (node.At.Now, node.Settings.LeaveTimeoutMs);
         (_nextPhase.At, _leaveBy) = (_phaseEndsAt = now + _phaseMs, now + timeout);
         _sendByeBy = _leaveBy - Math.Min(500, timeout / 4);
+        _slowFrom = now + (timeout / 8);
         return true;
     }
 
@@ -84,9 +87,11 @@ internal sealed class GracefulLeave(
         }
         foreach (var link in node.Links.All)
         {
+            if (now >= _slowFrom && !_hasHandedOver) AnnounceLastNumber(link);
             if (!isLate && !ReportUnhandled(link)) continue;
             var hasAll = link is { IsUp: true, Demand: not null } && HasAll(link.Peer!);
             if (hasAll) _flush.RecordAcked(link.Peer!);
+            _hasHandedOver |= hasAll && !link.Peer!.IsStream;
             if (hasAll || isLate || (!link.IsUp && !_isDialling))
                 LinkTable.End(link, LinkEnd.Leaving, $"{node.Name} left the flood");
         }
@@ -175,6 +180,25 @@ internal sealed class GracefulLeave(
         _unhandledReports[link] = (unhandled?.Version, positions, link.Probes.Request());
         node.State.Call.PendingWork |= PendingWork.ProbeLinks;
         return false;
+    }
+
+    /// <summary>
+    /// Tells a peer the number of the last message of a node without a store. If the leave times out, no later message
+    /// or version vector would reveal the loss.
+    /// </summary>
+    /// <remarks>
+    /// Only a slow leave does this, because a peer would also miss a last number that was skipped as a duplicate.
+    /// </remarks>
+    private void AnnounceLastNumber(Link link)
+    {
+        var state = node.State;
+        if (link is not { IsUp: true, Peer: { IsStream: false } peer } || state.StoredLog.HasStore
+            || !peer.Capabilities.Has(LinkFeatures.LastNumber)) return;
+        if (state.Gaps.OwnEntry is not { } last || last.Number == peer.Gaps.SentLastNumber) return;
+        peer.Gaps.SentLastNumber = last.Number;
+        var body = new VersionVectorProgressRecord(ProgressRecordFlags.None, 0, [last]).ToBytes();
+        peer.Outbox.EnqueueControl(new LinkRecord(RecordType.LastNumber, null, body));
+        state.Call.PendingWork |= PendingWork.DispatchUnordered;
     }
 
     /// <summary>The node cannot wait for a gap to be filled, so in case of doubt its next run reports a loss.</summary>

@@ -87,6 +87,12 @@ internal sealed class PeerMessageGapState
     /// <summary>True if the peer's cursor continues that of an earlier peer with the same id.</summary>
     public bool IsResumed { get; set; }
 
+    /// <summary>The number in this link's latest <see cref="RecordType.LastNumber"/> record to the peer.</summary>
+    public long SentLastNumber { get; set; }
+
+    /// <summary>The last message that a leaving peer has announced on this link; its number is 0 if none.</summary>
+    public VersionVectorEntry InboundLast { get; set; }
+
     /// <summary>The body of the <see cref="RecordType.SubscriberPositions"/> record of a leaving peer.</summary>
     public byte[]? SubscriberPositions { get; set; }
 
@@ -144,7 +150,7 @@ internal sealed class PeerMessageGapState
         _hasSkipped |= IsAnnounced || acked <= _closedAt;
         (IsAnnounced, NeedsInitialVector, Vector, VectorChange, GapsFollow) = (false, true, null, 0, false);
         GoneSent = GoneReceived = GoneCovered = InboundCompleteMs = 0;
-        (PeerStartMs, SentPreamble) = (null, default);
+        (PeerStartMs, SentPreamble, SentLastNumber, InboundLast) = (null, default, 0, default);
     }
 
     /// <summary>

@@ -29,6 +29,9 @@ internal sealed class ControlRecordHandler(
             case RecordType.Progress:
                 if (VersionVectorProgressRecord.Read(bytes) is { } progress) gaps.OnProgress(from, progress);
                 break;
+            case RecordType.LastNumber:
+                if (VersionVectorProgressRecord.Read(bytes) is { Entries: [var last] }) from.Gaps.InboundLast = last;
+                break;
             case RecordType.CatchUpRequest: negotiator.OnRequest(from, bytes); break;
             case RecordType.Prune: routes.OnRouteChange(from, bytes, lazy: true); break;
             case RecordType.Graft: routes.OnRouteChange(from, bytes, lazy: false); break;

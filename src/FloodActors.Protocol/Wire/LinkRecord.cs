@@ -153,6 +153,12 @@ internal enum RecordType : byte
 
     /// <summary>Returns <see cref="SubscriberPositions"/> to the node's next run, before any log message.</summary>
     PreviousPositions = 58,
+
+    /// <summary>
+    /// Sent ahead of the backlog by a leaving node whose last messages may be lost with it. The body is a
+    /// <see cref="VersionVectorProgressRecord"/> whose only entry is the sender's own.
+    /// </summary>
+    LastNumber = 59,
 }
 
 internal static class RecordTypeExtensions

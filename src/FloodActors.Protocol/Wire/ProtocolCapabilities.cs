@@ -48,6 +48,9 @@ internal enum LinkFeatures : ulong
     /// <summary>The node keeps the subscriber positions of a leaving peer for that peer's next run.</summary>
     SubscriberPositions = 1 << 24,
 
+    /// <summary>The node reports a loss if a peer leaves without sending all that it has announced.</summary>
+    LastNumber = 1 << 25,
+
     /// <summary>The node relays and receives addressed messages.</summary>
     Addressed = 1024,
 
@@ -104,6 +107,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.KeyDigest => Has(LinkFeatures.KeyDigests),
         RecordType.Unhandled => Has(LinkFeatures.Unhandled),
         RecordType.SubscriberPositions or RecordType.PreviousPositions => Has(LinkFeatures.SubscriberPositions),
+        RecordType.LastNumber => Has(LinkFeatures.LastNumber),
         RecordType.Progress => Has(LinkFeatures.Progress),
         RecordType.CatchUpRequest => Has(LinkFeatures.CatchUpRequests),
         _ => false,

@@ -184,7 +184,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
     {
         var isValid = entry.Type switch
         {
-            RecordType.Progress or RecordType.CatchUpRequest =>
+            RecordType.Progress or RecordType.CatchUpRequest or RecordType.LastNumber =>
                 VersionVectorProgressRecord.Read(entry.Body.Span) is not null,
             RecordType.Addressed => AddressedRecord.IsValid(entry.Body.Span),
             RecordType.KeyDigest => KeyDigestRecord.IsValid(entry.Body.Span),
@@ -211,7 +211,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
                 RecordType.Addressed or RecordType.KeyDigest or RecordType.Pause or RecordType.HeaderExtension => 1,
                 RecordType.ValueRoutes => LinkRecord.ValueRouteSize,
                 RecordType.Mark => WireReplicationCheckpoint.MarkSize,
-                RecordType.SubscriberPositions or RecordType.PreviousPositions => 1,
+                RecordType.SubscriberPositions or RecordType.PreviousPositions or RecordType.LastNumber => 1,
                 _ => MessageId.Size,
             };
             // List records may be empty, but checkpoint and sync records may not.
