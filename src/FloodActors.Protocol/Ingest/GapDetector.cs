@@ -52,6 +52,7 @@ internal sealed partial class GapDetector(
     private long _evictedUpToMs = long.MinValue;
     private long _nextReportAt;
     private long _nextLogAt;
+    private bool _hasWarnedOfEviction;
 
     /// <summary>
     /// The number of sequence gaps found so far. When this number changes, peers are warned to expect gaps.
@@ -71,8 +72,13 @@ internal sealed partial class GapDetector(
     /// <summary>True if some messages are missing and have neither arrived nor been reported as lost yet.</summary>
     public bool IsPending => _withHoles.Count > 0 || _missed != default || UnreportedRestartLoss > 0;
 
+    private bool HasEvictedActiveOrigin => _evictedUpToMs > call.UptimeMs - ActiveOriginMs;
+
     /// <summary>Called to log a warning about missed messages, at most once a minute.</summary>
     public Action<FloodEvent>? Warn { get; set; }
+
+    /// <summary>Called to log that the node can no longer detect every loss.</summary>
+    public Action<string>? LogWarning { get; set; }
 
     /// <summary>Called with the count of each loss notice.</summary>
     public Action<long>? Reported { get; set; }
@@ -181,7 +187,7 @@ internal sealed partial class GapDetector(
             ? orderedBy.Gaps.InboundMayHaveGaps : known is { Highest: > 0 };
         // Report no loss for an unknown publisher if active publishers have been evicted from the version vector. An
         // evicted publisher looks like a new one whose earlier messages were all lost.
-        if (known is null && _evictedUpToMs > call.UptimeMs - ActiveOriginMs) mayBeLoss = false;
+        if (known is null && HasEvictedActiveOrigin) mayBeLoss = false;
         var (progress, publishedAtMs) = (known ?? Add(origin), entry.PublishedAtMs(call.UptimeMs));
         if (number > progress.Highest)
         {
@@ -360,5 +366,10 @@ internal sealed partial class GapDetector(
             _evictedUpToMs = Math.Max(_evictedUpToMs, progress.PublishedAtMs + AgeToleranceMs);
         }
         _irregularChanges++;
+        if (_hasWarnedOfEviction || !HasEvictedActiveOrigin) return;
+        _hasWarnedOfEviction = true;
+        LogWarning?.Invoke(
+            $"Too many nodes have published recently. This node tracks at most {VersionVectorProgressRecord.MaxEntries}"
+            + " of them, and cannot detect lost messages of the others. Publish through fewer or longer-lived nodes");
     }
 }

@@ -85,7 +85,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         };
         _node.State.Subscribers.Durable.DeadLetters.LogWarning = _node.Flow.LogWarning =
             warning => _log.Warning("{Text}", warning);
-        _node.State.Subscribers.LogWarning = _node.Flow.LogWarning;
+        _node.State.Subscribers.LogWarning = _node.State.Gaps.LogWarning = _node.Flow.LogWarning;
         shared.Subscribers = _node.State.Subscribers;
         if (validator is not null) validator.Counters = _node.State.Counters;
         _diagnostics = shared.Diagnostics =

@@ -65,6 +65,22 @@ public sealed class GapDetectorTests
         Assert.InRange(_state.Gaps.VectorSince(0).Count, 1, VersionVectorProgressRecord.MaxEntries);
     }
 
+    [Theory]
+    [InlineData(0, 1), InlineData(3_600_000, 0)]
+    public void Node_warns_once_if_it_stops_tracking_a_recent_publisher(long idleMs, int expectedWarnings)
+    {
+        var (lossy, _) = Start(new FloodSettings { MessageId = MessageIdMode.Sequence, SeenMaxOrigins = 100_000 });
+        List<string> warnings = [];
+        _state.Gaps.LogWarning = warnings.Add;
+        const ulong Limit = VersionVectorProgressRecord.MaxEntries;
+        for (var origin = 10UL; origin < 10 + Limit; origin++) Receive(lossy, origin, 1);
+        Wait(idleMs);
+        Assert.Empty(warnings);
+
+        for (var origin = 10 + Limit; origin < 10 + (Limit * 3 / 2); origin++) Receive(lossy, origin, 1);
+        Assert.Equal(expectedWarnings, warnings.Count);
+    }
+
     [Fact]
     public void Gap_detector_recovers_progress_since_its_last_snapshot_from_the_stored_messages()
     {
