@@ -54,6 +54,35 @@ public sealed class EventStreamResumeTests
     }
 
     [Fact]
+    public async Task Client_of_an_earlier_run_is_told_that_it_may_have_missed_messages()
+    {
+        await using WebApplication earlier = await Start(), later = await Start();
+        using HttpClient before = ClientOf(earlier), after = ClientOf(later);
+        await earlier.Services.GetRequiredService<Flood>().AppendAsync("before");
+        await later.Services.GetRequiredService<Flood>().AppendAsync("after");
+
+        var (id, _) = await ReadOneEvent(before, lastId: null);
+
+        Assert.Contains("\"event\":\"missed\"", (await ReadOneEvent(after, id)).Data, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(-10, "\"payload\":\"number 0\"")]
+    [InlineData(50, "\"event\":\"missed\"")]
+    public async Task Resuming_client_is_told_only_if_the_replay_begins_after_its_position(int excess, string expected)
+    {
+        await using var app = await Start();
+        using var http = ClientOf(app);
+        var flood = app.Services.GetRequiredService<Flood>();
+        await flood.AppendAsync("seen");
+        var (id, _) = await ReadOneEvent(http, lastId: null);
+
+        for (var i = 0; i < flood.Settings.Capacity + excess; i++) await flood.AppendAsync($"number {i}");
+
+        Assert.Contains(expected, (await ReadOneEvent(http, id)).Data, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Dashboard_feed_counts_new_messages_after_the_clock_is_set_back()
     {
         await using var app = await Start();
@@ -67,6 +96,8 @@ public sealed class EventStreamResumeTests
 
         Assert.Equal(1, Assert.Single(feed.Origins(out _)).Value);
     }
+
+    private static HttpClient ClientOf(WebApplication app) => new() { BaseAddress = new Uri(app.Urls.Single()) };
 
     private static async Task<(string? Id, string Data)> ReadOneEvent(HttpClient http, string? lastId)
     {

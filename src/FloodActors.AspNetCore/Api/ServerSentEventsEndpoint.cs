@@ -23,6 +23,7 @@ internal static class ServerSentEventsEndpoint
         var token = new SseResumeToken(flood, context.Request.Headers["Last-Event-ID"]);
         await using var json = new Utf8JsonWriter(body, NodeStateJsonWriter.Options);
         await using var events = flood.ObserveEventsAsync(aborted).GetAsyncEnumerator(aborted);
+        if (token.RestartLoss is { } restartLoss) await Send(restartLoss);
         while (true)
         {
             var next = events.MoveNextAsync().AsTask();
@@ -34,10 +35,16 @@ internal static class ServerSentEventsEndpoint
                 await body.FlushAsync(CancellationToken.None);
             }
             if (!await next) return;
-            if (!token.TryAdvance(events.Current) || !NodeStateJsonWriter.IsReported(events.Current)) continue;
+            if (token.LossBefore(events.Current) is { } loss) await Send(loss);
+            if (token.TryAdvance(events.Current) && NodeStateJsonWriter.IsReported(events.Current))
+                await Send(events.Current);
+        }
+
+        async Task Send(FloodEvent floodEvent)
+        {
             body.Write(Encoding.ASCII.GetBytes($"id: {token}\ndata: "));
             json.Reset(body);
-            NodeStateJsonWriter.Event(json, events.Current);
+            NodeStateJsonWriter.Event(json, floodEvent);
             json.Flush();
             body.Write("\n\n"u8);
             await body.FlushAsync(aborted);

@@ -6,7 +6,7 @@ namespace FloodActors.AspNetCore;
 /// <summary>
 /// The position of an <c>/api/events</c> client, sent as the SSE event <c>id</c>. A browser returns the last id when it
 /// reconnects, and the stream skips messages that the client already has. After a node restart, the client receives all
-/// retained messages.
+/// retained messages. A client that cannot resume is told that it may have missed messages.
 /// </summary>
 internal sealed class SseResumeToken
 {
@@ -15,15 +15,29 @@ internal sealed class SseResumeToken
     private long _position = -1;
     private long _keyChange;
     private bool _areKeysInOrder = true;
+    private bool _isResuming; // until the replay's first log message
 
     /// <param name="flood">The node.</param>
     /// <param name="last">The <c>Last-Event-ID</c> header, or null for a new client.</param>
     public SseResumeToken(Flood flood, string? last)
     {
         _run = flood.StateOf<NodeRun>().Id;
-        if (last?.Split('-') is not [var run, var position, var key] || run != _run) return;
+        if (last?.Split('-') is not [var run, var position, var key]) return;
         if (!TryParse(position, out var at) || !TryParse(key, out var changed)) return;
-        (_position, _keyChange) = _resumedFrom = (at - 1, changed);
+        _isResuming = run == _run;
+        if (_isResuming) (_position, _keyChange) = _resumedFrom = (at - 1, changed);
+        else RestartLoss = new MessagesMissed(1);
+    }
+
+    /// <summary>The notice for a client of an earlier run, whose position this run cannot know; or null.</summary>
+    public MessagesMissed? RestartLoss { get; }
+
+    /// <summary>Returns a notice if this event begins a replay that does not reach the client's position.</summary>
+    public MessagesMissed? LossBefore(FloodEvent floodEvent)
+    {
+        if (!_isResuming || NodeStateJsonWriter.MessageOf(floodEvent) is not { Position: >= 0 } first) return null;
+        _isResuming = false;
+        return first.Position - _position - 1 is > 0 and var gap ? new MessagesMissed(gap) : null;
     }
 
     /// <summary>Returns true if the client does not have this event yet, and advances the token.</summary>
