@@ -34,6 +34,33 @@ public sealed class MembershipRuleTests
         Assert.Single(node.Run(400).Records.OfType<View>());
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void The_first_view_waits_until_a_starting_member_appears_or_times_out(bool appears)
+    {
+        var node = new GroupMemberTestHarness();
+        node.Receive(Other, new MemberStarting());
+        node.Publish();
+
+        Assert.Empty(node.Run(9_000).Calls);
+        if (appears) node.AddResponsiveMember(2);
+        var views = node.Run(appears ? 3_000 : 1_500).Records.OfType<View>();
+        Assert.Equal(appears, Assert.Single(views).Contains(Other.Id));
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void A_member_of_the_view_is_replaced_at_once_only_if_presence_has_shown_it(bool wasShown)
+    {
+        var node = new GroupMemberTestHarness(isSingleton: true);
+        if (wasShown) node.Others.Add(new ReachableMember(Other, "", IsActive: false));
+        node.Run(400).Receive(Other, new View(new ViewId(1, 2), "", [Other, node.Self], OneOwner, []));
+        node.Others.Clear();
+
+        Assert.Equal(wasShown, node.Run(3_000).Calls.Count > 0);
+        Assert.Single(node.Run(9_000).Calls);
+    }
+
     [Fact]
     public void The_first_view_waits_for_a_member_with_another_ordering_key_version()
     {

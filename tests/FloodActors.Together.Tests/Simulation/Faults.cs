@@ -94,6 +94,9 @@ public enum Faults
 
     /// <summary>Some messages are postponed for longer than the stores keep their logs.</summary>
     LongDelays = 1 << 25,
+
+    /// <summary>For its first seconds, a process sees no other member, although it receives their records.</summary>
+    SlowPresence = 1 << 28,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.
@@ -114,6 +117,7 @@ public enum InjectedGroupDefect
     RetentionIgnoresOffset,
     AckHidesKeys,
     AgesAreIgnored,
+    StartsAreNotAnnounced,
     RetryDelaysAreDropped,
     CallsAreNotSupervised,
     ContentIdsAreDropped,

@@ -48,7 +48,8 @@ internal sealed partial class GroupSimulation
     private void SetPresence(SimProcess process, IEnumerable<SimProcess> reachable)
     {
         var hasSilentNodes = Has(Faults.SilentProducer);
-        var members = reachable.Append(process).Select(other => other.Advertisement)
+        var members = reachable.Where(_ => Now >= process.PresenceReadyAt).Append(process)
+            .Select(other => other.Advertisement)
             .Concat(hasSilentNodes ? _nodes.Select(node => node.Ghost) : []).OfType<ReachableMember>().Distinct()
             .ToList();
         Trace?.Invoke($"{process} sees {string.Join(",", members.Select(one => one.Member.Node))}");

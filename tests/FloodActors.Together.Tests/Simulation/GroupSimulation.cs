@@ -253,6 +253,13 @@ internal sealed partial class GroupSimulation
         var process = node.Process = new SimProcess(this, node);
         (node.Ghost, node.IsStartPlanned) = (null, false);
         Trace?.Invoke($"{process} starts with {node.Store.Log.Count} messages, old release: {process.IsOldRelease}");
+        if (Has(Faults.SlowPresence))
+        {
+            process.PresenceReadyAt = Now + Random.Next(1, 7_000);
+            Extend(process.PresenceReadyAt - Now);
+            Disturb(process.PresenceReadyAt - Now);
+            After(process.PresenceReadyAt - Now, UpdatePresence);
+        }
         if (node.IsConsumer)
         {
             var voters = Has(Faults.Quorum) ? _consumers.Select(one => one.Name).ToArray() : [];

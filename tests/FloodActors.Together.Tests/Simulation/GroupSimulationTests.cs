@@ -43,6 +43,8 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Workloads | Faults.Deployments | Faults.Quorum,
         Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation,
         Faults.BadBatch | Faults.Deployments,
+        Faults.SlowPresence | Faults.Deployments,
+        Faults.SlowPresence | Faults.Singleton | Faults.Deployments | Faults.Kills | Faults.LostStores,
         Faults.LongDelays | Faults.Retention | Faults.Deployments | Faults.Kills,
         Faults.LongDelays | Operations,
         Faults.LenientRetries | Faults.Outages | Faults.Deployments,
@@ -93,6 +95,11 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     public void Members_that_join_together_with_different_ordering_key_versions_do_not_both_start() =>
         new GroupSimulation(seed: 30_833, Faults.SlowSync | Faults.Deployments).Run();
 
+    [Theory]
+    [InlineData(40, Faults.None), InlineData(602, Faults.Singleton | Faults.Kills | Faults.LostStores)]
+    public void Restarted_member_with_slow_presence_does_not_work_beside_another(int seed, Faults faults) =>
+        new GroupSimulation(seed, faults | Faults.SlowPresence | Faults.Deployments).Run();
+
     [Fact]
     public void Members_that_were_paused_together_do_not_repeat_what_another_member_finished() =>
         new GroupSimulation(seed: 50_430, Faults.Pauses | Faults.Retention).Run();
@@ -131,6 +138,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(InjectedGroupDefect.RetentionIgnoresOffset, Operations)]
     [InlineData(InjectedGroupDefect.AckHidesKeys, Faults.LongJobs | Faults.Deployments)]
     [InlineData(InjectedGroupDefect.AgesAreIgnored, Faults.SkewedClocks)]
+    [InlineData(InjectedGroupDefect.StartsAreNotAnnounced, Faults.SlowPresence)]
     [InlineData(InjectedGroupDefect.RetryDelaysAreDropped, Faults.Deployments)]
     [InlineData(InjectedGroupDefect.CallsAreNotSupervised, Faults.Singleton | Faults.Quorum | Faults.Starvation)]
     [InlineData(InjectedGroupDefect.ContentIdsAreDropped, Faults.ContentIds | Faults.Deployments)]

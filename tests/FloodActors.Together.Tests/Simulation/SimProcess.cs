@@ -54,6 +54,9 @@ internal sealed partial class SimProcess
 
     public bool IsLeaving { get; set; }
 
+    /// <summary>When the process begins to see other members; 0 without <see cref="Faults.SlowPresence"/>.</summary>
+    public long PresenceReadyAt { get; set; }
+
     /// <summary>When the process last started or resumed.</summary>
     public long StableSince { get; private set; }
 
@@ -78,6 +81,8 @@ internal sealed partial class SimProcess
         Store.RetainFrom = member.Head;
         foreach (var (id, (copy, position)) in Store.DeadLetters)
             member.RestoreDeadLetterCopy(id, copy.Reason, copy.Attempts, position, KeyHashOf(copy.Job));
+        // Other schedules omit this record, so that the seeds of the regression tests keep their timing.
+        if (PresenceReadyAt > 0 && !Has(InjectedGroupDefect.StartsAreNotAnnounced)) Append(new MemberStarting());
         LoadValues();
         PlanRead(0);
     }
@@ -226,7 +231,8 @@ internal sealed partial class SimProcess
     }
 
     private static bool IsKnownToOldRelease(GroupMessage record) =>
-        record is not (AttemptsRecorded or AssignmentProbe or AssignmentProbeReply or OverdueMessagesQuery);
+        record is not (MemberStarting or AttemptsRecorded or AssignmentProbe or AssignmentProbeReply
+            or OverdueMessagesQuery);
 
     private void LoadValues()
     {

@@ -98,6 +98,8 @@ internal sealed class GroupCoordinator
         if (HasJoined) Acknowledge();
     }
 
+    public void OnStarting(Member member) => _proposer.OnStarting(member);
+
     public void OnStandby() => _isExcusedFromView = true;
 
     /// <summary>Whether another member could take over this member's partitions.</summary>
@@ -130,6 +132,7 @@ internal sealed class GroupCoordinator
     /// </summary>
     public PartitionSet OnRecord(Member author, GroupMessage record)
     {
+        _proposer.OnStarted(author);
         var wasUnresponsive = _barrier.IsUnresponsive(author.Id);
         // Stop starting messages if the author is unknown or was presumed dead. It may own any partition under an
         // assignment that has not arrived yet.
@@ -139,6 +142,7 @@ internal sealed class GroupCoordinator
         if (record is ViewAck ack)
         {
             _barrier.OnAck(author.Id, ack);
+            if (ack.View == View?.Id && View.Contains(_context.Self.Id)) _barrier.Expect(author.Id, _context.Now);
             if (ack.HasLeft || ack.View.CompareTo(View?.Id ?? default) >= 0)
             {
                 if (ack.InFlight.IsEmpty() || ack.Rule == View?.Rule) Quorum?.OnAck(author.Id, ack.InFlight, ack.Keys);
@@ -294,7 +298,11 @@ internal sealed class GroupCoordinator
             return orphaned;
         }
         SetOwned(view.PartitionsOf(self));
-        if (view.Contains(self)) (IsActive, _isExcusedFromView) = (true, _context.IsOnStandby);
+        if (view.Contains(self))
+        {
+            (IsActive, _isExcusedFromView) = (true, _context.IsOnStandby);
+            foreach (var member in view.Members) _barrier.Expect(member.Id, now);
+        }
         Acknowledge();
         return orphaned;
     }

@@ -56,6 +56,19 @@ internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
         && _members.TryAdd(member.Id, new MemberHandoverState(member) { LastRecordAt = now, AbsentSince = now });
 
     /// <summary>
+    /// Records that a member shares a view with this one, and has therefore been running since this one joined.
+    /// Presence can lag by seconds on a busy node, so the member's absence means nothing until it has appeared once.
+    /// </summary>
+    public void Expect(ulong member, long now)
+    {
+        if (_members.TryGetValue(member, out var entry)) entry.ExpectedUntil ??= now + timeouts.AckTimeoutMs;
+    }
+
+    /// <summary>Whether a member of the view is expected, but has neither appeared nor timed out.</summary>
+    public bool AwaitsPresence(View view, long now) => _members.Values.Any(
+        entry => entry.IsExpected(now) && !entry.HasLeft && view.Contains(entry.Member.Id));
+
+    /// <summary>
     /// Records that a member has written to the log. Returns true if the member was unknown, or if a partition was
     /// taken from it because it was presumed dead.
     /// </summary>
@@ -87,6 +100,7 @@ internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
         foreach (var entry in _members.Values)
         {
             entry.IsReachable = reachable.ContainsKey(entry.Member.Id);
+            entry.WasReachable |= entry.IsReachable;
             if (entry.IsUnresponsive || !entry.IsReachable)
             {
                 entry.AbsentSince ??= now;
@@ -207,7 +221,8 @@ internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
     /// <summary>Whether a member has been absent and silent for long enough that its last records have arrived.
     /// </summary>
     private bool IsGone(MemberHandoverState entry, long viewAt, long now) => entry.AbsentSince is { } absent
-        && now - Math.Max(Math.Max(absent, viewAt), entry.LastRecordAt) >= timeouts.HandoverGraceMs;
+        && now - Math.Max(Math.Max(absent, viewAt), entry.LastRecordAt) >= timeouts.HandoverGraceMs
+        && !entry.IsExpected(now);
 
     private sealed class MemberHandoverState(Member member)
     {
@@ -240,6 +255,11 @@ internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
 
         public bool IsReachable { get; set; }
 
+        public bool WasReachable { get; set; }
+
+        /// <inheritdoc cref="Expect"/>
+        public long? ExpectedUntil { get; set; }
+
         public long? HasWorkSince { get; set; }
 
         public long AskedAt { get; set; }
@@ -247,6 +267,8 @@ internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
         public long LastRecordAt { get; set; }
 
         public long? AbsentSince { get; set; }
+
+        public bool IsExpected(long now) => !WasReachable && now < ExpectedUntil;
 
         public bool HasAcknowledged(View view) => Acknowledged.CompareTo(view.Id) >= 0;
 

@@ -15,6 +15,7 @@ internal sealed class RebalanceProposer(
 
     private const long SuspicionCheckIntervalMs = 1_000;
 
+    private readonly HashSet<Member> _starting = []; // announced, but not yet tracked by the barrier
     private List<Member>? _eligible;
     private bool _matchesView;
     private bool _hasMajority;
@@ -29,8 +30,8 @@ internal sealed class RebalanceProposer(
     public bool IsWaitingToPropose => _differsSince is not null;
 
     /// <summary>
-    /// Whether the first rebalance after a restart is delayed, because members of the last known assignment have not
-    /// returned yet.
+    /// Whether the first rebalance is delayed, because members that are starting, or members of the last known
+    /// assignment, have not appeared yet.
     /// </summary>
     public bool IsWaitingForLastMembers { get; private set; }
 
@@ -45,6 +46,14 @@ internal sealed class RebalanceProposer(
         _eligible = null;
         foreach (var one in directory.Reachable.Values) _hasSeenActiveMember |= one.IsActive;
     }
+
+    /// <summary>Expects a member in the first view. A group that is working adds the member when it appears.</summary>
+    public void OnStarting(Member member)
+    {
+        if (!_hasSeenActiveMember) _starting.Add(member);
+    }
+
+    public void OnStarted(Member member) => _starting.Remove(member);
 
     public void OnViewFollowed()
     {
@@ -82,7 +91,7 @@ internal sealed class RebalanceProposer(
         if (view is null ? now - barrier.LastProgressAt < wait
             : barrier.AreAcksSlow(view, wait + timeouts.ProposalTurnMs, now)) return;
         IsWaitingForLastMembers = !MayProposeFirstView(view, joinedAt);
-        if (IsWaitingForLastMembers) return;
+        if (IsWaitingForLastMembers || (view is not null && barrier.AwaitsPresence(view, now))) return;
 
         // Back off when proposing the same members again. Members that see each other's records but not each other's
         // presence would otherwise override each other's proposals for ever.
@@ -124,18 +133,22 @@ internal sealed class RebalanceProposer(
     /// <summary>
     /// Whether this member may trigger the first rebalance after the whole group was stopped. The members that worked
     /// last may know of completions that this node lacks. This member therefore waits until their nodes are back, or
-    /// until a timeout.
+    /// until a timeout. It also waits for members that have announced their start, because presence can lag by seconds.
     /// </summary>
     private bool MayProposeFirstView(View? view, long joinedAt)
     {
         // Members that join together must see each other first, or each would propose a view of only itself.
         var waited = context.Now - joinedAt;
         if (waited < context.Timeouts.HandoverGraceMs) return false;
-        return _hasSeenActiveMember || waited >= context.Timeouts.AbsentPeerMs || view is null
-            || view.Members.Where(member => !barrier.HasLeft(member.Id)).Concat(barrier.Busy).All(
-                last => directory.IsPredecessor(last)
-                    || directory.Reachable.Values.Any(one => one.Member.Node == last.Node));
+        if (_hasSeenActiveMember) return true;
+        if (waited < context.Timeouts.AckTimeoutMs && !_starting.All(HasMemberOnItsNode)) return false;
+        return waited >= context.Timeouts.AbsentPeerMs || view is null
+            || view.Members.Where(member => !barrier.HasLeft(member.Id)).Concat(barrier.Busy).All(HasMemberOnItsNode);
     }
+
+    /// <summary>Whether a member is reachable, or has a successor on the same node or store.</summary>
+    private bool HasMemberOnItsNode(Member member) => directory.IsPredecessor(member)
+        || directory.Reachable.Values.Any(one => one.Member.Node == member.Node);
 
     private bool HasLostMember(View? view) => view?.Contains(context.Self.Id) == true
         && view.Members.Any(member => !directory.Reachable.ContainsKey(member.Id) && !barrier.HasLeft(member.Id));

@@ -32,6 +32,12 @@ internal readonly record struct ViewId(long Number, ulong Author) : IComparable<
 internal abstract record GroupMessage;
 
 /// <summary>
+/// Announces a member that will join when its node has caught up. The record is part of the initial sync, so members
+/// whose nodes start together know of each other before they join.
+/// </summary>
+internal sealed record MemberStarting : GroupMessage;
+
+/// <summary>
 /// Announces a new member through the log, for members that do not receive its presence advertisement.
 /// </summary>
 internal sealed record MemberJoined(string Rule) : GroupMessage;

@@ -38,6 +38,7 @@ internal static class GroupMessageCodec
         Require(record.Member != 0, "the member id is 0");
         Require(record.ResumePosition >= 0 && record.ViewPosition >= -1, "a log position is negative");
         GroupMessage? payload = null;
+        if (record.IsStarting == true) Set(new MemberStarting());
         if (record.Rule is { } rule) Set(new MemberJoined(rule));
         if (record.View is { } view) Set(Decode(view, record.Member));
         if (record.Ack is { } ack)
@@ -77,6 +78,7 @@ internal static class GroupMessageCodec
 
     public static GroupMessageDto Encode(GroupMessageDto envelope, GroupMessage? payload) => payload switch
     {
+        MemberStarting => envelope with { IsStarting = true },
         MemberJoined joined => envelope with { Rule = joined.Rule },
         View view => envelope with
         {

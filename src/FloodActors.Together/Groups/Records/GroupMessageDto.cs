@@ -33,6 +33,9 @@ internal sealed record GroupMessageDto(
     [JsonPropertyName("isCheckpointed")]
     public bool? IsCheckpointed { get; init; }
 
+    [JsonPropertyName("starting")]
+    public bool? IsStarting { get; init; }
+
     [JsonPropertyName("rule")]
     public string? Rule { get; init; }
 

@@ -64,7 +64,8 @@ internal sealed partial class GroupRunner
             if (refusal is not null) throw new InvalidOperationException(refusal);
             await _deadLetters.RestoreAsync(_member).ConfigureAwait(false);
         }
-        if (await _records.AppendAsync(Envelope()).ConfigureAwait(false) is Rejected { Rejection: var rejection })
+        var starting = GroupMessageCodec.Encode(Envelope(), new MemberStarting());
+        if (await _records.AppendAsync(starting).ConfigureAwait(false) is Rejected { Rejection: var rejection })
             throw new InvalidOperationException($"This node cannot join '{_definition.Id}': {rejection.Message}");
     }
 

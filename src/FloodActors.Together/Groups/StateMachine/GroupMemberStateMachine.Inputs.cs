@@ -180,6 +180,9 @@ internal sealed partial class GroupMemberStateMachine
             case AttemptsRecorded recorded when hasMessages:
                 foreach (var attempt in recorded.Attempts) _attempts.OnRecord(attempt);
                 break;
+            case MemberStarting:
+                _coordinator.OnStarting(author);
+                break;
             case MemberJoined or Groups.View or ViewAck:
                 _coordinator.OnProgress();
                 break;
