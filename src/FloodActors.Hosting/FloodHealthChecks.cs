@@ -72,11 +72,12 @@ internal static class FloodHealthChecks
         if ((settings.AloneAfter > TimeSpan.Zero || (settings.Seeds.Count > 0 && stats.Peers == 0)) && stats.IsCaughtUp)
             return HealthCheckResult.Healthy(
                 $"{Plural.Count(stats.Peers, "peer")}; no peers are required", Data(stats));
+        var cause = stats.WaitReason is { } reason ? $"; {reason}" : "";
         if (stats.Peers >= options.ReadyPeers || IsolationSetup.IsIn(system))
             return stats.Peers == 0 || stats.IsCaughtUp
                 ? HealthCheckResult.Healthy(Plural.Count(stats.Peers, "peer"), Data(stats))
                 : HealthCheckResult.Degraded(
-                    "the initial sync with the peers has not finished", data: Data(stats));
+                    $"the initial sync with the peers has not finished{cause}", data: Data(stats));
         switch (options)
         {
             case ClusteredFloodHostingOptions:
@@ -102,7 +103,8 @@ internal static class FloodHealthChecks
                 break;
         }
         return HealthCheckResult.Degraded(
-            $"isolated: {Plural.Count(stats.Peers, "peer")}; required: {options.ReadyPeers}", data: Data(stats));
+            $"isolated: {Plural.Count(stats.Peers, "peer")}; required: {options.ReadyPeers}{cause}",
+            data: Data(stats));
     }
 
     /// <summary>

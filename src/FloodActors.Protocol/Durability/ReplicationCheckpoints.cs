@@ -38,10 +38,16 @@ internal sealed class ReplicationCheckpoints(
     private readonly OrderedDictionary<ulong, ReplicationCheckpoint> _checkpoints = [];
     private readonly HashSet<ulong> _unsaved = [];
 
-    /// <summary>Received checkpoints that are not yet in the store.</summary>
-    public IEnumerable<ReplicationCheckpoint> Unsaved => _unsaved.Select(log => _checkpoints[log]);
+    /// <summary>
+    /// True while the checkpoints must stay in memory, because a stored one tells the next run that this node has been
+    /// part of a flood.
+    /// </summary>
+    public bool AreProvisional { get; set; }
 
-    public bool HasUnsaved => _unsaved.Count > 0;
+    /// <summary>Received checkpoints that are due to be written to the store.</summary>
+    public IEnumerable<ReplicationCheckpoint> Unsaved => HasUnsaved ? _unsaved.Select(log => _checkpoints[log]) : [];
+
+    public bool HasUnsaved => _unsaved.Count > 0 && !AreProvisional;
 
     /// <summary>
     /// The position of the oldest message that can be sent to a peer with a store. Memory may retain messages for slow

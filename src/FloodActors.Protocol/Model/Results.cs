@@ -178,6 +178,9 @@ public sealed partial class FloodStats : FloodCounters
     /// </summary>
     public bool IsCaughtUp { get; internal init; }
 
+    /// <summary>Names the replicas for which the initial sync waits, if there are any.</summary>
+    internal string? WaitReason { get; init; }
+
     /// <summary>The number of queued appends.</summary>
     public int AppendsWaiting { get; internal init; }
 

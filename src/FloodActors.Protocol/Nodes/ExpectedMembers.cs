@@ -34,7 +34,7 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
     /// <summary>The value of <c>alone-after</c>, for which the first seed has its own default.</summary>
     public TimeSpan AloneAfter { get; set; } = node.Settings.AloneAfter;
 
-    /// <summary>True if the store shows that an earlier run has replicated with a peer.</summary>
+    /// <summary>True if the store shows that an earlier run has completed a sync with a peer.</summary>
     public bool HasStoredPeers { get; set; }
 
     /// <summary>True if the node has seeds or discovery, and has never been part of a flood.</summary>
@@ -124,13 +124,19 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         var sync = node.State.CatchUp;
         // New replicas that have met only each other lack the data if a replica that they cannot reach has it.
         sync.Check(isWaiting, needsCaughtUpPeer: IsNewcomer && AloneAfter == TimeSpan.Zero
-            && _views.Values.Any(view => view.MayMissReplicas));
+            && _views.Values.Any(view => view.MissingReplicas is not null));
         var isLinked = node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false });
         if (isLinked) (_waitingSince, _isReadyAlone) = (node.At.Now, sync.HasCaughtUp);
         // A sync with a client that is not a member, such as `flood send`, does not bring the flood's data.
         if (!_hasJoined && _views.Count > 0 && sync.HasCaughtUp)
             _hasJoined = !isLinked || _views.Values.Any(view => view.MayStartAlone || view.Known.Any(IsMet));
+        node.Durability.Checkpoints.AreProvisional = IsNewcomer && !sync.HasCaughtUp;
     }
+
+    /// <summary>Says what keeps a replica from completing its initial sync, unless it is only copying data.</summary>
+    public string? DescribeWait() => node.State.CatchUp.HasCaughtUp
+        || node.Links.All.Exists(link => link is { IsUp: true, Peer.InitialSync.IsDone: false })
+            ? null : _views.Values.Select(view => view.MissingReplicas).FirstOrDefault(text => text is not null);
 
     private bool ExpectsOthers(MemberView view)
     {

@@ -21,8 +21,8 @@ internal interface INodeDriver
     }
 
     /// <summary>
-    /// Starts to connect to this node's advertised address, and calls <see cref="Node.OnAddressShared"/> if another
-    /// node with that address answers. A driver without a network does nothing.
+    /// Starts to connect to this node's advertised address, and tells <see cref="Node.OnOwnAddressProbed"/> whether
+    /// another node with that address answers. A driver without a network does nothing.
     /// </summary>
     void ProbeOwnAddress()
     {

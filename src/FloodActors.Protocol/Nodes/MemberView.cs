@@ -9,8 +9,10 @@ internal sealed record MemberView(IReadOnlySet<string> Known, IReadOnlySet<strin
     /// <summary>True if a seed name has listed this node, and therefore lists every replica that is running.</summary>
     public bool ListsReplicas { get; init; }
 
-    /// <summary>True if the service name lists a replica that is no known member, or omits this replica.</summary>
-    public bool MayMissReplicas { get; init; }
+    /// <summary>
+    /// Why the service may have replicas that this one has not reached, with their addresses; or null if it has none.
+    /// </summary>
+    public string? MissingReplicas { get; init; }
 
     /// <summary>True if the lookup fails, so that even a node that has joined cannot know that it is alone.</summary>
     public bool IsFailing { get; init; }

@@ -20,10 +20,10 @@ internal sealed partial class Node
     }
 
     /// <summary>Handles the finding of <see cref="INodeDriver.ProbeOwnAddress"/>.</summary>
-    public void OnAddressShared(MonotonicAndWallTime at)
+    public void OnOwnAddressProbed(bool isShared, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return;
-        _overlay!.ReportSharedAddress();
+        _overlay!.OnOwnAddressProbed(isShared);
         RunPendingWork();
     }
 

@@ -213,7 +213,7 @@ internal sealed partial class Node
 
     public IReadOnlyList<PeerInfo> Peers() => NodeSnapshotBuilder.PeersOf(_context);
 
-    public FloodStats Stats() => NodeSnapshotBuilder.StatsOf(_context, AppendProcessor);
+    public FloodStats Stats() => NodeSnapshotBuilder.StatsOf(_context, AppendProcessor, Expected);
 
     /// <summary>The store's statistics, or null without a store.</summary>
     public StoreStats? Store() => Durability.GetStats(At);

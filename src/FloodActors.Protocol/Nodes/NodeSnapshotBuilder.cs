@@ -26,7 +26,7 @@ internal static class NodeSnapshotBuilder
         };
     }).ToArray();
 
-    public static FloodStats StatsOf(NodeContext node, AppendProcessor appendProcessor)
+    public static FloodStats StatsOf(NodeContext node, AppendProcessor appendProcessor, ExpectedMembers expected)
     {
         var state = node.State;
         var stats = new FloodStats
@@ -41,6 +41,7 @@ internal static class NodeSnapshotBuilder
             Keys = state.Keys.UserCount,
             KeyBytes = state.Keys.Bytes,
             IsCaughtUp = state.CatchUp.HasCaughtUp,
+            WaitReason = expected.DescribeWait(),
             Store = node.Durability.GetStats(node.At),
         };
         stats.CopyFrom(state.Counters);

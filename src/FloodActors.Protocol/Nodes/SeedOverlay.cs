@@ -30,7 +30,6 @@ internal sealed class SeedOverlay
     internal const long DialWindowMs = 3000;
 
     private const long MinCheckIntervalMs = 100;
-    private const long JoiningProbeIntervalMs = 1000;
     private const long ProbeIntervalMs = 15_000;
 
     /// <summary>The defaults of clustering and discovery. All members must use the same values.</summary>
@@ -94,11 +93,18 @@ internal sealed class SeedOverlay
         Tick();
     }
 
+    /// <summary>Reports a shared address, which needs no further probe, or else schedules the next probe.</summary>
+    public void OnOwnAddressProbed(bool isShared)
+    {
+        if (isShared) ReportSharedAddress();
+        else _nextProbeAt = _node.At.Now + ProbeIntervalMs;
+    }
+
     /// <summary>
     /// Reports that another node advertises this node's address. That alone does not delay readiness: the other node
     /// may be a single seed's previous process, which a rolling update stops only when this one is ready.
     /// </summary>
-    public void ReportSharedAddress() => Members.ReportOnce(
+    private void ReportSharedAddress() => Members.ReportOnce(
         _node.Address.Text,
         $"this node advertises the name '{_node.Address.Host}', which other machines share, so they cannot link. "
             + "Remove PublicHostname and set Hostname to *, or give each node its own public host name",
@@ -155,7 +161,7 @@ internal sealed class SeedOverlay
     private void ProbeOwnAddress(long now)
     {
         if (now < _nextProbeAt || !_configured.Contains(_node.Address.Text)) return;
-        _nextProbeAt = now + (_node.State.CatchUp.HasCaughtUp ? ProbeIntervalMs : JoiningProbeIntervalMs);
+        _nextProbeAt = long.MaxValue;
         if (!HostPatterns.IsLoopback(_node.Address.Host)) _node.Driver.ProbeOwnAddress();
     }
 
@@ -172,9 +178,18 @@ internal sealed class SeedOverlay
         _dialer.Expected.Update(this, new MemberView(known, listed, isOnly && _node.At.Now >= _startsAloneAt)
         {
             ListsReplicas = firstName is { HasListedSelf: true },
-            MayMissReplicas = _node.Driver.IsReplica && _names.Exists(name => name.DialsAddresses)
-                && !listed.Except(linked).Except(Members.Addresses).SequenceEqual([_node.Address.Text]),
+            MissingReplicas = FindMissingReplicas(listed, linked.Count > 0 ? linked.Concat(Members.Addresses) : []),
         });
+    }
+
+    private string? FindMissingReplicas(HashSet<string> listed, IEnumerable<string> reached)
+    {
+        if (!_node.Driver.IsReplica || _names.Find(name => name.DialsAddresses) is not { Seed.Host: var host })
+            return null;
+        var self = _node.Address.Text;
+        var missing = listed.Except(reached).Except([self]).Order().ToList();
+        if (missing.Count > 0) return $"'{host}' lists replicas that do not answer: {string.Join(", ", missing)}";
+        return listed.Contains(self) ? null : $"'{host}' does not list this replica, {self}";
     }
 
     private void Dial(IReadOnlyList<string> missing, long now)

@@ -21,10 +21,7 @@ public sealed partial class FloodActor
     void INodeDriver.Resolve(string host) => ResolveAsync(host).PipeTo(Self);
 
     void INodeDriver.ProbeOwnAddress() => TransportFastPath.Of(Context.System).OwnAddress?.IsSharedAsync().PipeTo(
-        Self, success: isShared => new FloodCommand.Call((node, now) =>
-        {
-            if (isShared) node.OnAddressShared(now);
-        }));
+        Self, success: isShared => new FloodCommand.Call((node, now) => node.OnOwnAddressProbed(isShared, now)));
 
     ulong INodeDriver.Random() => RandomId.Next();
 

@@ -34,11 +34,16 @@ public sealed partial class Flood
     /// <param name="wait">The task. It is not cancelled when the wait ends.</param>
     /// <param name="waiter">Names the waiting call in the log, as in <c>the map 'flags'</c>.</param>
     /// <exception cref="OperationCanceledException">The application is stopping.</exception>
-    internal Task AwaitInitialSyncAsync(Task wait, string waiter) => AwaitPeersAsync(wait, waiter, () => Log.Warning(
-        "Flood '{Flood}': {Waiter} has waited {Seconds} s for the initial sync. Check that the peers are running and "
-            + "reachable. To let this node continue without a peer, set flood.alone-after, for example to 10s. "
-            + "Do not set it if the seed is a DNS name for all replicas; check that name's addresses instead",
-        Name, waiter, LongWait.TotalSeconds));
+    internal Task AwaitInitialSyncAsync(Task wait, string waiter) =>
+        AwaitPeersAsync(wait, waiter, () => Tell((node, _) => Log.Warning(
+            "Flood '{Flood}': {Waiter} has waited {Seconds} s for the initial sync. {Advice}",
+            Name, waiter, LongWait.TotalSeconds, AdviceForSync(node.Expected.DescribeWait()))));
+
+    private static string AdviceForSync(string? waitReason) => waitReason is not null
+        ? $"Other replicas may have the data, and {waitReason}. Check the replicas and the addresses of that name"
+        : "Check that the peers are running and reachable. To let this node continue without a peer, set "
+            + "flood.alone-after, for example to 10s. Do not set it if the seed is a DNS name for all replicas; check "
+            + "that name's addresses instead";
 
     /// <summary>
     /// Awaits an append that peers may delay, through backpressure or a durability level. After

@@ -216,6 +216,47 @@ public sealed class ReplicaTests
     }
 
     [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Restarted_replica_waits_for_an_unreachable_one_unless_its_store_has_completed_a_sync(bool hasSynced)
+    {
+        var settings = Shop with { MessageId = MessageIdMode.Sequence };
+        Start(1, settings);
+        if (!hasSynced) _network.CutOff.Add(1);
+        for (var id = 2; id <= 3; id++)
+        {
+            _network.Stores[id] = [];
+            _network.StartReplica(id, settings);
+        }
+        _network.Advance(5);
+        // Only a log with a message gets a checkpoint.
+        var writer = _network.Running[2].Node;
+        writer.State.Append(PayloadKind.Text, "a"u8.ToArray(), default, _network.At, out _);
+        writer.ProcessAppends(_network.At);
+        _network.Advance(30);
+        Assert.Equal((1, hasSynced), (_network.Running[3].Node.State.Log.Next, _network.Running[3].Node.HasCaughtUp));
+        _network.CutOff.Add(1);
+        for (var id = 2; id <= 3; id++) _network.Leave(id);
+        var restarted = Enumerable.Range(2, 2).Select(id => _network.StartReplica(id, settings)).ToList();
+        _network.Advance(30);
+        Assert.Equal([3], restarted[0].Linked);
+        Assert.All(restarted, replica => Assert.Equal(hasSynced, replica.Node.HasCaughtUp));
+    }
+
+    [Theory]
+    [InlineData(1, "lists replicas that do not answer: akka.tcp://f@192.0.2.9:4053/flood", 1, 9)]
+    [InlineData(2, "lists replicas that do not answer: akka.tcp://f@192.0.2.9:4053/flood", 1, 2, 9)]
+    [InlineData(1, "does not list this replica, akka.tcp://f@192.0.2.1:4053/flood")]
+    public void Waiting_replica_names_the_address_that_it_waits_for(int count, string reason, params int[] answer)
+    {
+        List(answer);
+        Start(count);
+        Assert.Equal($"'shop.invalid' {reason}", _network.Running[1].Node.Stats().WaitReason);
+        List([.. _network.Running.Keys]);
+        _network.Advance(10);
+        Assert.True(_network.Running[1].Node.Stats() is { IsCaughtUp: true, WaitReason: null });
+    }
+
+    [Theory]
     [InlineData(0, 1, 2), InlineData(0, 1), InlineData(60, 1, 2, 3)]
     public void New_replicas_form_a_flood_when_one_has_met_all_that_are_listed_or_with_alone_after(
         int aloneAfterSeconds, params int[] answer)
@@ -304,6 +345,19 @@ public sealed class ReplicaTests
         Assert.Contains("Remove PublicHostname", Assert.Single(Refusals(second)), StringComparison.Ordinal);
         // The rolling update of a single seed stops the first process only when the second is ready.
         Assert.True(second.Node.HasCaughtUp);
+    }
+
+    [Theory]
+    [InlineData(false, 100, 3), InlineData(true, 100, 1), InlineData(false, 1, 1)]
+    public void Seed_probes_its_address_15_seconds_after_the_last_probe_until_it_finds_another_node(
+        bool dropsProbes, int answer, int probes)
+    {
+        List(answer);
+        _network.StartReplica(1, Shop, "shop.invalid");
+        _network.DropsProbes = dropsProbes;
+        var seed = _network.StartReplica(2, Shop, "shop.invalid");
+        _network.Advance(44);
+        Assert.Equal(probes, seed.Probes);
     }
 
     [Fact]

@@ -34,6 +34,12 @@ internal sealed class InMemoryNodeNetwork(int seed)
     /// <summary>The DNS search domain of the nodes that start from now on.</summary>
     public string SearchDomain { get; set; } = "";
 
+    /// <summary>Whether a node's probe of its own address never ends.</summary>
+    public bool DropsProbes { get; set; }
+
+    /// <summary>The stores by node. They outlive their nodes, but keep only the replication checkpoints.</summary>
+    public Dictionary<int, List<ReplicationCheckpoint>> Stores { get; } = [];
+
     public TimeSpan WallClockOffset { get; set; }
 
     public MonotonicAndWallTime At =>
@@ -108,6 +114,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
                 settings, $"n{Id}", address, queue, new RejectedAppendCounters())
             {
                 Incarnation = Random(), Salt = Random(), SearchDomain = network.SearchDomain,
+                Stored = network.Stores.TryGetValue(Id, out var store)
+                    ? new RecoveredState(Random() | 1, default, Next: 0) { Checkpoints = [.. store] } : null,
             };
             Node = new Node(setup, this);
         }
@@ -131,6 +139,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
         public bool HasLoggedError { get; private set; }
 
         public int RecordsSent { get; set; }
+
+        public int Probes { get; private set; }
 
         public int[] Linked => [.. Node.Links.Where(link => link.IsUp).Select(link => IdOf(link.Address!)).Order()];
 
@@ -164,11 +174,15 @@ internal sealed class InMemoryNodeNetwork(int seed)
         public void Resolve(string host) => _network._events.Enqueue(
             () => Node.OnResolved(host, [.. _network.Dns(this, host).Select(IpOf)], [IpOf(Id)], _network.At));
 
-        public void ProbeOwnAddress() => _network._events.Enqueue(() =>
+        public void ProbeOwnAddress()
         {
-            if (_network.Running.TryGetValue(IdOf(Address), out var other) && other != this
-                && other.Address.Equals(Address)) Node.OnAddressShared(_network.At);
-        });
+            Probes++;
+            if (_network.DropsProbes) return;
+            _network._events.Enqueue(() => Node.OnOwnAddressProbed(
+                _network.Running.TryGetValue(IdOf(Address), out var other) && other != this
+                    && other.Address.Equals(Address),
+                _network.At));
+        }
 
         /// <summary>Returns the node that a connection to an address reaches.</summary>
         public int IdOf(FloodAddress address)
@@ -203,9 +217,13 @@ internal sealed class InMemoryNodeNetwork(int seed)
         {
         }
 
-        public void Write(WriteBatch writeBatch) => throw new NotSupportedException("The node has no store.");
+        public void Write(WriteBatch writeBatch)
+        {
+            _network.Stores[Id].AddRange(writeBatch.Checkpoints);
+            _network._events.Enqueue(() => Node.OnStoreResponse(new StoreResponse.Written(default), _network.At));
+        }
 
-        public void Read(PendingRangeRead range) => throw new NotSupportedException("The node has no store.");
+        public void Read(PendingRangeRead range) => throw new NotSupportedException("The stores keep no messages.");
 
         public void Left() => _network.Running.Remove(Id);
     }
