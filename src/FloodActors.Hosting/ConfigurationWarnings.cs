@@ -12,8 +12,7 @@ namespace FloodActors.Hosting;
 /// </summary>
 internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOptions options)
 {
-    private readonly ILoggingAdapter _log =
-        Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance);
+    private readonly EscapingLogger _log = EscapingLogger.For(system, typeof(Flood));
 
     /// <summary>
     /// A relative path follows the working directory, so a service that is started from another directory creates an

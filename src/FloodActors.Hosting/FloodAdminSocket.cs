@@ -16,7 +16,7 @@ public static class FloodAdminSocket
     {
         ArgumentNullException.ThrowIfNull(flood);
         var system = ((ActorRefWithCell)flood.Actor).Underlying.System;
-        var log = Logging.GetLogger(system, typeof(AdminSocketServer), SemanticLogMessageFormatter.Instance);
+        var log = EscapingLogger.For(system, typeof(AdminSocketServer));
         var server = AdminSocketServer.Open(new LocalNodeDescription(flood), note => log.Info(note));
         if (server is null) return;
         flood.Completion.ContinueWith(

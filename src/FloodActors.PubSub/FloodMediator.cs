@@ -23,7 +23,7 @@ internal sealed class FloodMediator(
     private const string ResumeToken = "resume";
 
     private readonly ExtendedActorSystem _system = (ExtendedActorSystem)Context.System;
-    private readonly ILoggingAdapter _log = Context.GetLogger(SemanticLogMessageFormatter.Instance);
+    private readonly EscapingLogger _log = EscapingLogger.For(Context);
     private readonly LocalRecipients _recipients = new(akkaMediator);
     private readonly BatchingPublishQueue _queue = new(topic, settings.BufferBytes);
     private readonly PublishWithAckWaitList _waitList = new(akkaMediator);

@@ -14,7 +14,7 @@ internal sealed class JsonConnectorActor(
     Flood flood, HostPort address, string id, JsonPeerOptions options, TaskCompletionSource connected)
     : UntypedActor, IWithTimers
 {
-    private readonly ILoggingAdapter _log = Context.GetLogger(SemanticLogMessageFormatter.Instance);
+    private readonly EscapingLogger _log = EscapingLogger.For(Context);
     private int _attempts; // failed or short-lived since the last stable connection
     private TimeSpan? _upSince;
     private bool _reported;

@@ -48,7 +48,7 @@ public sealed class JsonListener : IAsyncDisposable
                 await listener.StopAsync().ConfigureAwait(false);
                 return Akka.Done.Instance;
             });
-        Logging.GetLogger(system, typeof(JsonListener), SemanticLogMessageFormatter.Instance).Info(
+        EscapingLogger.For(system, typeof(JsonListener)).Info(
             "Listening for JSON peers on {Endpoint}", listener.LocalEndPoint);
         return listener;
     }

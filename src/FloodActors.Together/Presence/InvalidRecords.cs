@@ -36,8 +36,7 @@ internal static class InvalidRecords
             "Skipped an invalid record from {Origin} in the reserved topic {Topic}. Only FloodActors may append to "
                 + "this topic. Further invalid records are counted in flood.records.invalid and not logged. "
                 + "Reason: {Reason}",
-            UntrustedTextSanitizer.Escape(origin), topic,
-            UntrustedTextSanitizer.Sanitize(reason, MaxReasonLength));
+            origin, topic, UntrustedTextSanitizer.Sanitize(reason, MaxReasonLength));
     }
 
     /// <summary>Reports the record of a subscription's <see cref="MessageUndecodable"/> event.</summary>

@@ -364,7 +364,7 @@ internal sealed class PresenceService
             "The members of the group '{Group}' are connected only through {Node}, so they repeat each other's work "
                 + "while that node is down. Give every node Seeds (flood.seeds) instead of Peers, and an address that "
                 + "the others can dial",
-            group, UntrustedTextSanitizer.Escape(node));
+            group, node);
     }
 
     /// <summary>

@@ -6,8 +6,6 @@ namespace FloodActors.Actors;
 /// <summary>Decides which flood events are logged, and formats their log lines.</summary>
 internal static class EventLogging
 {
-    private const int MaxReasonLength = 2000;
-
     /// <summary>
     /// Warns that an address has never responded, although the node has been dialling it for a long time.
     /// </summary>
@@ -24,12 +22,10 @@ internal static class EventLogging
                 log.Info("Connected with {Peer} at {Address}", Shown(connected.Peer), connected.Address);
                 break;
             case PeerDisconnected ended:
-                log.Info(
-                    "Disconnected from {Peer}: {Reason}", Shown(ended.Peer), Escape(ended.Reason, MaxReasonLength));
+                log.Info("Disconnected from {Peer}: {Reason}", Shown(ended.Peer), ended.Reason);
                 break;
             case PeerRefused refused:
-                log.Warning(
-                    "No link with {Peer}: {Reason}", Shown(refused.Peer), Escape(refused.Reason, MaxReasonLength));
+                log.Warning("No link with {Peer}: {Reason}", Shown(refused.Peer), refused.Reason);
                 break;
             case PeerUnreachable { MayBeStarting: true } awaited:
                 log.Info(
@@ -51,8 +47,7 @@ internal static class EventLogging
                 log.Warning(
                     "The subscriber '{Subscriber}'{OfTopic} moved {Message} to its dead-letter queue (see 'flood "
                         + "dead-letters'): {Reason}. Further occurrences are published as events and not logged",
-                    aside.Subscriber, TopicSuffix(aside.Topic), Name(aside.Message),
-                    Escape(aside.Reason.TrimEnd('.'), MaxReasonLength));
+                    aside.Subscriber, TopicSuffix(aside.Topic), Name(aside.Message), aside.Reason.TrimEnd('.'));
                 break;
             case SubscriberStuck stuck:
                 log.Warning(
@@ -60,7 +55,7 @@ internal static class EventLogging
                         + "blocks later messages: {Reason}",
                     stuck.Subscriber, TopicSuffix(stuck.Topic), stuck.Message is { } at
                         ? Name(at) : "the same messages",
-                    Escape(stuck.Reason ?? "its handler has not returned", MaxReasonLength));
+                    stuck.Reason ?? "its handler has not returned");
                 break;
             case MessagesMissed gap:
                 log.Warning(
@@ -89,7 +84,7 @@ internal static class EventLogging
 
     private static string Name(FloodMessage message) => message.Position >= 0
         ? $"the message {message.Id} at position {message.Position}"
-        : $"the value {message.Id} of the key {Escape(message.Key)}";
+        : $"the value {message.Id} of the key {message.Key}";
 
     private static string HintSuffix(string? hint) => hint is null ? "" : $" ({hint})";
 

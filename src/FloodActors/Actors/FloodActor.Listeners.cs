@@ -12,9 +12,8 @@ public sealed partial class FloodActor
     private readonly Dictionary<(string Name, string? Topic), SubscriberDeliverySink> _durableSinks = [];
     // The subscriptions of each subscribing actor, by KeyOf.
     private readonly Dictionary<IActorRef, Dictionary<object, SubscriberDeliverySink>> _actorSinks = [];
-    private readonly BusLogging _subscriptionLog = new(
-        Context.System.EventStream, LogSource.Create(Context, Context.System).Source, typeof(ListenerActor),
-        SemanticLogMessageFormatter.Instance);
+    private readonly EscapingLogger _subscriptionLog =
+        EscapingLogger.For(Context.System, typeof(ListenerActor), Context);
     private DeliveryAttemptJournal? _attemptJournal;
 
     private void SubscribeFromStart(FloodCallbacks callbacks)

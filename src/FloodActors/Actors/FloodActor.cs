@@ -28,7 +28,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
     private readonly FloodSharedState _shared;
     private readonly Node _node;
     private readonly NodeDiagnostics _diagnostics;
-    private readonly ILoggingAdapter _log = Context.GetLogger(SemanticLogMessageFormatter.Instance);
+    private readonly EscapingLogger _log = EscapingLogger.For(Context);
     private readonly Dictionary<IActorRef, Link> _links = [];
     private readonly DialledAddressRegistrations _dials = new(DialResultRegistry.Of(Context.System));
     private readonly PreciseTimer _timer;

@@ -23,7 +23,7 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
     private readonly NodeDiagnostics _diagnostics;
     private readonly LinkState _link;
     private readonly OutboundRecordsRequest _demand = new();
-    private readonly ILoggingAdapter _log = Context.GetLogger(SemanticLogMessageFormatter.Instance);
+    private readonly EscapingLogger _log = EscapingLogger.For(Context);
     private readonly PreciseTimer _timer;
     private readonly TransportFastPath _fastPath = TransportFastPath.Of(Context.System);
     private readonly DialResultRegistry _dials = DialResultRegistry.Of(Context.System);

@@ -17,7 +17,7 @@ public sealed partial class Flood
     public NodeStore Store => new(this);
 
     internal ILoggingAdapter Log => field ??= Actor is ActorRefWithCell { Underlying.System: { } system }
-        ? Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance) : NoLogger.Instance;
+        ? EscapingLogger.For(system, typeof(Flood)) : NoLogger.Instance;
 
     /// <summary>The node's metrics and warnings; null until its actor has started.</summary>
     internal NodeDiagnostics? NodeDiagnostics => _shared.Diagnostics;

@@ -104,14 +104,13 @@ public sealed class FloodExtension : IExtension
                 + "it must be the path of a dispatcher, and there is none.");
         // Warn about a suspicious path before opening the store, because the same mistake may make the open throw.
         if (StorePath.LikelyMistake(settings.StorePath) is { } mistake)
-            Logging.GetLogger(_system, typeof(Flood), SemanticLogMessageFormatter.Instance)
+            EscapingLogger.For(_system, typeof(Flood))
                 .Warning("flood.store.path = {Path}: {Reason}", settings.StorePath, mistake);
         shared.OpenStore();
         var actor = _system.SystemActorOf(FloodActor.Props(shared), actorName);
         AddressChecks.WarnAboutOwnAddress(_system, name);
         DeprecatedSettings.Warn(_system, name, settings);
-        TopicRuleWarnings.Warn(Logging.GetLogger(
-            _system, typeof(Flood), SemanticLogMessageFormatter.Instance), name, settings.Topics);
+        TopicRuleWarnings.Warn(EscapingLogger.For(_system, typeof(Flood)), name, settings.Topics);
         _leaveTask.WarnIfPhaseTooShort(name, settings.LeaveTimeout);
         var flood = new Flood(name, actor, shared, _system);
         _floods.Add(name, flood);

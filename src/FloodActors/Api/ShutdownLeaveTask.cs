@@ -17,7 +17,7 @@ internal sealed class ShutdownLeaveTask
     /// </summary>
     private static readonly TimeSpan Margin = TimeSpan.FromSeconds(1);
 
-    private readonly ILoggingAdapter _log;
+    private readonly EscapingLogger _log;
     private readonly CoordinatedShutdown _shutdown;
     private readonly string _phase;
     private readonly ConcurrentBag<Flood> _deferred = new();
@@ -25,7 +25,7 @@ internal sealed class ShutdownLeaveTask
 
     public ShutdownLeaveTask(ExtendedActorSystem system, Func<Flood[]> floods)
     {
-        _log = Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance);
+        _log = EscapingLogger.For(system, typeof(Flood));
         _shutdown = CoordinatedShutdown.Get(system);
         _phase = KnownPhase("flood-cluster-leave", CoordinatedShutdown.PhaseClusterExitingDone);
         AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, () =>
@@ -141,11 +141,11 @@ internal sealed class ShutdownLeaveTask
                 if (outcome == FlushOutcome.Skipped)
                     _log.Warning(
                         "Flood '{Flood}' has left, and {Peer} may lack {Count} messages that were not sent to it",
-                        flood.Name, UntrustedTextSanitizer.Escape(peer), notSent);
+                        flood.Name, peer, notSent);
                 else if (outcome != FlushOutcome.Taken)
                     _log.Warning(
                         "Flood '{Flood}' has left, and {Peer} may be missing messages: {Outcome}",
-                        flood.Name, UntrustedTextSanitizer.Escape(peer), outcome);
+                        flood.Name, peer, outcome);
             }
         }
         catch (TimeoutException)

@@ -35,7 +35,7 @@ internal static class AddressChecks
         UnknownKeyWarnings.Warn(system, flood);
         var own = system.Provider.DefaultAddress;
         if (own.Host?.Trim('[', ']') is not ("0.0.0.0" or "::")) return;
-        Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance).Warning(
+        EscapingLogger.For(system, typeof(Flood)).Warning(
             "Flood '{Flood}': the address of this node is {Host}:{Port}, which no other node can dial. Set "
             + "akka.remote.dot-netty.tcp.public-hostname to the name or address by which the others reach it",
             flood, own.Host, own.Port);

@@ -21,7 +21,7 @@ internal static class AmbiguousDurationWarnings
     /// <summary>Warns about the ambiguous settings that apply to the named flood.</summary>
     public static void Warn(ActorSystem system, string flood)
     {
-        var log = Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance);
+        var log = EscapingLogger.For(system, typeof(Flood));
         var config = system.Settings.Config;
         foreach (var path in Keys.SelectMany(key => PathsOf(key, flood)))
         {

@@ -17,7 +17,7 @@ internal static class DeprecatedSettings
     public static void Warn(ActorSystem system, string flood, FloodSettings settings)
     {
         if (settings.AnnounceAbove == new FloodSettings().AnnounceAbove) return;
-        Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance).Warning(
+        EscapingLogger.For(system, typeof(Flood)).Warning(
             "Flood '{Flood}': flood.announce-above has no effect. Set flood.redundancy, the number of redundant "
                 + "copies of each message, instead. redundancy = all is equivalent to announce-above = 0",
             flood);
@@ -31,7 +31,7 @@ internal static class DeprecatedSettings
     public static FloodSettings RaiseMaxPeersIfNeeded(ActorSystem system, string flood, FloodSettings settings)
     {
         if (settings is not { MaxPeers: > 0, Peers: { } peers } || peers.Count <= settings.MaxPeers) return settings;
-        Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance).Warning(
+        EscapingLogger.For(system, typeof(Flood)).Warning(
             "Flood '{Flood}': flood.peers lists {Count} addresses, and flood.max-peers is {MaxPeers}. The limit is "
                 + "{Limit} now", flood, peers.Count, settings.MaxPeers, peers.Count);
         return settings with { MaxPeers = settings.Peers.Count };

@@ -21,7 +21,7 @@ internal sealed class IsolationSetup : Setup
     /// <summary>Returns settings without peers, and with a temporary store in place of a configured one.</summary>
     public static FloodSettings Isolate(ActorSystem system, string name, FloodSettings settings)
     {
-        Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance).Info(
+        EscapingLogger.For(system, typeof(Flood)).Info(
             "Flood '{Flood}' is isolated: it dials no peers, and discards its messages when it stops", name);
         settings = settings with { Peers = [], Seeds = [] };
         if (settings.StorePath.Length == 0) return settings;

@@ -23,7 +23,7 @@ internal static class UnknownKeyWarnings
         {
             foreach (var key in KeysOf(config, section).Except(known))
             {
-                Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance).Warning(
+                EscapingLogger.For(system, typeof(Flood)).Warning(
                     "Flood '{Flood}': {Section}.{Key} is not a setting and is IGNORED, so the default "
                         + "applies.{Hint}",
                     flood, section,

@@ -77,7 +77,7 @@ internal sealed class AccidentalNetworkMergeDetector(Node node, ILoggingAdapter 
             log.Warning(
                 "{Peer} has no flood.label, so it can join the flood '{Label}' with any other. Set flood.label = "
                     + "{Value} on that node, or a different label if it belongs to another flood",
-                UntrustedTextSanitizer.Escape(peer.Id), Label, Label);
+                peer.Id, Label, Label);
         }
         else if (!_joinsTwo && label.Length > 0 && OtherThan(label) is { } other)
         {
@@ -85,8 +85,7 @@ internal sealed class AccidentalNetworkMergeDetector(Node node, ILoggingAdapter 
             log.Warning(
                 "This node has no flood.label, and joins two floods: '{OtherLabel}', by its link with "
                     + "{OtherPeer}, and '{Label}', with {Peer}. Set flood.label to the flood that this node belongs to",
-                other.Link!.Node!.Label, UntrustedTextSanitizer.Escape(other.Id),
-                label, UntrustedTextSanitizer.Escape(peer.Id));
+                other.Link!.Node!.Label, other.Id, label, peer.Id);
         }
     }
 
@@ -132,7 +131,7 @@ internal sealed class AccidentalNetworkMergeDetector(Node node, ILoggingAdapter 
             log.Warning(
                 "{Peer} has brought messages from a previously unknown flood, so the two floods have merged. If they "
                     + "should be separate, disconnect the peer and give each flood its own flood.label",
-                UntrustedTextSanitizer.Escape(peer.Id));
+                peer.Id);
         }
         Remember(newcomer.Name);
         foreach (var author in newcomer.Authors) Remember(author);

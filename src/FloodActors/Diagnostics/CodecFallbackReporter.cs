@@ -28,7 +28,7 @@ internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
                 + "configured for {Type}, and is read in the default format. Upgrade the publisher, give it the same "
                 + "codec, and write stored values again. Further occurrences are counted in flood.messages.fallback "
                 + "and not logged",
-            UntrustedTextSanitizer.Escape(message.Origin), message.Topic, type);
+            message.Origin, message.Topic, type);
     }
 
     public void OnChanged(FloodMessage message, Type type)
@@ -41,7 +41,7 @@ internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
                 + "most others keep their stored values. Write stored values again to apply the codec, or read them "
                 + "with FloodCodec.Json<T>(). Further occurrences are counted in flood.messages.ambiguous and not "
                 + "logged",
-            UntrustedTextSanitizer.Escape(message.Origin), message.Topic, type);
+            message.Origin, message.Topic, type);
     }
 
     public void OnAmbiguous(FloodMessage message, Type type)
@@ -53,6 +53,6 @@ internal sealed class CodecFallbackReporter(TagList tags, ILoggingAdapter log)
                 + "codec that is configured for {Type}. The configured codec's value is delivered. If the publisher "
                 + "meant the default format, read the topic with FloodCodec.Json<T>(). Further occurrences are "
                 + "counted in flood.messages.ambiguous and not logged",
-            UntrustedTextSanitizer.Escape(message.Origin), message.Topic, type);
+            message.Origin, message.Topic, type);
     }
 }

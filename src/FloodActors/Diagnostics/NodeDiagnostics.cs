@@ -98,7 +98,7 @@ internal sealed class NodeDiagnostics(
         _loggedReservedViolation = true;
         log.Warning(
             "A record from {Origin} was dropped: {Reason}. Further occurrences are counted as ignored messages "
-                + "and not logged", UntrustedTextSanitizer.Escape(violation.Origin), violation.Reason);
+                + "and not logged", violation.Origin, violation.Reason);
     }
 
     /// <summary>
@@ -155,7 +155,7 @@ internal sealed class NodeDiagnostics(
                 + "default values for the missing members. Keep the old name of a renamed member with "
                 + "[JsonPropertyName], and give each type its own topic. Further occurrences are counted in "
                 + "flood.messages.mismatched and not logged",
-            UntrustedTextSanitizer.Escape(message.Origin), message.Topic, type, reason);
+            message.Origin, message.Topic, type, reason);
     }
 
     public IEnumerable<Measurement<long>> Mismatched() => [new(Volatile.Read(ref _mismatched), _tags)];
@@ -172,7 +172,7 @@ internal sealed class NodeDiagnostics(
             log.Warning(
                 "A message was not sent to {Peer}, whose release accepts only {Bytes} bytes of topic name and headers. "
                     + "Upgrade that node. Further occurrences are published as events and not logged",
-                UntrustedTextSanitizer.Escape(peer), MessageHeader.MaxTopicAndHeadersBytes);
+                peer, MessageHeader.MaxTopicAndHeadersBytes);
         }
         if (_loggedShortenedBaggage || node.State.Call.BaggageShortened == 0) return;
         _loggedShortenedBaggage = true;

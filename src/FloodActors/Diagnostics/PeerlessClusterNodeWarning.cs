@@ -29,7 +29,7 @@ internal static class PeerlessClusterNodeWarning
         {
             return; // The flood has ended.
         }
-        Logging.GetLogger(system, typeof(Flood), SemanticLogMessageFormatter.Instance).Warning(
+        EscapingLogger.For(system, typeof(Flood)).Warning(
             "The flood '{Flood}' has no peers although this actor system is clustered, so its messages and consumer "
                 + "groups stay on this node. To link it to the cluster's members, start it with WithClusteredFlood or "
                 + "ClusterFlood.Get(system, \"{Name}\") instead of WithFlood or Flood.Get", flood.Name, flood.Name);

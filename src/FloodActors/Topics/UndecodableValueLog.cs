@@ -38,8 +38,7 @@ internal static class UndecodableValueLog
             flood.Log.Warning(
                 "The message {MessageId} of the topic '{Topic}', written by {Origin}, was skipped, and more may "
                     + "follow: {Reason}",
-                undecodable.Message.Id, undecodable.Message.Topic,
-                UntrustedTextSanitizer.Escape(undecodable.Message.Origin), undecodable.Reason);
+                undecodable.Message.Id, undecodable.Message.Topic, undecodable.Message.Origin, undecodable.Reason);
         };
     }
 

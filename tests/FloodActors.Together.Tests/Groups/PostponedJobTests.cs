@@ -192,6 +192,8 @@ public sealed class PostponedJobTests : InFolder
 
         var line = (Akka.Event.Error)await log.ReceiveAsync(Eventually.DefaultTimeout);
         Assert.EndsWith(@"a\u000D\u000A\u001B[2J", $"{line.Message}");
+        Assert.Contains(@"DeadLetterException: a\u000D\u000A\u001B[2J", $"{line.Cause}");
+        Assert.DoesNotContain('\e', $"{line}");
     }
 
     [Fact]

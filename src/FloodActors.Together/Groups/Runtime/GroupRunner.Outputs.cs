@@ -118,11 +118,9 @@ internal sealed partial class GroupRunner : IGroupDriver
     void IGroupDriver.Report(GroupDiagnosticEvent report)
     {
         if (report.Kind == GroupDiagnosticEventKind.DeadLettered) Telemetry.OnDeadLettered();
-        // The text can quote node names and a handler's error.
-        var text = UntrustedTextSanitizer.Escape(report.Text, maxLength: 4_000);
-        if (report.Kind == GroupDiagnosticEventKind.ProblemStarted) _log.Warning("{Text}", text);
-        else if (report.Kind == GroupDiagnosticEventKind.ProblemEnded) _log.Info("Resolved: {Text}", text);
-        else _log.Error(report.Error, "{Text}", text);
+        if (report.Kind == GroupDiagnosticEventKind.ProblemStarted) _log.Warning("{Text}", report.Text);
+        else if (report.Kind == GroupDiagnosticEventKind.ProblemEnded) _log.Info("Resolved: {Text}", report.Text);
+        else _log.Error(report.Error, "{Text}", report.Text);
     }
 
     private void OnCheckpointWritten(GroupMemberStateMachine member, AppendResult result)

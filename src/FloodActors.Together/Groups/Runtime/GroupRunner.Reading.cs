@@ -317,8 +317,7 @@ internal sealed partial class GroupRunner
                 + "handle it. A key makes a value replace the previous one, as in a map; it is not a partition key. "
                 + "Publish without a key, and set the consumer's OrderingKey to keep related messages in order. "
                 + "Further occurrences are only counted, in flood.group.ignored_keyed_values",
-            UntrustedTextSanitizer.Escape(message.Origin), UntrustedTextSanitizer.Escape(message.Key),
-            _definition.Topic);
+            message.Origin, message.Key, _definition.Topic);
     }
 
     private void OnEvent(FloodEvent @event)

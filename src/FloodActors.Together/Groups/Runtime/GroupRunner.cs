@@ -32,7 +32,7 @@ internal sealed partial class GroupRunner
     private readonly PresenceService _presence;
     private readonly Member _self;
     private readonly GroupMemberStateMachine _member;
-    private readonly ILoggingAdapter _log;
+    private readonly EscapingLogger _log;
     private readonly HandlerThreadPool _threads;
     private readonly HandlerThreadPool _cancellations;
     private readonly DeadLetterStore _deadLetters;
@@ -56,9 +56,8 @@ internal sealed partial class GroupRunner
         _self = new Member(Member.NewId(), presence.Present[0].Name);
         _member = new GroupMemberStateMachine(_self, definition, policy, timeouts, this, Environment.TickCount64);
         var system = BackgroundWork.SystemOf(flood);
-        var source = LogSource.Create($"{(definition.IsSingleton ? "singleton" : "group")} {definition.Id}", system);
-        _log = new BusLogging(
-            system.EventStream, source.Source, typeof(GroupRunner), SemanticLogMessageFormatter.Instance);
+        _log = EscapingLogger.For(
+            system, typeof(GroupRunner), $"{(definition.IsSingleton ? "singleton" : "group")} {definition.Id}");
         (_records, _values) = (GroupMessageDto.TopicOf(flood), GroupValueDto.TopicOf(flood));
         _votes = flood.Topic(VoteRecord.Topic, VoteJsonContext.Default.VoteRecord);
         _keyHash = ConsumerGroupKeyFormat.Hash(definition.Topic, definition.Name);
