@@ -42,6 +42,39 @@ public sealed class BadBatchTests
             Assert.True(healthy.Count == 0, $"Seed {seed}: {healthy.Count} healthy messages still wait.");
         });
 
+    /// <summary>Until a first call succeeds, no member can tell the bad messages from an outage.</summary>
+    [Theory]
+    [InlineData(1), InlineData(2), InlineData(3)]
+    public void Scattered_healthy_messages_finish_within_30_seconds_if_any_call_succeeds(int members) =>
+        Assert.All(Enumerable.Range(0, 20), seed =>
+        {
+            var group = new GroupTestCluster(Defaults).Add(members).Run(3_000);
+            var all = Enumerable.Range(0, 850).Select(_ => group.Publish()).ToArray();
+            new Random(seed).Shuffle(all);
+            var healthy = all[..50].ToHashSet();
+            foreach (var node in group.Nodes) node.Handler = call => healthy.Remove(call.Item.Id) ? Success : Failure;
+
+            for (var second = 0; second < 30 && healthy.Count > 0; second++) group.Run(1_000);
+
+            Assert.True(
+                healthy.Count == 0 || (healthy.Count == 50 && members == 1),
+                $"Seed {seed}: {healthy.Count} healthy messages still wait.");
+        });
+
+    [Theory]
+    [InlineData(1), InlineData(3)]
+    public void Outage_after_a_poison_message_leaves_most_of_a_backlog_untried(int members)
+    {
+        var group = new GroupTestCluster(Defaults).Add(members).Run(3_000);
+        var all = Enumerable.Range(0, 2_000).Select(_ => group.Publish()).ToArray();
+        var healthy = all[1..200].ToHashSet();
+        foreach (var node in group.Nodes) node.Handler = call => healthy.Remove(call.Item.Id) ? Success : Failure;
+
+        var calls = group.Run(20_000).Nodes.Sum(node => node.Calls.Count);
+
+        Assert.InRange(calls, 200, 200 + (members * 150));
+    }
+
     [Fact]
     public void Outage_that_returns_after_a_short_recovery_pauses_the_member_again()
     {

@@ -24,6 +24,18 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
     }
 
     [Fact]
+    public async Task Success_between_failures_lets_a_single_healthy_job_through_a_bad_batch()
+    {
+        await using var node = new TogetherNode("one", Folder).Start();
+        for (var number = 0; number < 400; number++) await node.Orders.PublishAsync(new Order(number, ""));
+        await using var consumer = await node.Orders.ConsumeAsync(
+            "billing", order => order.Value.Number is 12 or 300 ? HandleAsync(order) : throw new IOException(),
+            new ConsumerOptions<Order> { MaxConcurrency = 1 });
+
+        await Eventually.Holds(() => _handled.Count == 2, "the healthy jobs are handled");
+    }
+
+    [Fact]
     public async Task Dead_letters_of_an_outage_are_retried_after_a_restart_and_a_success()
     {
         await using var node = new TogetherNode("one", Folder) { IdMode = MessageIdMode.Content }.Start();

@@ -173,12 +173,14 @@ internal sealed partial class GroupMemberStateMachine
         {
             case WorkCompleted completed when hasMessages:
                 _progress.OnCompleted(completed);
+                _failures.OnSuccessElsewhere();
                 break;
             case WorkDeadLettered deadLettered when hasMessages:
                 _progress.OnDeadLettered(deadLettered, isOwn: false);
                 break;
             case AttemptsRecorded recorded when hasMessages:
                 foreach (var attempt in recorded.Attempts) _attempts.OnRecord(attempt);
+                if (recorded.Attempts.Any(one => one.State == AttemptState.Failed)) _failures.OnFailureElsewhere();
                 break;
             case MemberStarting:
                 _coordinator.OnStarting(author);

@@ -20,6 +20,9 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     /// <summary>How many untried messages one successful probe lets through, although delivery pauses again.</summary>
     private const int FirstAttemptsPerSuccess = 1_000;
 
+    /// <summary>How many untried messages a success lets through for each failed message that preceded it.</summary>
+    private const int FirstAttemptsPerFailure = 64;
+
     private const int ProbesNearSuccess = 8;
 
     private readonly HashSet<MessageId> _failing = [];
@@ -33,6 +36,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     private (long UpTo, int Count) _allowance;
     private bool _probesAtOnce; // from the success that ended the last pause until the next probe
     private (long Position, int Probes) _nearSuccess;
+    private bool _isFailingElsewhere; // another member has failed since the last success on another member
     private long _standbyUntil;
     private long _noStandbyBefore = long.MinValue;
     private int _stays;
@@ -49,23 +53,36 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
 
     public string LastReason { get; private set; } = "";
 
-    public void OnSuccess(long position)
+    public void OnSuccess(long position, long startedAt = 0)
     {
         if (IsPaused) (_probesAtOnce, context.LastFinishedPosition) = (true, position);
-        // With a single attempt, a wrong guess would dead-letter every message that it lets through.
-        if (IsPaused && context.Policy.MaxAttempts != 1) _allowance = (_newestAtProbe, FirstAttemptsPerSuccess);
+        // A call that started before the first failure may only have preceded an outage.
+        if (startedAt >= FailingSince)
+            Allow(IsPaused ? FirstAttemptsPerSuccess : _failing.Count * FirstAttemptsPerFailure);
         Successes++;
         OnIdle();
         ClearEvidence();
         _stays = 0;
     }
 
+    public void OnFailureElsewhere() => _isFailingElsewhere = true;
+
+    /// <summary>
+    /// Notes a success on another member. If it follows a failure there, the bad messages are not this member's fault.
+    /// The call's start time is unknown, so it counts as the weakest evidence.
+    /// </summary>
+    public void OnSuccessElsewhere()
+    {
+        if (_isFailingElsewhere) Allow(FirstAttemptsPerFailure);
+        _isFailingElsewhere = false;
+    }
+
     /// <summary>Notes that a failed message has succeeded, which suggests an outage and not bad messages.</summary>
     public void OnRecovered() => _allowance.Count /= 2;
 
     /// <summary>
-    /// Whether an untried message may start although delivery is paused. If a probe succeeds while the failed messages
-    /// keep failing, those are bad and there is no outage. Each message that was waiting then gets its first attempt.
+    /// Whether an untried message may start although delivery is paused. A success between failures suggests bad
+    /// messages and not an outage, so some of the messages that were waiting then get their first attempts.
     /// </summary>
     public bool Allows(WorkItem item) => !item.IsRetry && _allowance.Count > 0 && item.Position <= _allowance.UpTo;
 
@@ -173,6 +190,15 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         OnIdle();
         context.IsOnStandby = false;
         return true;
+    }
+
+    private void Allow(int count)
+    {
+        // With a single attempt, a wrong guess would dead-letter every message that it lets through.
+        if (context.Policy.MaxAttempts == 1) return;
+        // Weaker evidence does not replace an allowance that still covers a waiting message.
+        if (count < _allowance.Count && context.Queues.PeekFirstAttempt()?.Position <= _allowance.UpTo) return;
+        _allowance = (context.Queues.NewestPosition, Math.Min(count, FirstAttemptsPerSuccess));
     }
 
     private bool HasEvidence() => _failingOnlyHere.Count >= StandbyAfterMessages

@@ -28,6 +28,9 @@ internal sealed class PendingWorkQueues
 
     public long PayloadBytes { get; private set; }
 
+    /// <summary>The highest log position of any message that has been queued.</summary>
+    public long NewestPosition { get; private set; }
+
     public IReadOnlyCollection<WorkItem> Items => _open.Values;
 
     /// <summary>The messages that this member has in flight.</summary>
@@ -58,6 +61,7 @@ internal sealed class PendingWorkQueues
     public void Add(WorkItem item)
     {
         _open.Add(item.Id, item);
+        NewestPosition = Math.Max(NewestPosition, item.Position);
         if (_counts[item.Partition]++ == 0) WithWork = WithWork.With(item.Partition);
         if (item.IsUnreadable) UnreadableCount++;
         // A message without an ordering key has a hash that is derived from its id, and needs no list. Dead-letter

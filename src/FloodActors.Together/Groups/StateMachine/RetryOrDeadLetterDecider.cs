@@ -121,7 +121,7 @@ internal sealed class RetryOrDeadLetterDecider(
     private long? OnSuccess(MessageHandlerInvocation call)
     {
         var item = call.Item;
-        failures.OnSuccess(item.Position);
+        failures.OnSuccess(item.Position, call.StartedAt);
         if (item.IsRetry) failures.OnRecovered();
         deadLetters.OnSuccess(call.StartedAt);
         if (context.Definition.IsSingleton)
