@@ -8,7 +8,10 @@ internal static class PostponedCopies
 {
     public const string Prefix = "$postponed:";
 
-    /// <summary>A message is copied once its delays add up to this, so a brief rate limit costs no write.</summary>
+    /// <summary>
+    /// A group copies the messages behind a postponed one once its delays add up to this, and rewrites a copy only for
+    /// a delay this long, so that a brief rate limit costs few writes.
+    /// </summary>
     public const long MinDelayMs = 5_000;
 
     /// <summary>The approximate bytes of a copy's row and index entry, in addition to the message.</summary>

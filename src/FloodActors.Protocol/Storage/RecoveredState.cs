@@ -246,4 +246,8 @@ internal readonly record struct SubscriptionOffset(
 /// <param name="Name">The subscription name.</param>
 /// <param name="Topic">The subscribed topic; null for all topics.</param>
 /// <param name="Count">The number of messages that the subscription would have received.</param>
-internal readonly record struct SubscriptionMissedMessageCount(string Name, string? Topic, long Count);
+internal readonly record struct SubscriptionMissedMessageCount(string Name, string? Topic, long Count)
+{
+    /// <summary>Whether the store has kept some of the messages as dead letters.</summary>
+    public bool HasDeadLetters { get; init; }
+}

@@ -53,6 +53,7 @@ internal sealed class DeadLetterQueues(
     private long _commandsSeen;
     private long _pollAt;
     private bool _isPolling;
+    private bool _hasStoreAdded; // the store has added dead letters, which an empty index may lack
     private bool _wasSaved; // entries were written since the current poll started
 
     /// <summary>Logs a warning about a subscription that skips messages because its queue is full.</summary>
@@ -172,6 +173,9 @@ internal sealed class DeadLetterQueues(
     /// <summary>Queues a user's retry or discard command.</summary>
     public void Add(DeadLetterCommand command) => _commands.Add(command);
 
+    /// <summary>Notes that retention has dead-lettered messages, which the next poll then finds.</summary>
+    public void OnAddedByStore() => _hasStoreAdded = true;
+
     /// <summary>Removes the entries and commands that have been written to the store.</summary>
     public void OnSaved(WriteBatch writeBatch)
     {
@@ -202,7 +206,7 @@ internal sealed class DeadLetterQueues(
                 _redeliveries.Remove(subscriber);
             }
         }
-        if (_isPolling || call.Now < _pollAt || _all.Count == 0) return;
+        if (_isPolling || call.Now < _pollAt || (_all.Count == 0 && !_hasStoreAdded)) return;
         (_isPolling, _wasSaved) = (true, false);
         storedLog.RequestRead(
             new PendingRangeRead(

@@ -16,6 +16,7 @@ internal sealed partial class DurableSubscriptions
     /// </summary>
     public void OnDeleted(IReadOnlyList<SubscriptionMissedMessageCount>? missed)
     {
+        if (missed is { Count: > 0 } && missed.Any(one => one.HasDeadLetters)) DeadLetters.OnAddedByStore();
         foreach (var (name, topic, count) in missed ?? [])
         {
             if (_active.TryGetValue((name, topic), out var subscriber))

@@ -72,6 +72,7 @@ internal sealed class RetentionSweeper(
     private MessageBatchRow _first;
     private long _missing; // empty positions after the first message
     private long _pageSize;
+    private long _wallTicks; // at the last write
     private long _nonMessageBytes;
     private long _estimatedAt = -1; // PagesWritten at the last estimate
     private long _lastDeadLetterRow; // last dead-letter row included in the estimate
@@ -183,6 +184,7 @@ internal sealed class RetentionSweeper(
     /// <param name="written">The number of message rows added by this write.</param>
     public void Run(MonotonicAndWallTime at, long next, int written)
     {
+        _wallTicks = at.WallTicks;
         _retentionClock!.Advance(at);
         _retentionClock.Record(next, setup.KeepFor);
         ReadOldest();
@@ -272,7 +274,7 @@ internal sealed class RetentionSweeper(
             connection.Cached("INSERT OR REPLACE INTO earlier_ids SELECT first, ids FROM messages WHERE first = ?")
                 .Set(1, group.First).Run();
         _dropIds.Set(1, neededIds - MessageGroupWriter.MaxCount).Run();
-        subscribers.OnDeleting(group.First, group.End, HasRoomForCopies);
+        subscribers.OnDeleting(group.First, group.End, HasRoomForCopies, _wallTicks);
         connection.Cached("DELETE FROM messages WHERE first = ?").Set(1, group.First).Run();
         _retentionClock!.TrimBefore(group.End);
         _clockRegressions.DeleteUpTo(group.First);

@@ -76,19 +76,11 @@ internal sealed class PostponedTable(SqliteStoreConnection connection)
     public void Refresh() =>
         Bytes = connection.HasTable("postponed") ? connection.Run("SELECT sum(bytes) FROM postponed") ?? 0 : 0;
 
-    /// <summary>
-    /// Returns true for a durable subscription that waits for a postponed message. After a loss it gets no more copies,
-    /// because it learns of the loss at the gap that follows its last copy.
-    /// </summary>
-    public bool Covers(string name, string topic, bool hasMissedTable)
-    {
-        return Run($"SELECT 1 {InRange} LIMIT 1", name, topic, 0, long.MaxValue) > 0
-            && Select("SELECT key_change FROM subscribers") != DurableSubscriptions.GroupKeyChange
-            && (!hasMissedTable || Select("SELECT 1 FROM missed") is null);
-
-        long? Select(string sql) =>
-            connection.Cached($"{sql} WHERE name = ? AND topic = ?").Set(1, name).Set(2, topic).Number();
-    }
+    /// <summary>Returns true for a durable subscription that waits for a postponed message.</summary>
+    public bool Covers(string name, string topic) =>
+        Run($"SELECT 1 {InRange} LIMIT 1", name, topic, 0, long.MaxValue) > 0
+        && connection.Cached("SELECT key_change FROM subscribers WHERE name = ? AND topic = ?").Set(1, name)
+            .Set(2, topic).Number() != DurableSubscriptions.GroupKeyChange;
 
     public long Count(string name, string topic, long from, long before) =>
         Run($"SELECT count(*) {InRange}", name, topic, from, before);
@@ -107,21 +99,23 @@ internal sealed class PostponedTable(SqliteStoreConnection connection)
         else Delete(name, topic, copy.Which.Position, copy.Which.Position + 1);
     }
 
-    /// <summary>Copies a subscription's messages, from its offset on, out of one row of the log.</summary>
-    public void CopyFromLog(string name, string topic, long offset, long first)
+    /// <summary>Returns a subscription's messages without a copy, from its offset on, in one row of the log.</summary>
+    public List<FloodMessage> ReadUncopied(string name, string topic, long offset, long first)
     {
+        var messages = new List<FloodMessage>();
         using var row = connection.PrepareOnce(MessageRowWriter.ReadQuery(connection));
-        if (!row.Set(1, first).Step()) return;
+        if (!row.Set(1, first).Step()) return messages;
         var reader = new MessageGroupReader(first, row.Bytes(0), row.Bytes(1), numbers: row.Bytes(2));
         while (reader.Next())
         {
             var message = reader.ToMessage(decoder: null);
-            if (message.Position >= offset && (topic.Length == 0 || message.Topic == topic))
-                Write(name, topic, message, state: "");
+            if (message.Position >= offset && (topic.Length == 0 || message.Topic == topic)
+                && Count(name, topic, message.Position, message.Position + 1) == 0) messages.Add(message);
         }
+        return messages;
     }
 
-    private void Write(string name, string topic, FloodMessage message, string state)
+    public void Write(string name, string topic, FloodMessage message, string state)
     {
         Delete(name, topic, message.Position, message.Position + 1);
         if (Bytes == 0) connection.Run(Table);

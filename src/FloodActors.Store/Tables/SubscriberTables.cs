@@ -35,6 +35,13 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         $"UPDATE OR REPLACE set_aside SET name = '{ConsumerGroupKeyFormat.DiscardedPrefix}' || name, "
         + "key = hex(substr(id, 1, 16))";
 
+    /// <summary>Tells a polling node that the dead letters have changed without its knowledge.</summary>
+    private const string CountChange =
+        "INSERT INTO facts VALUES ('wishes', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1";
+
+    private const string NoRoomForCopy = "Retention deleted this message from the log while it waited behind a "
+        + "postponed one, and the space for copies was full. Retry it, unless the handler has received it from memory.";
+
     private const string MissedTable =
         """
         CREATE TABLE IF NOT EXISTS missed (
@@ -123,15 +130,20 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
 
     /// <summary>
     /// Called before retention deletes a row of messages. Counts each message as missed by the durable subscriptions
-    /// that have not handled it and have no copy of it.
+    /// that have not handled it and have no copy of it. A subscription that waits for a postponed message gets copies
+    /// while there is room, and then dead letters, which it misses only in their order.
     /// </summary>
-    public void OnDeleting(long first, long end, bool mayCopy)
+    public void OnDeleting(long first, long end, bool mayCopy, long ticks)
     {
         foreach (var (name, topic, count, _) in WaitingFor(first, end))
         {
             var from = Math.Max(first, _offsetOf.Set(1, name).Set(2, topic).Number() ?? 0);
-            if (mayCopy && GetsCopies(name, topic)) Postponed.CopyFromLog(name, topic, from, first);
-            if (count - Postponed.Count(name, topic, from, end) is > 0 and var missed) AddMissed(name, topic, missed);
+            var hasDeadLetters = false;
+            if (mayCopy && GetsCopies(name, topic))
+                Postponed.ReadUncopied(name, topic, from, first).ForEach(one => Postponed.Write(name, topic, one, ""));
+            else if (Postponed.Covers(name, topic)) hasDeadLetters = TryDeadLetter(name, topic, from, first, ticks);
+            if (count - Postponed.Count(name, topic, from, end) is > 0 and var missed)
+                AddMissed(name, topic, missed, hasDeadLetters);
         }
     }
 
@@ -145,7 +157,10 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         SubscriptionMissedMessageCount[] missed =
         [
             .. _missed.GroupBy(one => (one.Name, one.Topic))
-                .Select(of => new SubscriptionMissedMessageCount(of.Key.Name, of.Key.Topic, of.Sum(one => one.Count))),
+                .Select(of => new SubscriptionMissedMessageCount(of.Key.Name, of.Key.Topic, of.Sum(one => one.Count))
+                {
+                    HasDeadLetters = of.Any(one => one.HasDeadLetters),
+                }),
         ];
         _missed.Clear();
         return missed;
@@ -208,12 +223,31 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         if (command.Message is { } message) change.Set(3, BytesOf(message));
         change.Run();
         var count = connection.Run("SELECT changes()") ?? 0;
-        connection.Run(
-            "INSERT INTO facts VALUES ('wishes', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1");
+        connection.Run(CountChange);
         return count;
     }
 
-    private bool GetsCopies(string name, string topic) => Postponed.Covers(name, topic, _mayHaveMissed);
+    // After a loss a subscription gets no more copies, because it learns of the loss at the gap that follows them.
+    private bool GetsCopies(string name, string topic) => Postponed.Covers(name, topic)
+        && !(_mayHaveMissed && CountRows("missed", name, topic) > 0);
+
+    private long? CountRows(string table, string name, string topic) => connection
+        .Cached($"SELECT count(*) FROM {table} WHERE name = ? AND topic = ?").Set(1, name).Set(2, topic).Number();
+
+    /// <summary>Fills at most half of the dead-letter queue, because a full queue stops delivery.</summary>
+    private bool TryDeadLetter(string name, string topic, long from, long first, long ticks)
+    {
+        if (_hasTable && CountRows("set_aside", name, topic) >= DeadLetterQueues.MaxPerSubscription / 2) return false;
+        foreach (var message in Postponed.ReadUncopied(name, topic, from, first))
+        {
+            Write(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), DeadLetterCause.Failed)
+            {
+                Message = message, Reason = NoRoomForCopy, Ticks = ticks,
+            });
+        }
+        connection.Run(CountChange);
+        return true;
+    }
 
     /// <summary>
     /// Clears the missed-message counts of subscriptions whose offsets have moved past the deleted messages. Those
@@ -239,14 +273,14 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         if (position < counted) AddMissed(name, topic, counted - position);
     }
 
-    private void AddMissed(string name, string topic, long count)
+    private void AddMissed(string name, string topic, long count, bool hasDeadLetters = false)
     {
         if (_mayHaveMissed || _missed.Count == 0) connection.Run(MissedTable);
         _mayHaveMissed = true;
         using var add = connection.PrepareOnce(
             "INSERT INTO missed VALUES (?, ?, ?) ON CONFLICT DO UPDATE SET count = count + excluded.count");
         add.Set(1, name).Set(2, topic).Set(3, count).Run();
-        _missed.Add(new SubscriptionMissedMessageCount(name, topic.Length > 0 ? topic : null, count));
+        _missed.Add(new(name, topic.Length > 0 ? topic : null, count) { HasDeadLetters = hasDeadLetters });
     }
 
     /// <summary>

@@ -16,7 +16,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
 
     private readonly HandlerRetryState _retry = new(options.Attempts, BackoffOf(options), options.RetriesDeadLetters);
     private DateTimeOffset? _dueByTestClock;
-    private long _postponedMs; // the sum of the delays that the handler has requested for the current message
+    private bool _isCopied; // the store has been asked to copy the current message
 
     public override bool CommitsManually => options.SetsPlace;
 
@@ -56,7 +56,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     {
         var batch = Batch;
         _retry.Begin(notice, batch);
-        _postponedMs = 0;
+        _isCopied = false;
         DeliveryAttemptJournal.MessageAttemptCounter? entry = null;
         while (_retry.Next is { } message)
         {
@@ -144,16 +144,15 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
         OnFailure(e, consequence, message);
     }
 
-    /// <summary>Records when the message is due, and has the store copy it once its delays are long enough.</summary>
+    /// <summary>Records when the message is due, and has the store copy it.</summary>
     private void OnDelayRequested(FloodMessage message, TimeSpan delay, DateTimeOffset? testTime)
     {
         _dueByTestClock = testTime is { } start ? PostponedCopies.DueAt(start, delay) : null;
         Batch.DueTicks = DateTime.UtcNow.AddMilliseconds(_retry.WaitMs).Ticks;
         // Dead letters and keyed values already outlive retention.
-        if (_postponedMs >= PostponedCopies.MinDelayMs || _retry.IsRedelivery || message.Position < 0) return;
-        _postponedMs += _retry.WaitMs;
-        if (_postponedMs >= PostponedCopies.MinDelayMs)
-            Batch.DeadLetterUpdates.Enqueue(new(message, DeadLetterCause.Failed, "", 0) { IsPostponement = true });
+        if (_isCopied || _retry.IsRedelivery || message.Position < 0) return;
+        _isCopied = true;
+        Batch.DeadLetterUpdates.Enqueue(new(message, DeadLetterCause.Failed, "", 0) { IsPostponement = true });
     }
 
     private async Task<bool> StopsBeforeNextCallAsync()

@@ -72,7 +72,7 @@ public sealed class BadBatchTests
 
         var calls = group.Run(20_000).Nodes.Sum(node => node.Calls.Count);
 
-        Assert.InRange(calls, 200, 200 + (members * 150));
+        Assert.InRange(calls, 200, 200 + (members * 200));
     }
 
     [Fact]

@@ -114,6 +114,77 @@ public sealed class PostponedJobTests : InFolder
         Assert.Empty(_handled);
     }
 
+    [Fact]
+    public async Task Keyed_quarterly_jobs_release_the_log_and_block_their_key_on_a_member_with_an_empty_store()
+    {
+        var keyed = new ConsumerOptions<Order> { OrderingKey = order => order.Customer };
+        await using var producer = Start("producer");
+        await using (var node = Start("one", producer.Address))
+        {
+            for (var number = 0; number < 3; number++) await producer.Orders.PublishAsync(new(number, "a"), OnDisk);
+            await using var consumer = await node.Orders.ConsumeAsync("send", Postpone(Quarter), keyed);
+            await Eventually.Holds(() => _postponed == 1, "the first job is postponed");
+            await WhenOffsetHasPassedAsync(node);
+            await WhenOffsetHasPassedAsync(producer);
+        }
+        await FillStoreAsync(producer);
+        await producer.Orders.PublishAsync(new Order(3, "a"), OnDisk);
+
+        foreach (var otherJob in new[] { 10, 11 })
+        {
+            await using var replacement = Start("two", producer.Address);
+            await using var successor = await replacement.Orders.ConsumeAsync("send", AddTo(_handled), keyed);
+            await producer.Orders.PublishAsync(new Order(otherJob, "b"), OnDisk);
+            await Eventually.Holds(() => _handled.Contains(otherJob) && successor.Status.Lag == 4, "four jobs wait");
+        }
+        Assert.Equal([10, 11], _handled);
+    }
+
+    [Fact]
+    public async Task Briefly_postponed_job_runs_after_retention_and_a_restart()
+    {
+        var durable = new SubscriptionOptions { DurableName = "audit" };
+        await using (var node = Start("one"))
+        {
+            await using (await node.Orders.SubscribeAsync(Postpone(TimeSpan.FromSeconds(4)), durable))
+            await using (await node.Orders.ConsumeAsync("send", Postpone(TimeSpan.FromSeconds(4))))
+            {
+                await node.Orders.PublishAsync(new Order(1, ""), OnDisk);
+                await Eventually.Holds(() => _postponed >= 2, "both have postponed the job");
+            }
+            await FillStoreAsync(node);
+        }
+
+        await using var restarted = Start("one");
+        await using var subscription = await restarted.Orders.SubscribeAsync(AddTo(_handled), durable);
+        await using var consumer = await restarted.Orders.ConsumeAsync("send", AddTo(_handled));
+
+        await Eventually.Holds(() => _handled.Count == 2, "both have run the job");
+    }
+
+    [Fact]
+    public async Task Subscription_gets_dead_letters_for_the_jobs_beyond_the_space_for_copies()
+    {
+        const int Jobs = 80;
+        var durable = new SubscriptionOptions { DurableName = "audit", OnMessagesLost = _losses.Enqueue };
+        await using var node = Start("one");
+        await using (await node.Orders.SubscribeAsync(Postpone(TimeSpan.FromSeconds(5)), durable))
+        {
+            await node.Orders.PublishAsync(new Order(0, ""), OnDisk);
+            await Eventually.Holds(() => _postponed > 0, "the first job is postponed");
+        }
+        for (var number = 1; number < Jobs; number++)
+            await node.Orders.PublishAsync(new Order(number, new string('x', 500_000)), OnDisk);
+        await FillStoreAsync(node);
+
+        await using var subscription = await node.Orders.SubscribeAsync(AddTo(_handled), durable);
+        await Eventually.Holds(() => !_losses.IsEmpty, "the subscription has handled the copies");
+        await subscription.DeadLetters.RetryAsync();
+
+        await Eventually.Holds(() => _handled.Count == Jobs, "every job has run");
+        Assert.Equal(Enumerable.Range(0, Jobs), _handled);
+    }
+
     [Theory, InlineData(true), InlineData(false)]
     public async Task Jobs_that_have_left_the_log_survive_the_replacement_of_the_only_member(bool isKeyed)
     {
@@ -245,6 +316,12 @@ public sealed class PostponedJobTests : InFolder
         listener.RecordObservableInstruments();
         return ages;
     }
+
+    private static Task WhenOffsetHasPassedAsync(TogetherNode node) => Eventually.HoldsAsync(
+        async () => await node.Flood.ReadAsync(new() { Topic = "orders" }).ToListAsync() is [.., var last]
+            && await node.Flood.Read(state =>
+                state.State.Subscribers.Durable.Offsets.Any(offset => offset.Position > last.Position)),
+        "the group's offset has passed the jobs");
 
     private static Task FillStoreAsync(TogetherNode node, string topic = "orders") => Eventually.HoldsAsync(
         async () =>

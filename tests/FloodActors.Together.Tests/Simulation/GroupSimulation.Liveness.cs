@@ -103,8 +103,11 @@ internal sealed partial class GroupSimulation
     /// The first unfinished job of each of the process's ordering keys, unless the key is running or delayed. A call
     /// under another ordering key version may have any key.
     /// </summary>
-    private IEnumerable<SimWorkMessage> ReadyJobsOf(SimProcess process, View view) => process.Node.Store.Postponed
-        .Values.OrderBy(copy => copy.Entry.Position).Select(copy => copy.Entry.Payload)
+    private IEnumerable<SimWorkMessage> ReadyJobsOf(SimProcess process, View view) => process.Node.Store.Values
+        .Values.Select(one => one.Value.Body).OfType<SimPostponed>().Where(replica => replica.Entry.Rank > 0)
+        .OrderBy(replica => replica.Entry.Rank)
+        .Concat(process.Node.Store.Postponed.Values.OrderBy(copy => copy.Entry.Position))
+        .Select(copy => copy.Entry.Payload)
         .Concat(process.Node.Store.Retained.Select(stored => stored.Message.Body)).OfType<SimWorkMessage>()
         .Where(job => job is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false }
             || (job is { MayBeForgotten: true, Calls: [.., { HasSucceeded: false }] } && MayBeInBackoff(job)))

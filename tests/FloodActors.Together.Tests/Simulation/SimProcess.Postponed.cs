@@ -18,8 +18,12 @@ internal sealed partial class SimProcess : IPostponedMessageStore
 
     public void Delete(MessageId id) => InOrder(() => Store.Postponed.Remove(id));
 
-    public void Replicate(WorkItem item, AttemptRecord attempt) =>
+    public void Replicate(WorkItem item, AttemptRecord attempt)
+    {
+        // The messages of every other ordering key find the quota for replicas full.
+        if (item.Rank > 0 && _world.JobOf(item.Id).Key % 2 == 0) return;
         InOrder(() => Set(ConsumerGroupKeyFormat.Postponed(KeyHash, item.Id), CopyOf(item, attempt)));
+    }
 
     public void RemoveReplica(MessageId id) => InOrder(() => Set(ConsumerGroupKeyFormat.Postponed(KeyHash, id), null));
 
@@ -33,7 +37,7 @@ internal sealed partial class SimProcess : IPostponedMessageStore
     private SimPostponed CopyOf(WorkItem item, AttemptRecord attempt) => new(
         new LogEntry(item.Position, item.Id, From: null, IsLate: false, _world.JobOf(item.Id), Size: 100)
         {
-            SequenceId = item.SequenceId, ReceivedUnixMs = item.ReceivedUnixMs,
+            SequenceId = item.SequenceId, ReceivedUnixMs = item.ReceivedUnixMs, Rank = item.Rank,
         },
         attempt);
 }

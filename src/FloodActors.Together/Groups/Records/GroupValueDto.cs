@@ -147,6 +147,17 @@ internal sealed record PostponedDto(
     [JsonPropertyName("message")]
     public byte[]? Message { get; init; }
 
+    /// <summary>
+    /// Replaces <see cref="Message"/> in a replica with a rank, so that earlier releases, which would queue it out of
+    /// order, ignore it.
+    /// </summary>
+    [JsonPropertyName("rankedMessage"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public byte[]? RankedMessage { get; init; }
+
+    /// <inheritdoc cref="WorkItem.Rank"/>
+    [JsonPropertyName("rank"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public int Rank { get; init; }
+
     public static PostponedDto Of(WorkItem item, AttemptRecord attempt) =>
         new(attempt, [item.SequenceId.High, item.SequenceId.Low]);
 
@@ -154,6 +165,6 @@ internal sealed record PostponedDto(
         new(message.Position, message.Id, From: null, IsLate: false, message, message.AccountedSize)
         {
             SequenceId = Sequence is [var origin, var number] ? new MessageId(origin, number) : message.Id,
-            ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(),
+            ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(), Rank = Rank,
         };
 }

@@ -82,9 +82,12 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         var size = (_postponed.GetValueOrDefault(item.Id).Bytes * 4 / 3) + ValueOverhead;
         if (!HasRoom(key, size, MaxValuesForPostponed, MaxValueBytesForPostponed)
             || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return;
-        var value = PostponedDto.Of(item, attempt) with { Message = Flood.ExportMessage(message) };
+        var (state, exported) = (PostponedDto.Of(item, attempt), Flood.ExportMessage(message));
+        var value = item.Rank == 0
+            ? state with { Message = exported } : state with { RankedMessage = exported, Rank = item.Rank };
         // The TTL only removes the values of a group that was abandoned.
-        var lifetimeMs = attempt.DelayMs + GroupAdministration.CheckpointLifetime(flood.Settings).TotalMilliseconds;
+        var lifetimeMs = Math.Max(attempt.DelayMs, item.DueUnixMs - item.ReceivedUnixMs)
+            + GroupAdministration.CheckpointLifetime(flood.Settings).TotalMilliseconds;
         var lifetime = TimeSpan.FromMilliseconds(Math.Min(lifetimeMs, TopicCodecAndKey.MaxLifetimeMs));
         var result = await _values.AppendAsync(
             new GroupValueDto(definition.Name) { Topic = definition.Topic, Postponed = value },

@@ -283,7 +283,8 @@ internal sealed partial class GroupRunner
             var finished = MessageIdRangeSet.Decode(progress);
             Enter(member => member.OnDeletedProgress(finished));
         }
-        else if (value.Postponed is { Message: { } exported } replica && !_definition.IsSingleton)
+        else if (value.Postponed is { } replica && (replica.Message ?? replica.RankedMessage) is { } exported
+            && !_definition.IsSingleton)
         {
             var entry = replica.EntryOf(DeadLetterStore.Import(_flood, replica.Attempt.Id, exported));
             Enter(member => member.Postponed.OnReplica(entry, replica.Attempt));

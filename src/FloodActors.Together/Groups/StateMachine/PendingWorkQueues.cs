@@ -76,6 +76,21 @@ internal sealed class PendingWorkQueues
         Offer(item);
     }
 
+    /// <summary>Moves a message ahead of those of its key that have no rank or a higher one, and do not run.</summary>
+    public void SetRank(WorkItem item, int rank)
+    {
+        item.Rank = rank;
+        var next = item;
+        while (next.Previous is { State: not WorkItemState.InFlight } ahead && (ahead.Rank == 0 || ahead.Rank > rank))
+            next = ahead;
+        if (next == item) return;
+        Unblock(item);
+        (item.IsOrdered, item.Previous, item.Next) = (true, next.Previous, next);
+        item.Previous?.Next = item;
+        next.Previous = item;
+        Offer(item);
+    }
+
     public void KeepPayload(WorkItem item, in LogEntry entry)
     {
         (item.Payload, item.PayloadSize) = (entry.Payload, entry.Size);

@@ -4,13 +4,15 @@ namespace FloodActors.Together.Groups;
 
 /// <summary>
 /// Lets postponed messages outlive log retention, and tracks when the group's messages are due. Every member copies a
-/// postponed message, and the others of its ordering key, within its node's store. If the delay exceeds retention, the
-/// owner also replicates the message as a keyed value, so that members with new stores get it without the log.
+/// postponed message, and those that wait behind it, within its node's store. If the delay exceeds <c>keep-for</c>, the
+/// owner also replicates them as keyed values, so that members with new stores get them without the log.
 /// </summary>
 /// <remarks>
-/// Keyed values have a small quota and no order, so messages beyond the quota or with an ordering key have no replica.
-/// They stay in the log for as long as retention allows. An owner that still lacks one dead-letters it when asked.
-/// When the space for copies is full, the owner dead-letters each further message that the log will not keep.
+/// <para>Keyed values have no order, so the replicas of an ordering key carry a <see cref="WorkItem.Rank"/>. They also
+/// have a small quota. A message beyond it stays in the log for as long as retention allows, and an owner that still
+/// lacks the message dead-letters it when asked.</para>
+/// <para>When the space for copies is full, the owner dead-letters each further message whose remaining delay exceeds
+/// <c>keep-for</c>, that will be too old for the log when it is due, or that has left the log but is in memory.</para>
 /// </remarks>
 internal sealed class PostponedMessageKeeper(
     GroupContext context, DeliveryAttemptTracker attempts, GroupDeadLetterTracker deadLetters,
@@ -21,11 +23,15 @@ internal sealed class PostponedMessageKeeper(
     private const long HandoverMs = 2_000;
     private const int MaxPendingSaves = 20_000;
 
+    /// <summary>A new replica waits this long for those of lower ranks, because a sync has no order.</summary>
+    private const long EarlierRankWaitMs = 2_000;
+
     private const string NoRoomForCopy = "The space for postponed messages is full, so retention could have deleted "
         + "this message before it was due. Raise flood.store.keep-bytes, and retry the message.";
 
     private readonly Dictionary<MessageId, Copy> _copies = [];
     private readonly Dictionary<MessageId, (LogEntry Entry, AttemptRecord Attempt)> _replicas = [];
+    private readonly HashSet<MessageId> _unplacedReplicas = [];
     private long _nextSweepAt = long.MinValue;
     private long _refusedAt = long.MinValue / 2;
     private int _pendingSaves;
@@ -62,9 +68,26 @@ internal sealed class PostponedMessageKeeper(
         else copy.Attempt = null;
     }
 
-    public void OnReplica(in LogEntry entry, AttemptRecord attempt) => _replicas[entry.Id] = (entry, attempt);
+    public void OnReplica(in LogEntry entry, AttemptRecord attempt)
+    {
+        _replicas[entry.Id] = (entry, attempt);
+        if (entry.Rank > 0) _unplacedReplicas.Add(entry.Id);
+    }
 
-    public void OnReplicaRemoved(MessageId id) => _replicas.Remove(id);
+    public void OnReplicaRemoved(MessageId id)
+    {
+        _replicas.Remove(id);
+        // The replica of an unfinished message has expired, because the one ahead of it was postponed again.
+        _copies.GetValueOrDefault(id)?.SharedWith = null;
+    }
+
+    /// <summary>Queues new replicas ahead of the later messages of their keys. Called before any call starts.</summary>
+    public void PlaceOrderedReplicas()
+    {
+        foreach (var id in _unplacedReplicas)
+            if (_replicas.TryGetValue(id, out var replica)) AdmitReplica(replica.Entry, replica.Attempt);
+        _unplacedReplicas.Clear();
+    }
 
     /// <summary>Ends a message's delay early, unless the message has been delayed again since.</summary>
     public void Expedite(WorkItem item, long retryAt)
@@ -87,27 +110,18 @@ internal sealed class PostponedMessageKeeper(
         foreach (var (id, (entry, attempt)) in _replicas)
         {
             if (HasEnded(id, entry.SequenceId) && _replicas.Remove(id)) Store!.RemoveReplica(id);
-            else if (isSettled && !deadLetters.Contains(id) && context.Queues.Find(id) is null)
-            {
-                Admit(entry with { Position = intake.AdmittedUpTo }, attempt);
-                // The payload cannot be read from the store until it has been copied.
-                if (context.Queues.Find(id) is { Payload: null } item) context.Queues.KeepPayload(item, entry);
-            }
+            else if (isSettled) AdmitReplica(entry, attempt);
         }
         DueUnixMs = intake.PendingSinceUnixMs;
-        var (oldestNeeded, isAnyReleased) = (Math.Min(intake.AdmittedUpTo, deadLetters.OldestNeededPosition()), false);
-        if (isSettled && Store is { IsFull: true })
-        {
-            foreach (var first in context.Queues.Items.Where(item => item.Previous is null).ToList())
-                DeadLetterUncopied(first);
-        }
+        var (oldestNeeded, isAnyReleased) = (intake.AdmittedUpTo, false);
+        var lacksRoom = isSettled && Store is { IsFull: true };
         foreach (var item in context.Queues.Items)
         {
-            if (item.Previous is null or { IsClosed: true }) SweepOrderingKey(item);
+            if (item.Previous is null or { IsClosed: true }) SweepOrderingKey(item, lacksRoom);
             if (NeedsLog(item)) oldestNeeded = Math.Min(oldestNeeded, item.Position);
             else isAnyReleased = true;
         }
-        RetainFrom = isAnyReleased ? oldestNeeded : null;
+        RetainFrom = isAnyReleased ? Math.Min(oldestNeeded, deadLetters.OldestNeededPosition()) : null;
         if (view is not null && isSettled) Share(view);
     }
 
@@ -133,6 +147,20 @@ internal sealed class PostponedMessageKeeper(
         intake.Admit(entry);
     }
 
+    private void AdmitReplica(in LogEntry entry, AttemptRecord attempt)
+    {
+        if (context.Finished.Match(entry.Id, entry.SequenceId) || deadLetters.Contains(entry.Id)) return;
+        var isNew = context.Queues.Find(entry.Id) is null;
+        if (isNew) Admit(entry with { Position = intake.AdmittedUpTo }, attempt);
+        var item = context.Queues.Find(entry.Id)!;
+        // The payload cannot be read from the store until it has been copied.
+        if (isNew && item.Payload is null) context.Queues.KeepPayload(item, entry);
+        if (entry.Rank > 0) context.Queues.SetRank(item, entry.Rank);
+        if (!isNew || entry.Rank <= 1 || attempts.Find(entry.Id) is not null) return;
+        attempts.OnRecord(attempt);
+        attempts.GetOrAdd(entry.Id).InheritedRetryAt = context.Now + EarlierRankWaitMs;
+    }
+
     private bool HasEnded(MessageId id, MessageId sequenceId) =>
         context.Finished.Match(id, sequenceId) || (deadLetters.Contains(id) && deadLetters.HasCopyOf(id));
 
@@ -143,46 +171,42 @@ internal sealed class PostponedMessageKeeper(
 
     private bool IsOnlyInCopies(WorkItem item) => !NeedsLog(item) && !_replicas.ContainsKey(item.Id);
 
-    /// <summary>Dead-letters the messages of one ordering key that have no copy and would outlast the log.</summary>
-    private void DeadLetterUncopied(WorkItem first)
+    /// <summary>Whether a message has no copy, and the log will not keep it until it is due.</summary>
+    private bool OutlastsLog(WorkItem item, long dueUnixMs)
     {
-        if (first is not { State: WorkItemState.Delayed, IsDeadLetterRetry: false } || !context.Queues.MayStart(first)
-            || attempts.Find(first.Id) is not { Postponement.RetryAtUnixMs: var dueUnixMs } history
-            || dueUnixMs <= context.Driver.UnixTimeMs) return;
-        var isFarOff = dueUnixMs - context.Driver.UnixTimeMs >= context.Timeouts.KeepForMs;
-        var retentionMs = Math.Max(context.Timeouts.KeepForMs, context.Timeouts.KeepUnhandledMs);
+        var (remainingMs, timeouts) = (dueUnixMs - context.Driver.UnixTimeMs, context.Timeouts);
+        if (remainingMs <= 0 || _replicas.ContainsKey(item.Id)
+            || _copies.GetValueOrDefault(item.Id) is { IsSaved: true } or { Attempt: not null }) return false;
+        // A message that has left the log can be saved only from memory.
+        if (item.Position < Store!.LogStart) return item.Payload is not null;
+        return remainingMs >= timeouts.KeepForMs
+            || dueUnixMs - item.ReceivedUnixMs >= Math.Max(timeouts.KeepForMs, timeouts.KeepUnhandledMs);
+    }
+
+    /// <summary>Updates the due times of one ordering key's messages, and copies or dead-letters them.</summary>
+    private void SweepOrderingKey(WorkItem first, bool lacksRoom)
+    {
+        var mayDeadLetter = lacksRoom && first is { State: WorkItemState.Delayed, IsDeadLetterRetry: false }
+            && context.Queues.MayStart(first);
+        var (blockedUntil, postponedMs) = (0L, 0.0);
         for (WorkItem? item = first, next; item is not null; item = next)
         {
             next = item.Next;
-            if (_copies.GetValueOrDefault(item.Id) is { IsSaved: true } or { Attempt: not null }
-                || _replicas.ContainsKey(item.Id)) continue;
-            // A message that has left the log can be saved only from memory.
-            var isAtRisk = item.Position < Store!.LogStart ? item.Payload is not null
-                : isFarOff || dueUnixMs - item.ReceivedUnixMs >= retentionMs;
-            if (!isAtRisk) continue;
-            var count = item == first ? history.Count : 0;
-            if (!decider.TryDeadLetter(item, NoRoomForCopy, count, error: null, mayBeOutage: false)) return;
-            if (item != first) continue;
-            // The later messages of the key no longer wait for this one.
-            for (; next is not null; next = next.Next) next.DueUnixMs = context.Driver.UnixTimeMs;
-            return;
-        }
-    }
-
-    private void SweepOrderingKey(WorkItem first)
-    {
-        var (blockedUntil, isPostponed) = (0L, false);
-        for (var item = first; item is not null; item = item.Next)
-        {
             var history = attempts.Find(item.Id);
-            blockedUntil = Math.Max(blockedUntil, history?.Postponement?.RetryAtUnixMs ?? 0);
-            item.DueUnixMs = Math.Max(item.DueUnixMs, blockedUntil);
-            DueUnixMs = Math.Min(DueUnixMs!.Value, item.DueUnixMs);
-            isPostponed |= history?.PostponedMs >= PostponedCopies.MinDelayMs;
+            var dueUnixMs = Math.Max(blockedUntil, history?.Postponement?.RetryAtUnixMs ?? 0);
+            if (mayDeadLetter && !first.IsClosed && OutlastsLog(item, dueUnixMs)
+                && decider.TryDeadLetter(item, NoRoomForCopy, history?.Count ?? 0, error: null, mayBeOutage: false))
+                continue;
+            // After the first message has become a dead letter, the others no longer wait for it.
+            item.DueUnixMs = Math.Max(first.IsClosed ? context.Driver.UnixTimeMs : item.DueUnixMs, dueUnixMs);
+            (blockedUntil, DueUnixMs) = (dueUnixMs, Math.Min(DueUnixMs!.Value, item.DueUnixMs));
+            postponedMs = Math.Max(postponedMs, history?.PostponedMs ?? 0);
         }
         // The dead-letter queue already has a copy of each message that is retried from it.
-        if (!isPostponed || first.IsDeadLetterRetry || Store is null || context.Now - _refusedAt < SaveRetryMs) return;
-        for (var item = first; item is not null && _pendingSaves < MaxPendingSaves; item = item.Next)
+        if (postponedMs == 0 || first.IsDeadLetterRetry || first.IsClosed || Store is null
+            || context.Now - _refusedAt < SaveRetryMs) return;
+        var end = postponedMs < PostponedCopies.MinDelayMs ? first.Next : null;
+        for (var item = first; item is not null && item != end && _pendingSaves < MaxPendingSaves; item = item.Next)
         {
             var attempt = attempts.Find(item.Id)?.Postponement ?? new(item.Id, 0, AttemptState.Ended, crashes: 0);
             if (!_copies.TryGetValue(item.Id, out var copy)) _copies[item.Id] = copy = new Copy(item.SequenceId);
@@ -208,9 +232,12 @@ internal sealed class PostponedMessageKeeper(
                 if (!IsOnlyInCopies(item)) continue;
                 queries.Add((owner, id));
             }
-            else if (!item.IsOrdered && _replicas.GetValueOrDefault(id).Attempt != attempt)
+            else if (_replicas.GetValueOrDefault(id).Attempt != attempt)
             {
                 if (item.DueUnixMs - item.ReceivedUnixMs < context.Timeouts.KeepForMs && NeedsLog(item)) continue;
+                // Only the front of a key's list has replicas, so a replica precedes every message that has none.
+                if (item.Previous is { } previous && !_replicas.ContainsKey(previous.Id)) continue;
+                if (item is { IsOrdered: true, Rank: 0 }) item.Rank = (item.Previous?.Rank ?? 0) + 1;
                 Store!.Replicate(item, attempt);
             }
             copy.SharedWith = owner;

@@ -28,6 +28,9 @@ internal readonly record struct LogEntry(
 
     /// <summary>When the message arrived on this node, by the wall clock.</summary>
     public long ReceivedUnixMs { get; init; }
+
+    /// <inheritdoc cref="WorkItem.Rank"/>
+    public int Rank { get; init; }
 }
 
 /// <summary>The state of the node's links while the log was read.</summary>

@@ -62,6 +62,11 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
     /// <summary>Whether the item is linked into the list of its ordering key.</summary>
     public bool IsOrdered { get; set; }
 
+    /// <summary>
+    /// The order of the message's replica among the replicas of its ordering key, from 1; otherwise 0.
+    /// </summary>
+    public int Rank { get; set; }
+
     public WorkItem? Previous { get; set; }
 
     public WorkItem? Next { get; set; }
