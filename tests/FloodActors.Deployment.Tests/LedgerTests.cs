@@ -59,6 +59,32 @@ public sealed class LedgerTests
         history, problem);
 
     [Theory]
+    [InlineData("CreateTextStream", "1 2 restart 1 2 3", null)]
+    [InlineData("CreateTextStream", "1 restart 3", "did not handle")]
+    [InlineData("CreateTextStream", "1 restart warning 3", "did not handle")]
+    [InlineData("CreateTextStream", "1 restart stream-warning 3", null)]
+    [InlineData("CreateTextStream", "1 3 stream-warning", "did not handle")]
+    [InlineData("CreateTextStream", "1 restart peer-warning 3", "did not handle")]
+    [InlineData("CreateTextStream", "overload 1 3 peer-warning", null)]
+    [InlineData("CreateTextStream", "1 2 2 3", "twice")]
+    [InlineData("CreateTextStream", "1 3 2", "out of order")]
+    [InlineData("CreateTextStream", "overload 1 3 2", null)]
+    [InlineData("HTTP", "1 restart 1 3", "did not handle")]
+    [InlineData("HTTP", "1 restart notice 1 3", null)]
+    [InlineData("SignalR", "1 2", "did not handle")]
+    [InlineData("SignalR", "1 stopping restart", null)]
+    [InlineData("SignalR", "1 3 stopping restart", "did not handle")]
+    [InlineData("SignalR", "1 2 3 stopping restart 3", "repeated 1 of shop")]
+    [InlineData("SignalR", "overload 1 3 warning", "did not handle")]
+    [InlineData("SignalR", "overload 1 3 hub-warning", null)]
+    [InlineData("WithFloodInvalidation", "overload 1 3 hub-warning", "did not handle")]
+    [InlineData("Publish", "overload 1 3 notice", null)]
+    [InlineData("Publish", "1 3 2", "out of order")]
+    public void Gateway_is_held_to_its_own_promise(string gateway, string history, string? problem) => AssertVerdict(
+        Workload.SubscriberOf(Gateways.All.Single(one => one.Name == gateway), "main", Order.Topic, default),
+        history, problem);
+
+    [Theory]
     [InlineData("1 2 restart 2 3", null)]
     [InlineData("1 2 restart 1 2 3", "repeated 2 of shop")]
     public void Repeats_after_a_graceful_restart_are_counted(string history, string? problem) =>
@@ -135,6 +161,9 @@ public sealed class LedgerTests
                 case "stopping": run.Record("@ 2 stopping"); break;
                 case "retire": run.RetiredAfter = 0; break;
                 case "warning": run.Record("warn: The subscription may have missed messages"); break;
+                case "stream-warning": run.Record("warn: The stream 'main' may have missed messages"); break;
+                case "peer-warning": run.Record("warn: A peer was disconnected or is too slow"); break;
+                case "hub-warning": run.Record("warn: This server's clients may have missed messages"); break;
                 case "2altered": run.Record("@ 3 handled main shop 2 altered False"); break;
                 case "overload": ledger.Overloads.Add(new Period(From: 0)); break;
                 case "failure": ledger.Failures.Add(new Period(From: 0)); break;

@@ -12,7 +12,11 @@ internal sealed class NodeRun
 {
     /// <summary>Marks the warnings that Akka repeats while a node is down, which would swamp a report.</summary>
     private static readonly string[] s_expectedWarnings =
-        ["Association", "associate", ".Associate", "heartbeat", "/system/sharding/"];
+    [
+        "Association", "associate", ".Associate", "heartbeat", "/system/sharding/",
+        // Akka's mediator gossips to a restarted node before that node has started its own mediator.
+        "distributedPubSubMediator", "serializer with id [9]",
+    ];
 
     public NodeRun(int node, string name, IEnumerable<Subscriber> subscribers) =>
         (Node, Name, Subscribers) = (node, name, [.. subscribers.Select(one => new SubscriberRun(this, one))]);

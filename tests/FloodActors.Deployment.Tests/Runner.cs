@@ -83,7 +83,8 @@ internal abstract class Runner(string description) : IAsyncDisposable
     }
 
     private IEnumerable<string> DescribeTimeline() => Processes.Select(process => process.Run)
-        .SelectMany(run => run.Log.Take(50).Select(line => (line.At, Text: $"  {run.Name}: {line.Text}")))
+        .SelectMany(run => run.Log.Where(line => !line.Text.StartsWith("   at ", StringComparison.Ordinal)).Take(50)
+            .Select(line => (line.At, Text: $"  {run.Name}: {line.Text}")))
         .Concat(_timeline).OrderBy(line => line.At)
         .Select(line => $"{Stopwatch.GetElapsedTime(_startedAt, line.At).TotalSeconds,6:F1} s  {line.Text}");
 

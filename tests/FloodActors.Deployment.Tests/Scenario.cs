@@ -51,6 +51,9 @@ internal sealed record Scenario(
     /// <summary>Seeds up to this one have found faults, so they keep their host, settings and events.</summary>
     public const int LastRegressionSeed = 2_000;
 
+    /// <summary>Later seeds that have found faults before gateways were drawn, and therefore have none.</summary>
+    private static readonly int[] s_laterRegressionSeeds = [5268, 5295, 5298];
+
     /// <summary>Draws a scenario. Add new draws at the end, so that each seed keeps its earlier ones.</summary>
     public static Scenario Draw(int seed)
     {
@@ -58,9 +61,12 @@ internal sealed record Scenario(
         var deployment = Deployment.Draw(random);
         var kinds = Enum.GetValues<EventKind>();
         random.Shuffle(kinds);
-        var events = kinds.Select(kind => DeploymentEvent.Draw(random, kind)).Where(one => IsPossible(one, deployment));
-        return new Scenario(
-            seed, deployment, [.. events.Take(3)], Workload.Draw(random, deployment, seed > LastRegressionSeed));
+        var events = kinds.Select(kind => DeploymentEvent.Draw(random, kind))
+            .Where(one => IsPossible(one, deployment)).Take(3).ToList();
+        var workload = Workload.Draw(random, deployment, seed > LastRegressionSeed);
+        if (seed > LastRegressionSeed && !s_laterRegressionSeeds.Contains(seed))
+            workload = workload with { Gateways = Gateways.Draw(seed, deployment) };
+        return new Scenario(seed, deployment, events, workload);
     }
 
     /// <summary>

@@ -20,4 +20,8 @@ public sealed class ScenarioTests
         // The greedy selection depends on the options and events of every seed, so almost any change alters it.
         Assert.Equal(seeds, Scenario.Sample().Take(seeds.Length).Select(scenario => scenario.Seed));
     }
+
+    [Fact]
+    public void Regression_seeds_draw_no_gateway() => Assert.All(
+        Scenario.PairwiseSample().Append(Scenario.Draw(5295)), scenario => Assert.Empty(scenario.Workload.Gateways));
 }

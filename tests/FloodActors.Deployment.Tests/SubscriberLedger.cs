@@ -11,10 +11,15 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
     /// <summary>A notice can follow its loss by about ten seconds, and by more on a busy machine.</summary>
     private static readonly long s_noticeDelay = 15 * Stopwatch.Frequency;
 
+    /// <summary>A message's age loses up to 17 ms at each of at most three hops.</summary>
+    private static readonly long s_ageRounding = 3 * 17 * Stopwatch.Frequency / 1_000;
+
     private readonly Subscriber _subscriber = runs[0].Subscriber;
     private readonly Consumption _consumption = runs[0].Consumption;
 
     private bool IsGroup => _consumption == Consumption.Group;
+
+    private bool IsLive => _subscriber.Form.Traits.HasFlag(Traits.Live);
 
     private IEnumerable<Publish> Published => ledger.Runs.SelectMany(PublishedBy);
 
@@ -26,7 +31,7 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
         var missing = ledger.Runs.SelectMany(SurvivingPublishes)
             .Where(publish => publish.At > since && publish.At < publishedBefore && !handled.Contains(publish.Order))
             .Where(publish => !runs.Any(run => HasOverloadNotice(run, publish) || EndedBeforeHandling(run, publish)))
-            .Where(publish => !WasToldOfRestart(publish))
+            .Where(publish => !WasToldOfRestart(publish) && (!IsLive || WasConnectedFor(publish)))
             .Select(publish => publish.Order).ToList();
         if (missing.Count > 0) yield return $"{name} did not handle {Order.Describe(missing)}.";
     }
@@ -50,13 +55,13 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
         if (altered.Count > 0)
             yield return $"The handler received {Order.Describe(altered)} with another topic, body or headers.";
 
-        var reordered = run.Calls.Where(call => !call.IsLate).Select(call => call.Order)
+        var reordered = run.Calls.Where(call => !call.IsLate && !MayHideLate(call)).Select(call => call.Order)
             .GroupBy(order => IsGroup ? order.OrderingKey() : order.Publisher)
             .SelectMany(orders => orders.Zip(orders.Skip(1)))
             .Where(pair => pair.Second.Number < pair.First.Number).Select(pair => pair.Second).ToList();
         if (reordered.Count > 0) yield return $"The handler received {Order.Describe(reordered)} out of order.";
 
-        var isSequential = !IsGroup && !_subscriber.Form.Traits.HasFlag(Traits.Pooled);
+        var isSequential = !IsGroup && !IsLive && !_subscriber.Form.Traits.HasFlag(Traits.Pooled);
         if (isSequential && FindOvertakenCauses(run).ToList() is [_, ..] causes)
             yield return $"The handler received {Order.Describe(causes)} after a message that depends on it.";
 
@@ -67,6 +72,11 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
             if (!followsRestart && !ledger.Overloads.Any(one => one.From < at && at - s_noticeDelay < one.To))
                 yield return $"{notice} has no cause.";
         }
+
+        // Only a message that was lost at first, or that a restarted node catches up on, can be late.
+        bool MayHideLate(HandlerCall call) => _subscriber.Form.Traits.HasFlag(Traits.HidesLate)
+            && digests.TryGetValue(call.Order, out var sent)
+            && (IsInOverload(sent) || (run != runs[0] && !(sent.At > run.Process.ReadyAt)));
     }
 
     /// <summary>
@@ -114,8 +124,24 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
         var finished = runs[..index].SelectMany(earlier => earlier.Calls
             .Where(call => !(_subscriber.RunsDuringLeave && call.At > earlier.Process.StoppingAt)));
         var repeats = OrdersHandledBy([run]).Intersect(finished.Select(call => call.Order)).ToList();
+        if (IsLive) repeats.RemoveAll(order => MayHaveBeenInTransit(order, run));
         return repeats.Count > run.Subscriber.MaxRepeats ? repeats : [];
     }
+
+    /// <summary>
+    /// Returns true if a node may have taken a message from before its start for a new one. The error is at most the
+    /// message's transit time, which lies between the node's start and the call.
+    /// </summary>
+    private bool MayHaveBeenInTransit(Order order, SubscriberRun run)
+    {
+        var start = run.Process.StartedAt;
+        var maxError = run.Calls.First(call => call.Order == order).At - start + s_ageRounding;
+        return Published.Any(publish => publish.Order == order && start - publish.At <= maxError);
+    }
+
+    /// <summary>Returns true if a run subscribed before a publish, and still runs or has handled a later one.</summary>
+    private bool WasConnectedFor(Publish publish) => runs.Any(run => run.SubscribedAt < publish.At
+        && (run.Process is { StoppingAt: null, Kill: null } || HasHandledSuccessor(run, publish)));
 
     private IEnumerable<Publish> PublishedBy(NodeRun run) => run.Published.Where(one => one.Topic == _subscriber.Topic);
 
@@ -133,7 +159,7 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
     private bool IsInOverload(Publish publish) => ledger.Overloads.Any(overload => overload.Contains(publish.At));
 
     private bool HasOverloadNotice(SubscriberRun run, Publish publish) =>
-        IsInOverload(publish) && run.WasToldAfter(publish.At);
+        IsInOverload(publish) && run.WasToldOfOverloadAfter(publish.At);
 
     /// <summary>
     /// Returns true if the message may have been in the backlog of a killed plain subscriber, or if its node stopped

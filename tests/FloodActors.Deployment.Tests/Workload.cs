@@ -66,6 +66,9 @@ internal sealed record Workload(bool PlainSystem, bool Warmup, bool CustomPhase,
     /// <summary>The call that is running when the node leaves may still finish, and is repeated.</summary>
     private const int InterruptedCalls = 1;
 
+    /// <summary>The flows that pass through a <see cref="Gateway"/>.</summary>
+    public IReadOnlyList<Flow> Gateways { get; init; } = [];
+
     /// <summary>Draws a workload. Unless <paramref name="mayChangeHost"/> is set, it only adds flows.</summary>
     public static Workload Draw(Random random, Deployment deployment, bool mayChangeHost)
     {
@@ -122,6 +125,8 @@ internal sealed record Workload(bool PlainSystem, bool Warmup, bool CustomPhase,
             yield return Promise(slow with { StoppingDelayMs = LongDelayMs }, isShared);
         }
 
+        foreach (var flow in Gateways) yield return SubscriberOf(flow.Form, flow.Name, flow.Topic, flow.Start);
+
         Subscriber Promise(Subscriber one, bool sharesPosition)
         {
             // Disposing a subscription does not wait for the batch in the mailbox of an actor that does not reply.
@@ -153,8 +158,18 @@ internal sealed record Workload(bool PlainSystem, bool Warmup, bool CustomPhase,
         }
     }
 
+    /// <summary>Returns a gateway's subscriber. Streams and feeds get the log again whenever they connect.</summary>
+    public static Subscriber SubscriberOf(ReceivingForm gateway, string name, string topic, StartTime start) =>
+        gateway.Traits.HasFlag(Traits.Live)
+            ? new(name, topic, gateway, start)
+            : new(name, topic, gateway, start)
+            {
+                MayBeTold = true, MaxRepeats = int.MaxValue, StoppingDelayMs = ShortDelayMs,
+            };
+
     public override string ToString() =>
-        $"PlainSystem = {PlainSystem}, Warmup = {Warmup}, CustomPhase = {CustomPhase}\n  {string.Join("\n  ", Flows)}";
+        $"PlainSystem = {PlainSystem}, Warmup = {Warmup}, CustomPhase = {CustomPhase}\n  "
+        + string.Join("\n  ", Flows.Concat(Gateways));
 
     /// <summary>A backlog that no host waits for must outlast the whole shutdown, even on a busy machine.</summary>
     private int StoppingDelayOf(Flow flow) =>

@@ -7,7 +7,8 @@ internal sealed class NodeStartReporter(List<Receiver> receivers) : IHostedServi
 {
     public Task StartAsync(CancellationToken cancellationToken)
     {
-        foreach (var one in receivers.Where(one => one.Subscriber.Form is not Called)) Report.Subscribed(one.Name);
+        foreach (var one in receivers.Where(one => one.Subscriber.Form is not (Called or Gateway)))
+            Report.Subscribed(one.Name);
         return Task.CompletedTask;
     }
 

@@ -46,14 +46,19 @@ internal static class OrderApplication
             await receiver.SubscribeAsync(Get<Flood>(), Get<ActorSystem>());
         await host.StartAsync();
         var (flood, publisher) = (Get<Flood>(), new OrderPublisher(identity.RunName, "batch"));
-        await (receivers.Count == 0 ? publisher.PublishAsync(flood, BatchSize) : ServeAsync(flood, publisher));
+        using var gateways = new GatewayTraffic(workload, receivers, identity, host.Services);
+        if (receivers.Count == 0) await publisher.PublishAsync(flood, BatchSize);
+        else await ServeAsync(flood, publisher, gateways);
 
         receivers.ForEach(receiver => receiver.NotifyStopping());
+        await gateways.StopSendingAsync(BacklogSize);
         await Task.WhenAll(workload.Flows.Select(flow =>
             new OrderPublisher(identity.RunName, "backlog", flow, host.Services).PublishAsync(flood, BacklogSize)));
         Report.Stopping();
+        await gateways.CloseAsync();
         await host.StopAsync();
         if (workload.PlainSystem) await Get<ActorSystem>().Terminate();
+        await gateways.DrainAsync();
 
         // A real process would end here, so nothing may continue in a reused one.
         receivers.ForEach(receiver => receiver.NotifyExited());
@@ -62,11 +67,14 @@ internal static class OrderApplication
         T Get<T>() where T : notnull => host.Services.GetRequiredService<T>();
     }
 
-    private static async Task ServeAsync(Flood flood, OrderPublisher publisher)
+    private static async Task ServeAsync(Flood flood, OrderPublisher publisher, GatewayTraffic gateways)
     {
+        await gateways.OpenAsync(StartTime.InService);
         // A node that dials nobody counts as caught up at once, but its only peer must not restart before they link.
-        await flood.WhenConnectedAsync(1);
+        await flood.WhenLinkedWithNodeAsync();
         await flood.WhenCaughtUpAsync();
+        await gateways.OpenAsync(StartTime.AfterSync);
+        await gateways.StartSendingAsync();
         Report.Ready();
         var (images, image) = (flood.Topic<string>(BurstTopic), new string('x', 100_000));
         while (await Program.ReadLineAsync() is { } megabytes and not Program.Stop)

@@ -17,6 +17,9 @@ internal sealed class OrderPublisher(string runName, string role, Flow? flow = n
     private readonly SendingForm _sender = flow?.Sender ?? SendingForm.Publish;
     private int _number;
 
+    /// <summary>The open gateway, if the flow has one.</summary>
+    public GatewayClient? Client { get; init; }
+
     public async Task PublishAsync(Flood flood, int count)
     {
         for (var index = 0; index < count; index++) await PublishAsync(flood);
@@ -30,7 +33,7 @@ internal sealed class OrderPublisher(string runName, string role, Flow? flow = n
         try
         {
             Report.Publishing(body);
-            await _sender.Send(new Outgoing(flood, services, body, headers)).ConfigureAwait(false);
+            await _sender.Send(new Outgoing(flood, services, body, headers) { Client = Client }).ConfigureAwait(false);
             Report.Published(body, headers, beganAt);
         }
         catch (Exception e)

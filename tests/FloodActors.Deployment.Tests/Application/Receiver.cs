@@ -88,7 +88,20 @@ internal sealed class Receiver(Subscriber subscriber)
 
     public Task OnTopicMessage(TopicMessage<OrderBody> message) => HandleAsync(message.Value, message.Message);
 
-    public void Handle(TopicMessage<OrderBody> message) => Report.Handled(Name, message.Value, message.Message);
+    public void Handle(TopicMessage<OrderBody> message) =>
+        Report.Handled(Name, message.Value, message.Message.Headers, message.Message.IsLate);
+
+    public Task OnJson(string json) => OnJson(json, []);
+
+    /// <summary>Handles a value from a gateway. A stream also carries the values of other flows.</summary>
+    public Task OnJson(string json, Dictionary<string, string> headers) =>
+        Decode(json) is { } body ? HandleAsync(body, headers, isLate: false) : Task.CompletedTask;
+
+    public void HandleJson(string json)
+    {
+        if (Decode(json) is { } body && !_hasExited)
+            Report.Handled(Name, body, new Dictionary<string, string>(), false);
+    }
 
     public void OnEvent(FloodEvent notice)
     {
@@ -111,6 +124,7 @@ internal sealed class Receiver(Subscriber subscriber)
             MessageReceived one => OnAny(one.Message),
             MessageAppended one => OnAny(one.Message),
             FloodMessage message when Decode(message) is { } body => HandleAsync(body, message),
+            string json => OnJson(json),
             _ => Task.CompletedTask,
         };
     }
@@ -122,10 +136,17 @@ internal sealed class Receiver(Subscriber subscriber)
         return body?.Topic == subscriber.Topic ? body : null;
     }
 
-    private async Task HandleAsync(OrderBody body, FloodMessage message)
+    private OrderBody? Decode(string json) =>
+        json.StartsWith('{') && JsonSerializer.Deserialize(json, OrderBody.Json) is { } body
+        && body.Topic == subscriber.Topic ? body : null;
+
+    private Task HandleAsync(OrderBody body, FloodMessage message) =>
+        HandleAsync(body, message.Headers, message.IsLate);
+
+    private async Task HandleAsync(OrderBody body, IReadOnlyDictionary<string, string> headers, bool isLate)
     {
         // Some calls are slow, so that a stop often finds a call in flight and a backlog.
         await Task.Delay(Math.Max(body.Number % 21 == 0 ? 20 : 0, _isStopping ? subscriber.StoppingDelayMs : 0));
-        if (!_hasExited) Report.Handled(Name, body, message);
+        if (!_hasExited) Report.Handled(Name, body, headers, isLate);
     }
 }

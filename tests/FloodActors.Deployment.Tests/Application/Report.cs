@@ -29,10 +29,11 @@ internal static class Report
     public static void Published(OrderBody body, IReadOnlyDictionary<string, string> headers, long beganAt) =>
         Console.WriteLine($"@ {beganAt} published {body.Topic} {body.Publisher} {body.Number} {body.Digest(headers)}");
 
-    public static void Handled(string subscriber, OrderBody body, FloodMessage message) =>
-        Write($"handled {subscriber} {body.Publisher} {body.Number} {body.Digest(message.Headers)} {message.IsLate}");
+    public static void Handled(
+        string subscriber, OrderBody body, IReadOnlyDictionary<string, string> headers, bool isLate) =>
+        Write($"handled {subscriber} {body.Publisher} {body.Number} {body.Digest(headers)} {isLate}");
 
-    public static void Notice(string subscriber, FloodEvent notice) => Write($"notice {subscriber} {notice}");
+    public static void Notice(string subscriber, object notice) => Write($"notice {subscriber} {notice}");
 
     public static void BurstCompleted() => Write("burst");
 

@@ -29,7 +29,7 @@ internal sealed class SubscriptionService(
         SubscribeAsync(_receivers[StartTime.InService].Where(IsGroupMember)),
         SubscribeAfterAsync(StartTime.AfterSync, async () =>
         {
-            await flood.WhenConnectedAsync(1, stoppingToken);
+            await flood.WhenLinkedWithNodeAsync(stoppingToken);
             await flood.WhenCaughtUpAsync(stoppingToken);
         }),
         SubscribeAfterAsync(StartTime.Late, () => Task.Delay(TimeSpan.FromSeconds(4), stoppingToken)),

@@ -9,6 +9,9 @@ public sealed class FormCoverageTests
 {
     private static readonly string[] s_packages = ["", ".Cluster", ".Discovery", ".Hosting", ".Together"];
 
+    private static readonly string[] s_gatewayPackages =
+        [".AspNetCore", ".FusionCache", ".PubSub", ".SignalR", ".Streams"];
+
     private static readonly Type[] s_deliveries =
     [
         typeof(FloodMessage), typeof(FloodEvent), typeof(TopicMessage<>), typeof(MessageContext<>),
@@ -19,9 +22,13 @@ public sealed class FormCoverageTests
     [
         // These read retained messages once, and do not subscribe.
         "Flood.ReadAsync", "FloodTopic`1.ReadAsync", "FloodLogFile.ReadAsync",
-        // The actor is a node, a peer or the owner of a mailbox.
-        "Flood.ConnectAsync", "Flood.OfAsync", "Flood.OpenStreamPeer", "FloodMailbox.Create", "Queue.CleanUp",
-        "Queue.Enqueue",
+        // The actor is a node or the owner of a mailbox.
+        "Flood.ConnectAsync", "Flood.OfAsync", "FloodMailbox.Create", "Queue.CleanUp", "Queue.Enqueue",
+        // Every drawn stream calls this.
+        "Flood.OpenStreamPeer",
+        // These only frame values or read settings.
+        "JsonDoubleLine.Create", "JsonDoubleLine.For", "JsonMapping.BytesAsBase64", "FloodStreamsSettings.Read",
+        "FloodStreamsSettings.DefaultConfig", "FloodPubSub.DefaultConfig",
         // These take the callbacks of Flood.Start, which is drawn.
         "FloodActor.Props", "DiscoveredFlood.Start",
         // This writes a keyed value, which may be replaced before it is delivered.
@@ -30,18 +37,29 @@ public sealed class FormCoverageTests
 
     private static readonly List<Flow> s_drawn = [.. Scenario.Sample().SelectMany(one => one.Workload.Flows)];
 
+    private static readonly List<ReceivingForm> s_gateways =
+        [.. Scenario.Sample().SelectMany(one => one.Workload.Gateways).Select(flow => flow.Form)];
+
     [Fact]
     public void Every_public_receiving_method_is_called_by_a_drawn_form() =>
-        AssertCalled(Receives, s_drawn.Select(flow => flow.Form.Call), atLeast: 42);
+        AssertCalled(s_packages, Receives, s_drawn.Select(flow => flow.Form.Call), atLeast: 42);
 
     [Fact]
     public void Every_public_sending_method_is_called_by_a_drawn_form() =>
-        AssertCalled(Sends, s_drawn.Select(flow => flow.Sender.Send), atLeast: 13);
+        AssertCalled(s_packages, Sends, s_drawn.Select(flow => flow.Sender.Send), atLeast: 13);
 
-    private static void AssertCalled(Func<MethodInfo, bool> isWanted, IEnumerable<Delegate> forms, int atLeast)
+    [Fact]
+    public void Every_entry_point_of_streams_HTTP_and_adapters_is_called_by_a_drawn_gateway() =>
+        AssertCalled(s_gatewayPackages, method => method.IsStatic, s_gateways.Select(one => one.Call), atLeast: 12);
+
+    [Fact]
+    public void Sample_draws_every_gateway() => Assert.Empty(Gateways.All.Except(s_gateways));
+
+    private static void AssertCalled(
+        string[] packages, Func<MethodInfo, bool> isWanted, IEnumerable<Delegate> forms, int atLeast)
     {
         var called = forms.Distinct().SelectMany(form => CalledBy(form.Method)).ToList();
-        var methods = s_packages.SelectMany(package => Assembly.Load($"FloodActors{package}").ExportedTypes)
+        var methods = packages.SelectMany(package => Assembly.Load($"FloodActors{package}").ExportedTypes)
             .SelectMany(type => type.GetTypeInfo().DeclaredMethods)
             .Where(method => method is { IsPublic: true, IsSpecialName: false, Name: not nameof(Equals) })
             .Where(method => isWanted(method) && !s_exempt.Contains($"{method.DeclaringType!.Name}.{method.Name}"))
@@ -69,13 +87,14 @@ public sealed class FormCoverageTests
         s_deliveries.Contains(type.IsGenericType ? type.GetGenericTypeDefinition() : type)
         || type.GenericTypeArguments.Any(HasDelivery);
 
-    /// <summary>Finds the calls to other assemblies in a method's IL, which names the exact overloads.</summary>
+    /// <summary>Finds the methods of other assemblies that IL calls or makes delegates of, by overload.</summary>
     private static IEnumerable<MethodBase> CalledBy(MethodInfo caller)
     {
         const byte memberRefTable = 0x0A, methodSpecTable = 0x2B;
         var il = caller.GetMethodBody()!.GetILAsByteArray()!;
         return Enumerable.Range(0, il.Length - sizeof(int))
-            .Where(at => il[at] == OpCodes.Call.Value || il[at] == OpCodes.Callvirt.Value)
+            .Where(at => il[at] == OpCodes.Call.Value || il[at] == OpCodes.Callvirt.Value
+                || (at > 0 && (short)((il[at - 1] << 8) | il[at]) == OpCodes.Ldftn.Value))
             .Where(at => il[at + sizeof(int)] is memberRefTable or methodSpecTable)
             .Select(at => caller.Module.ResolveMethod(BitConverter.ToInt32(il, at + 1))!);
     }

@@ -26,6 +26,15 @@ internal enum Traits
 
     /// <summary>Routees share the messages by publisher. They run concurrently, and resume at the slowest.</summary>
     Pooled = 32,
+
+    /// <summary>
+    /// The form is an adapter. It receives only while it is connected, skips messages from before its node's start, and
+    /// keeps each publisher's order instead of causal order.
+    /// </summary>
+    Live = 64,
+
+    /// <summary>The form does not show <see cref="FloodMessage.IsLate"/>.</summary>
+    HidesLate = 128,
 }
 
 /// <summary>One way to receive messages. <see cref="Call"/> is its call of the public API.</summary>
@@ -47,6 +56,16 @@ internal sealed record Registered(string Name, Action<IServiceCollection, Receiv
 /// <summary>An actor that Akka.Hosting subscribes.</summary>
 internal sealed record Configured(string Name, Action<AkkaConfigurationBuilder, Receiver> Configure)
     : ReceivingForm(Name, Configure, Traits.None);
+
+/// <summary>A stream, the HTTP API or an adapter, through which the application both receives and sends.</summary>
+internal sealed record Gateway(string Name, Func<GatewayClient, Task> Open, Traits Traits)
+    : ReceivingForm(Name, Open, Traits)
+{
+    public bool HasHeaders { get; init; }
+
+    /// <summary>Part of the warning that the gateway logs instead of a notice.</summary>
+    public string? LossWarning { get; init; }
+}
 
 /// <summary>The callbacks with which a node starts.</summary>
 internal sealed record StartCallbacks() : ReceivingForm(

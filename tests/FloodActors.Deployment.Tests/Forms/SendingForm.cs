@@ -52,6 +52,9 @@ internal sealed record SendingForm(string Name, Func<Outgoing, Task> Send)
 
     public bool NeedsStore { get; private init; }
 
+    public static SendingForm Through(Gateway gateway) =>
+        new(gateway.Name, one => one.Client!.Send(one)) { HasHeaders = gateway.HasHeaders };
+
     public override string ToString() => Name;
 
     private static IEnumerable<SendingForm> WithoutTopic(params SendingForm[] forms) =>
@@ -65,6 +68,8 @@ internal sealed record SendingForm(string Name, Func<Outgoing, Task> Send)
 internal sealed record Outgoing(
     Flood Flood, IServiceProvider? Services, OrderBody Body, IReadOnlyDictionary<string, string> Headers)
 {
+    public GatewayClient? Client { get; init; }
+
     public FloodTopic<OrderBody> Topic => Flood.Topic<OrderBody>(Body.Topic);
 
     public IFloodPublisher Publisher => Services!.GetRequiredService<IFloodPublisher>();
@@ -73,5 +78,7 @@ internal sealed record Outgoing(
 
     public AppendOptions AppendOptions => new() { Headers = Headers };
 
-    public FloodPayload Payload => FloodPayload.Json(JsonSerializer.Serialize(Body, OrderBody.Json));
+    public string Json => JsonSerializer.Serialize(Body, OrderBody.Json);
+
+    public FloodPayload Payload => FloodPayload.Json(Json);
 }
