@@ -32,6 +32,7 @@ internal sealed partial class FloodState
         if (peer != known) CatchUpRequests.ExcludeUnbuffered(peer);
         // The same incarnation, back after a long partition, finds its losses by itself.
         if (previous is { } run && run.Incarnation != incarnation) CatchUpRequests.Resume(peer, run);
+        else peer.Gaps.PreviousPositions = previous?.PreviousPositions;
         KeyReplicator.QueueInitialSync(peer, link?.Node?.DroppedTombstoneVersion ?? 0);
         CatchUp.Begin(peer);
         Gaps.OnConnected(peer);

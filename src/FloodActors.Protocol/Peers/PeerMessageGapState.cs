@@ -99,6 +99,9 @@ internal sealed class PeerMessageGapState
     /// <summary>The <see cref="SubscriberPositions"/> of the peer's previous run, or null.</summary>
     public byte[]? PreviousPositions { get; set; }
 
+    /// <summary>True once the current link has carried <see cref="PreviousPositions"/>.</summary>
+    public bool HasSentPreviousPositions { get; set; }
+
     /// <summary>True once the peer has sent <see cref="RecordType.PreviousPositions"/>; repeats are ignored.</summary>
     public bool HasReturnedPositions { get; set; }
 
@@ -151,6 +154,7 @@ internal sealed class PeerMessageGapState
         (IsAnnounced, NeedsInitialVector, Vector, VectorChange, GapsFollow) = (false, true, null, 0, false);
         GoneSent = GoneReceived = GoneCovered = InboundCompleteMs = 0;
         (PeerStartMs, SentPreamble, SentLastNumber, InboundLast) = (null, default, 0, default);
+        HasSentPreviousPositions = false;
     }
 
     /// <summary>

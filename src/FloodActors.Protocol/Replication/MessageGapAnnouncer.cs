@@ -30,6 +30,7 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
     {
         var (peer, gaps) = (builder.Peer, builder.Peer.Gaps);
         SendPreamble(builder);
+        SendPreviousPositions(builder);
         if (!HasRecordsFor(peer)) return;
         if (gaps.IsAnnounced ? CompleteMs(gaps) < gaps.AnnouncedCompleteMs : gaps.HasUncoveredGap(detector.GapCount))
         {
@@ -64,15 +65,22 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
         var state = (gaps.IsResumed, missed, detector.BackfillChanges);
         if (state == gaps.SentPreamble || peer.AwaitsStart || peer.IsStream
             || !peer.Capabilities.Has(LinkFeatures.Preambles)) return;
-        var positions = gaps.SentPreamble.IsResumed ? null : gaps.PreviousPositions;
         gaps.SentPreamble = state;
         var flags = ProgressRecordFlags.Preamble | (gaps.IsResumed ? ProgressRecordFlags.Resumes : default);
         var record = new LinkRecord(
             RecordType.Progress, null, new VersionVectorProgressRecord(flags, missed, detector.Backfills()).ToBytes());
         builder.PrependOrdered(record, WeightOf(record));
+    }
+
+    /// <summary>Begins each link to a restarted peer with the subscriber positions of its previous run.</summary>
+    private static void SendPreviousPositions(OutboundBatchBuilder builder)
+    {
+        var peer = builder.Peer;
+        if (peer.Gaps is not { PreviousPositions: { } positions, HasSentPreviousPositions: false } || peer.AwaitsStart
+            || !peer.Capabilities.Has(LinkFeatures.SubscriberPositions)) return;
+        peer.Gaps.HasSentPreviousPositions = true;
         // The receiver applies this record on arrival, so it takes no room in the hold-back queue.
-        if (positions is not null && peer.Capabilities.Has(LinkFeatures.SubscriberPositions))
-            builder.PrependOrdered(new LinkRecord(RecordType.PreviousPositions, null, positions), weight: 0);
+        builder.PrependOrdered(new LinkRecord(RecordType.PreviousPositions, null, positions), weight: 0);
     }
 
     private (VersionVectorProgressRecord, long) Collect(PeerMessageGapState gaps)

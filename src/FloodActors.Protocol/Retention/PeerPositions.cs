@@ -14,6 +14,9 @@ internal readonly record struct PeerPosition(ulong Incarnation, long Position, l
 {
     /// <inheritdoc cref="PeerMessageGapState.SubscriberPositions"/>
     public byte[]? SubscriberPositions { get; init; }
+
+    /// <summary>The positions of the run before it, which a link that ended early may not have delivered.</summary>
+    public byte[]? PreviousPositions { get; init; }
 }
 
 /// <summary>
@@ -52,6 +55,7 @@ internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerLi
             peer.Incarnation, position, notFound + peer.SkipCounts.UnreportedAt(peer.Cursor.Acked), peer.LogId != 0)
         {
             SubscriberPositions = peer.Gaps.SubscriberPositions,
+            PreviousPositions = peer.Gaps.PreviousPositions,
         };
     }
 

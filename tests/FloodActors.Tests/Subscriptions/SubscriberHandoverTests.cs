@@ -119,6 +119,37 @@ public sealed class SubscriberHandoverTests
     }
 
     [Fact]
+    public void Positions_are_sent_again_if_the_first_link_of_the_next_run_is_forgotten()
+    {
+        var (node, session) = (new NodeHarness(_ => new FloodSettings()), 0UL);
+        byte[] positions = [1, 2, 3];
+        var leaving = Link(incarnation: 2);
+        leaving.Receive(new LinkRecord(RecordType.SubscriberPositions, null, positions));
+        Forget(leaving);
+        Forget(Link(incarnation: 3));
+
+        var returned = Link(incarnation: 3).Records.Where(record => record.Type == RecordType.PreviousPositions);
+
+        Assert.Equal(positions, Assert.Single(returned).Control.ToArray());
+
+        FakeRemotePeer Link(ulong incarnation)
+        {
+            var features = LinkFeatures.Progress | LinkFeatures.Preambles | LinkFeatures.SubscriberPositions;
+            var peer = node.Link("peer", incarnation, features, ++session);
+            node.Serve();
+            return peer;
+        }
+
+        void Forget(FakeRemotePeer peer)
+        {
+            peer.IsStuck = true;
+            node.Node.OnEnded(peer.Link, LinkEnd.Disconnected, "the peer has closed the link", node.Time);
+            node.Node.OnGone(peer.Link, node.Time);
+            Assert.Empty(node.Node.State.Peers);
+        }
+    }
+
+    [Fact]
     public void Handled_message_that_has_left_memory_is_not_repeated()
     {
         var first = new Run(hasWindow: false);

@@ -52,13 +52,15 @@ internal sealed class NodeHarness : INodeDriver
     }
 
     /// <summary>Establishes an inbound link.</summary>
-    public FakeRemotePeer Link(string name, ulong incarnation, LinkFeatures features = LinkFeatures.None)
+    public FakeRemotePeer Link(
+        string name, ulong incarnation, LinkFeatures features = LinkFeatures.None, ulong? session = null)
     {
         var info = LinkSamples.Info(name, At(name).Text, incarnation, Settings) with
         {
             Capabilities = new(LinkMessage.Version, features),
         };
-        Node.OnHello(new Hello(incarnation, LinkMessage.Version, info), new FakeHandshakeSender(At(name).Text), Time);
+        var hello = new Hello(session ?? incarnation, LinkMessage.Version, info);
+        Node.OnHello(hello, new FakeHandshakeSender(At(name).Text), Time);
         var peer = _peers[^1];
         Node.OnReady(peer.Link, info, Time);
         Assert.True(peer.Link.IsUp);
