@@ -2,6 +2,7 @@
 results=$PWD/artifacts/ci
 mkdir -p "$results"
 passed=0 retried=0
+project_count=$(ls tests/*/*.Tests.csproj | wc -l) # each writes one result file in a run
 failed=() # the names of failed tests and checks
 
 # check COMMAND...: counts a command as one test.
@@ -18,7 +19,7 @@ outcomes() { test_results "$1" | grep "outcome=\"$2\"" | grep -o 'testName="[^"]
 # aborted RUN: succeeds if a test process crashed or hung, so that results are missing. xUnit also records each failed
 # test as a run error, which does not count here.
 aborted() {
-  [ "$(ls "$results/$1"/*.trx 2>/dev/null | wc -l)" -ne "$(ls tests/*/*.Tests.csproj | wc -l)" ] \
+  [ "$(ls "$results/$1"/*.trx 2>/dev/null | wc -l)" -ne "$project_count" ] \
     || grep -h -A1 '<RunInfo [^>]*outcome="Error"' "$results/$1"/*.trx | grep '<Text>' | grep -v '\[FAIL\]</Text>'
 }
 
@@ -36,8 +37,8 @@ run_tests() {
   local run=$1 status=0 count
   shift
   rm -rf "${results:?}/$run" "$results/$run-retry"
-  dotnet test --no-build --blame-hang-timeout 10m --blame-hang-dump-type none --logger trx \
-    --results-directory "$results/$run" "$@" || status=$?
+  dotnet test "$@" --no-build --blame-hang-timeout 10m --blame-hang-dump-type none --logger trx \
+    --results-directory "$results/$run" || status=$?
   count=$(outcomes "$run" Passed | wc -l)
   passed=$((passed + count))
   if aborted "$run" || [ "$count" -eq 0 ] || { [ "$status" -ne 0 ] && [ -z "$(outcomes "$run" Failed)" ]; }; then
