@@ -33,7 +33,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private readonly Flood _flood;
     private readonly ClusterFloodSettings _settings;
     private readonly Akka.Cluster.Cluster _cluster = Akka.Cluster.Cluster.Get(Context.System);
-    private readonly ILoggingAdapter _log = Context.GetLogger(SemanticLogMessageFormatter.Instance);
+    private readonly EscapingLogger _log = EscapingLogger.For(Context);
     private readonly ClusterMembershipTracker _members;
     private readonly NeighbourSelector _neighbours;
     private readonly LowLatencyMemberSelector _nearby;

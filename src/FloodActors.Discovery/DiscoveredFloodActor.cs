@@ -16,7 +16,7 @@ internal sealed class DiscoveredFloodActor : UntypedActor, IWithTimers
     private readonly DiscoverySettings _settings;
     private readonly ServiceLookup _lookup;
     private readonly DiscoveredPeerSelector _peers;
-    private readonly ILoggingAdapter _log = Context.GetLogger(SemanticLogMessageFormatter.Instance);
+    private readonly EscapingLogger _log = EscapingLogger.For(Context);
     private readonly Address _own = ((ExtendedActorSystem)Context.System).Provider.DefaultAddress;
     private HashSet<string> _listed = [];
     private bool _isNewLookup;

@@ -27,7 +27,7 @@ internal sealed class FloodTransport : Transport
 {
     private readonly Transport _tcp;
     private readonly DialResultRegistry _dials;
-    private readonly ILoggingAdapter _log;
+    private readonly EscapingLogger _log;
     private readonly bool _onlyDialled;
     private readonly AssociationInspectionOptions _watch;
     private readonly InboundConnectionLimiter _inbound;
@@ -38,7 +38,7 @@ internal sealed class FloodTransport : Transport
         // Validate the host and port before any other code reads them.
         NodeAddressSettings.Check(system.Settings.Config);
         (System, Config) = (system, config);
-        _log = Logging.GetLogger(system, typeof(FloodTransport), SemanticLogMessageFormatter.Instance);
+        _log = EscapingLogger.For(system, typeof(FloodTransport));
         // Register the flood's serializer now, because peers may connect before the flood has started. Akka would
         // otherwise warn about each of their handshakes.
         system.Settings.InjectTopLevelFallback(FloodExtension.DefaultConfig());

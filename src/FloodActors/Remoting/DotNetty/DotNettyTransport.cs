@@ -30,8 +30,7 @@ internal sealed class DotNettyTransport : Transport
         (System, Config) = (system, config);
         // Use connection-timeout, because Akka ignores akka.remote.handshake-timeout for this transport.
         var timeout = config.GetTimeSpan("connection-timeout", TimeSpan.FromSeconds(15));
-        _pending = new PendingConnectCache(timeout, Logging.GetLogger(
-            system, typeof(DotNettyTransport), SemanticLogMessageFormatter.Instance));
+        _pending = new PendingConnectCache(timeout, EscapingLogger.For(system, typeof(DotNettyTransport)));
         _decoy = config.GetBoolean("enable-ssl", false) ? ShutdownAbsorbingActorSystem.For(system) : null;
         // Turn tcp-reuse-addr off unless it was explicitly set to on. Akka enables it outside Windows, where it would
         // let two processes listen on the same port. It is not needed there to rebind a port quickly.

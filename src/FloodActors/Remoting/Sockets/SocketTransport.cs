@@ -38,7 +38,7 @@ internal sealed class SocketTransport : Transport
     {
         (System, Config) = (system, config);
         _preconnector = new Preconnector(Dial);
-        var log = Logging.GetLogger(system, typeof(SocketTransport), SemanticLogMessageFormatter.Instance);
+        var log = EscapingLogger.For(system, typeof(SocketTransport));
         _settings = SocketSettings.Read(
             config, system.Settings.Config.GetConfig("akka.remote"), all: system.Settings.Config);
         _log = new SocketLog(log, _settings.LogTransport);
