@@ -67,8 +67,9 @@ internal sealed partial class GapDetector
     {
         OnRefused(ref entry, orderedBy, isMissed: false);
         AnnounceGap();
-        if (Find(entry.Author.Incarnation) is { UnverifiedResumePeer: not null } progress)
-            progress.UnverifiedSurplusEnd = Math.Max(progress.UnverifiedSurplusEnd, entry.Number);
+        if (Find(entry.Author.Incarnation) is not { UnverifiedResumePeer: not null } progress) return;
+        var (count, end) = progress.UnverifiedSurplus;
+        progress.UnverifiedSurplus = (count + 1, Math.Max(end, entry.Number));
     }
 
     /// <summary>Adds an accepted message to its origin's run.</summary>

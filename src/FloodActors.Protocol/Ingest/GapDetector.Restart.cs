@@ -65,7 +65,8 @@ internal sealed partial class GapDetector
             var known = numbers[progress.Origin].FirstOrDefault();
             if (known + 1 >= progress.ResumedFrom) continue;
             progress.ResumedFrom = known + 1;
-            _missed += new MissedMessageCounts(SinceStart: 0, Math.Max(0, progress.UnverifiedSurplusEnd - known));
+            var (count, end) = progress.UnverifiedSurplus;
+            _missed += new MissedMessageCounts(SinceStart: 0, Math.Clamp(end - known, 0, count));
         }
     }
 

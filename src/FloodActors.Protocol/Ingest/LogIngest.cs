@@ -184,7 +184,7 @@ internal sealed class LogIngest(
         item.Carrier != item.InOrderOf && !item.InOrderOf.InitialSync.IsDone
             && settings.MessageId == MessageIdMode.Content;
 
-    /// <summary>True if the peer on which an unverified resume point rests offers a message before that point.</summary>
+    /// <summary>True if a message before an unverified resume point is offered by the peer that set it.</summary>
     private bool RefutesResumePoint(in IngestItem item) =>
         gaps.UnverifiedResumePeerOf(item.Entry) is { } peer
             && (peer == item.InOrderOf

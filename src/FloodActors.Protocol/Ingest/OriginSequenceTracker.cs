@@ -65,8 +65,8 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// </summary>
     public Peer? UnverifiedResumePeer { get; set; }
 
-    /// <summary>The highest number that was dropped as history while the resume point was unverified.</summary>
-    public long UnverifiedSurplusEnd { get; set; }
+    /// <summary>The count and the highest number of the messages dropped before an unverified resume point.</summary>
+    public (long Count, long End) UnverifiedSurplus { get; set; }
 
     /// <summary>The highest number that a link skipped before this node knew what its previous run had.</summary>
     public long SkippedBeforeResume { get; set; }
