@@ -83,6 +83,20 @@ public sealed class EventStreamResumeTests
     }
 
     [Fact]
+    public async Task Resuming_client_is_told_of_a_loss_although_a_topic_buffer_has_older_messages()
+    {
+        await using var app = await Start("""flood.topics = ["quiet: capacity = 10"]""");
+        using var http = ClientOf(app);
+        var flood = app.Services.GetRequiredService<Flood>();
+        await flood.Topic<string>("quiet").AppendAsync("seen");
+        var (id, _) = await ReadOneEvent(http, lastId: null);
+
+        for (var i = 0; i < 2 * flood.Settings.Capacity; i++) await flood.AppendAsync($"number {i}");
+
+        Assert.Contains("\"event\":\"missed\"", (await ReadOneEvent(http, id)).Data, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Dashboard_feed_counts_new_messages_after_the_clock_is_set_back()
     {
         await using var app = await Start();
@@ -114,13 +128,14 @@ public sealed class EventStreamResumeTests
         throw new InvalidDataException("The event stream has ended.");
     }
 
-    private static async Task<WebApplication> Start()
+    private static async Task<WebApplication> Start(string hocon = "")
     {
         var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" });
         builder.Logging.ClearProviders();
         builder.WebHost.UseUrls("http://127.0.0.1:0");
         builder.Services.AddAkka("hosted", akka => akka
-            .AddHocon($"{TestHostHelpers.Remote}\n{SteadyScheduler.Hocon}", HoconAddMode.Prepend).WithFlood());
+            .AddHocon($"{TestHostHelpers.Remote}\n{SteadyScheduler.Hocon}\n{hocon}", HoconAddMode.Prepend)
+            .WithFlood());
         builder.Services.AddFlood();
         var app = builder.Build();
         app.MapFlood("/flood");

@@ -35,7 +35,7 @@ internal static class ServerSentEventsEndpoint
                 await body.FlushAsync(CancellationToken.None);
             }
             if (!await next) return;
-            if (token.LossBefore(events.Current) is { } loss) await Send(loss);
+            if (await token.LossBeforeAsync(events.Current) is { } loss) await Send(loss);
             if (token.TryAdvance(events.Current) && NodeStateJsonWriter.IsReported(events.Current))
                 await Send(events.Current);
         }

@@ -10,6 +10,7 @@ namespace FloodActors.AspNetCore;
 /// </summary>
 internal sealed class SseResumeToken
 {
+    private readonly Flood _flood;
     private readonly string _run;
     private readonly (long Position, long KeyChange) _resumedFrom = (-1, 0);
     private long _position = -1;
@@ -21,7 +22,7 @@ internal sealed class SseResumeToken
     /// <param name="last">The <c>Last-Event-ID</c> header, or null for a new client.</param>
     public SseResumeToken(Flood flood, string? last)
     {
-        _run = flood.StateOf<NodeRun>().Id;
+        (_flood, _run) = (flood, flood.StateOf<NodeRun>().Id);
         if (last?.Split('-') is not [var run, var position, var key]) return;
         if (!TryParse(position, out var at) || !TryParse(key, out var changed)) return;
         _isResuming = run == _run;
@@ -33,11 +34,14 @@ internal sealed class SseResumeToken
     public MessagesMissed? RestartLoss { get; }
 
     /// <summary>Returns a notice if this event begins a replay that does not reach the client's position.</summary>
-    public MessagesMissed? LossBefore(FloodEvent floodEvent)
+    /// <remarks>
+    /// The event's own position cannot tell: the stream omits reserved topics, and topic buffers keep older messages.
+    /// </remarks>
+    public async ValueTask<MessagesMissed?> LossBeforeAsync(FloodEvent floodEvent)
     {
-        if (!_isResuming || NodeStateJsonWriter.MessageOf(floodEvent) is not { Position: >= 0 } first) return null;
+        if (!_isResuming || NodeStateJsonWriter.MessageOf(floodEvent) is not { Position: >= 0 }) return null;
         _isResuming = false;
-        return first.Position - _position - 1 is > 0 and var gap ? new MessagesMissed(gap) : null;
+        return await _flood.ReplayStartAsync() - _position - 1 is > 0 and var gap ? new MessagesMissed(gap) : null;
     }
 
     /// <summary>Returns true if the client does not have this event yet, and advances the token.</summary>

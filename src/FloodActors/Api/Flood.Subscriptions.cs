@@ -88,6 +88,9 @@ public sealed partial class Flood
     internal IAsyncEnumerable<FloodEvent> ObserveEventsAsync(CancellationToken cancellation) =>
         ReadChannel<FloodEvent>(new(Replay: true), decode: null, onEvent: null, drops: false, cancellation);
 
+    /// <summary>Returns the log position from which a replay has every message.</summary>
+    internal Task<long> ReplayStartAsync() => Read(node => node.State.Log.DataStart);
+
     /// <summary>
     /// Calls <see cref="FloodSubscription.DrainAsync"/> on every subscription that has a handler function. A host calls
     /// this at shutdown, before the node leaves.
