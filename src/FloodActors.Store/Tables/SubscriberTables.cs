@@ -131,17 +131,19 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     /// <summary>
     /// Called before retention deletes a row of messages. Counts each message as missed by the durable subscriptions
     /// that have not handled it and have no copy of it. A subscription that waits for a postponed message gets copies
-    /// while there is room, and then dead letters, which it misses only in their order.
+    /// up to <paramref name="maxBytes"/>, and then dead letters up to the same size, which it misses only in order.
     /// </summary>
-    public void OnDeleting(long first, long end, bool mayCopy, long ticks)
+    public void OnDeleting(long first, long end, long maxBytes, long ticks)
     {
+        var mayCopy = Postponed.Bytes < maxBytes;
         foreach (var (name, topic, count, _) in WaitingFor(first, end))
         {
             var from = Math.Max(first, _offsetOf.Set(1, name).Set(2, topic).Number() ?? 0);
             var hasDeadLetters = false;
             if (mayCopy && GetsCopies(name, topic))
                 Postponed.ReadUncopied(name, topic, from, first).ForEach(one => Postponed.Write(name, topic, one, ""));
-            else if (Postponed.Covers(name, topic)) hasDeadLetters = TryDeadLetter(name, topic, from, first, ticks);
+            else hasDeadLetters = Postponed.Covers(name, topic) && HasRoomForDeadLetters(name, topic, maxBytes);
+            if (hasDeadLetters) DeadLetterUncopied(name, topic, from, first, ticks);
             if (count - Postponed.Count(name, topic, from, end) is > 0 and var missed)
                 AddMissed(name, topic, missed, hasDeadLetters);
         }
@@ -229,15 +231,16 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
 
     // After a loss a subscription gets no more copies, because it learns of the loss at the gap that follows them.
     private bool GetsCopies(string name, string topic) => Postponed.Covers(name, topic)
-        && !(_mayHaveMissed && CountRows("missed", name, topic) > 0);
+        && !(_mayHaveMissed && connection.Cached("SELECT count(*) FROM missed WHERE name = ? AND topic = ?")
+            .Set(1, name).Set(2, topic).Number() > 0);
 
-    private long? CountRows(string table, string name, string topic) => connection
-        .Cached($"SELECT count(*) FROM {table} WHERE name = ? AND topic = ?").Set(1, name).Set(2, topic).Number();
+    /// <summary>Retention fills at most half of the dead-letter queue, because a full queue stops delivery.</summary>
+    private bool HasRoomForDeadLetters(string name, string topic, long maxBytes) => !_hasTable || connection
+        .Cached("SELECT count(*) < ? AND total(length(record)) < ? FROM set_aside WHERE name = ? AND topic = ?")
+        .Set(1, DeadLetterQueues.MaxPerSubscription / 2).Set(2, maxBytes).Set(3, name).Set(4, topic).Number() == 1;
 
-    /// <summary>Fills at most half of the dead-letter queue, because a full queue stops delivery.</summary>
-    private bool TryDeadLetter(string name, string topic, long from, long first, long ticks)
+    private void DeadLetterUncopied(string name, string topic, long from, long first, long ticks)
     {
-        if (_hasTable && CountRows("set_aside", name, topic) >= DeadLetterQueues.MaxPerSubscription / 2) return false;
         foreach (var message in Postponed.ReadUncopied(name, topic, from, first))
         {
             Write(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), DeadLetterCause.Failed)
@@ -246,7 +249,6 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
             });
         }
         connection.Run(CountChange);
-        return true;
     }
 
     /// <summary>

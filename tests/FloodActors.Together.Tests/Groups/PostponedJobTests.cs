@@ -185,6 +185,27 @@ public sealed class PostponedJobTests : InFolder
         Assert.Equal(Enumerable.Range(0, Jobs), _handled);
     }
 
+    [Fact]
+    public async Task Dead_letters_from_retention_take_no_more_space_than_the_copies()
+    {
+        const int JobBytes = 2 << 20, JobsThatFit = 16;
+        var durable = new SubscriptionOptions { DurableName = "audit", OnMessagesLost = _losses.Enqueue };
+        await using var node = Start("one");
+        await using (await node.Orders.SubscribeAsync(Postpone(TimeSpan.FromSeconds(5)), durable))
+        {
+            await node.Orders.PublishAsync(new Order(0, ""), OnDisk);
+            await Eventually.Holds(() => _postponed > 0, "the first job is postponed");
+        }
+        for (var number = 1; number < 3 * JobsThatFit; number++)
+            await node.Orders.PublishAsync(new Order(number, new string('x', JobBytes)), OnDisk);
+        await FillStoreAsync(node);
+
+        await using var subscription = await node.Orders.SubscribeAsync(AddTo(_handled), durable);
+        await Eventually.Holds(() => !_losses.IsEmpty, "the subscription has handled the copies");
+
+        Assert.InRange(await subscription.DeadLetters.DiscardAsync(), 1, JobsThatFit + 1);
+    }
+
     [Theory, InlineData(true), InlineData(false)]
     public async Task Jobs_that_have_left_the_log_survive_the_replacement_of_the_only_member(bool isKeyed)
     {
@@ -265,6 +286,21 @@ public sealed class PostponedJobTests : InFolder
         Assert.EndsWith(@"a\u000D\u000A\u001B[2J", $"{line.Message}");
         Assert.Contains(@"DeadLetterException: a\u000D\u000A\u001B[2J", $"{line.Cause}");
         Assert.DoesNotContain('\e', $"{line}");
+    }
+
+    [Fact]
+    public async Task Logged_exception_with_several_lines_keeps_its_type()
+    {
+        await using var node = Start("one");
+        using var log = Akka.Actor.Inbox.Create(node.System);
+        node.System.EventStream.SetLogLevel(Akka.Event.LogLevel.ErrorLevel);
+        node.System.EventStream.Subscribe(log.Receiver, typeof(Akka.Event.Error));
+        await using var consumer = await node.Orders.ConsumeAsync("send", _ => throw new DeadLetterException("a\nb"));
+
+        await node.Orders.PublishAsync(new Order(1, ""));
+
+        var line = (Akka.Event.Error)await log.ReceiveAsync(Eventually.DefaultTimeout);
+        Assert.IsType<DeadLetterException>(line.Cause);
     }
 
     [Fact]

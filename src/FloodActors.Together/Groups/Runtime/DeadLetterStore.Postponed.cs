@@ -80,7 +80,9 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
     {
         var key = ConsumerGroupKeyFormat.Postponed(_keyHash, item.Id);
         var size = (_postponed.GetValueOrDefault(item.Id).Bytes * 4 / 3) + ValueOverhead;
-        if (!HasRoom(key, size, MaxValuesForPostponed, MaxValueBytesForPostponed)
+        // Messages that only wait behind a postponed one get half the room, so that one key cannot take all of it.
+        var divisor = attempt.DelayMs > 0 ? 1 : 2;
+        if (!HasRoom(key, size, MaxValuesForPostponed / divisor, MaxValueBytesForPostponed / divisor)
             || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return;
         var (state, exported) = (PostponedDto.Of(item, attempt), Flood.ExportMessage(message));
         var value = item.Rank == 0
