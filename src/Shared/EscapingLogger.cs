@@ -4,8 +4,9 @@ using Akka.Event;
 namespace FloodActors;
 
 /// <summary>
-/// Escapes and shortens the arguments and the exception of every log entry, so that text from a user or a peer cannot
-/// forge a log line or control a terminal. Printable arguments keep their types for structured logging.
+/// Escapes and shortens the arguments of every log entry, so that text from a user or a peer cannot forge a log line or
+/// control a terminal. Printable arguments keep their types for structured logging. An exception is replaced only if
+/// its message could control a terminal.
 /// </summary>
 internal sealed class EscapingLogger(ILoggingAdapter inner) : LoggingAdapterBase(inner.Formatter)
 {
@@ -30,12 +31,17 @@ internal sealed class EscapingLogger(ILoggingAdapter inner) : LoggingAdapterBase
 
     protected override void NotifyLog(LogLevel logLevel, object message, Exception? cause = null)
     {
-        if (cause is not null && UnprintableMessagesOf(cause).Any()) cause = new EscapedException(cause);
+        // Many ordinary exceptions have several lines, and log sinks rely on their types.
+        if (cause is not null && UnprintableMessagesOf(cause).Any(HasOtherControlsThanLineBreaks))
+            cause = new EscapedException(cause);
         if (message is not LogMessage entry) inner.Log(logLevel, cause, Escape($"{message}"));
         else inner.Log(logLevel, cause, entry.Format, entry.Parameters().Select(EscapeArgument).ToArray());
     }
 
     private static string Escape(string text) => UntrustedTextSanitizer.Escape(text, MaxLength);
+
+    private static bool HasOtherControlsThanLineBreaks(string text) =>
+        text.Any(character => char.IsControl(character) && character is not ('\r' or '\n' or '\t'));
 
     private static object EscapeArgument(object value) =>
         value?.ToString() is { } text && Escape(text) is var escaped && escaped != text ? escaped : value!;
@@ -52,6 +58,8 @@ internal sealed class EscapingLogger(ILoggingAdapter inner) : LoggingAdapterBase
     /// <summary>Prints like the original exception, with its stack trace, but with escaped messages.</summary>
     private sealed class EscapedException(Exception original) : Exception(Escape(original.Message), original)
     {
+        public override string? StackTrace => InnerException!.StackTrace;
+
         public override string ToString() => UnprintableMessagesOf(InnerException!).Aggregate(
             $"{InnerException}", (text, message) => text.Replace(message, Escape(message), StringComparison.Ordinal));
     }
