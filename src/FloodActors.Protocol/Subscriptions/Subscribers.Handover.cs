@@ -30,9 +30,10 @@ internal sealed partial class Subscribers
     private long _previousWallTicks = -1;
     private bool _arePositionsDamaged;
     private bool _hasInheritedLoss;
+    private bool _hasHandedOver;
 
     /// <summary>
-    /// The previous run's positions, if they arrived during the shutdown and before any message. This run has then
+    /// The previous run's positions, if they arrived during the leave and before any message. This run has then
     /// made no progress, so they replace the result of <see cref="HandOver"/>.
     /// </summary>
     public byte[]? UnusedPositions { get; private set; }
@@ -77,6 +78,7 @@ internal sealed partial class Subscribers
     /// <param name="received">The node's own version vector.</param>
     public byte[]? HandOver(long wallTicks, bool hasGaps, List<VersionVectorEntry> received)
     {
+        _hasHandedOver = true;
         var positions = CollectPositions();
         // The node's own callbacks receive everything that the peers send again.
         positions.RemoveAll(position => position is { Identity: SubscriberIdentity.NodeCallbacks, HasLoss: false });
@@ -97,7 +99,7 @@ internal sealed partial class Subscribers
         return null;
     }
 
-    /// <summary>Applies the positions that a peer has kept, also to the subscribers that have started.</summary>
+    /// <summary>Applies the positions that a peer has kept, also to subscribers that have started or stopped.</summary>
     public void OnPreviousPositions(byte[] bytes)
     {
         if (_storedLog.HasStore) return;
@@ -108,10 +110,10 @@ internal sealed partial class Subscribers
         }
         if (wallTicks <= _previousWallTicks) return;
         _previousWallTicks = wallTicks;
-        if (_shutdownAtMs is not null)
+        if (_hasHandedOver)
         {
-            if (_call.Counters.Delivered == 0) UnusedPositions = bytes;
-            return;
+            if (_call.Counters.Delivered > 0) return;
+            UnusedPositions = bytes;
         }
         _hasRunBefore = true;
         // Any message that has already been evicted may have been unhandled.
@@ -125,6 +127,7 @@ internal sealed partial class Subscribers
             ResumeRunning(subscriber);
             ReportInheritedLoss(subscriber);
         }
+        foreach (var stopped in _stopped.Values) Inherit(stopped);
         _call.PendingWork |= PendingWork.Dispatch | PendingWork.RecomputeRetention;
     }
 

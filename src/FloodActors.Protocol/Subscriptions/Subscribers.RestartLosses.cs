@@ -7,16 +7,21 @@ namespace FloodActors.Subscriptions;
 internal sealed partial class Subscribers
 {
     private readonly HashSet<string> _subjectsWithUncertainLoss = [];
+    private bool _hasWarnedOfStream;
 
     /// <summary>Logs what a stream peer misses by starting at a position, because streams carry no notices.</summary>
     public void OnStreamStarted(string id, long position)
     {
-        if (_previous.GetValueOrDefault(("", SubscriberIdentity.Stream)) is not { AbsentCount: > 0 } previous) return;
-        AddAbsent(previous, -1);
-        if (previous.Point.Position < position || previous.HasLoss || _hasInheritedLoss)
-            LogWarning?.Invoke(
-                $"The stream '{id}' may have missed messages while this node restarted. Streams do not resume; use "
-                + "SubscribeAsync or MessagesAsync to receive every message");
+        if (_previous.GetValueOrDefault(("", SubscriberIdentity.Stream)) is not { } previous) return;
+        // Most ids change with each connection, so a new stream may have been counted in the place of a returning one.
+        // Streams beyond the expected number are therefore checked too, until the first warning.
+        if (previous.AbsentCount > 0) AddAbsent(previous, -1);
+        else if (_hasWarnedOfStream) return;
+        if (previous.Point.Position >= position && !previous.HasLoss && !_hasInheritedLoss) return;
+        _hasWarnedOfStream = true;
+        LogWarning?.Invoke(
+            $"The stream '{id}' may have missed messages while this node restarted. Streams do not resume; use "
+            + "SubscribeAsync or MessagesAsync to receive every message");
     }
 
     /// <summary>Notifies a subscriber of everything between its previous run and its start.</summary>

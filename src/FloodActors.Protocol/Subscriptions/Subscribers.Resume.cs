@@ -90,11 +90,27 @@ internal sealed partial class Subscribers
     private void Inherit(Subscriber subscriber)
     {
         if (subscriber.Description is not { Identity: { } identity, Subject: var subject }) return;
-        subscriber.Previous = _previous.GetValueOrDefault((subject, identity))
-            ?? _previous.GetValueOrDefault((subject, SubscriberIdentity.Any));
+        subscriber.Previous = FindPrevious(subject, identity);
         subscriber.HasReturned = subscriber.Previous?.AbsentCount > 0;
         if (subscriber.HasReturned) AddAbsent(subscriber.Previous!, -1);
     }
+
+    /// <summary>Adds the previous run's position to that of subscribers which stopped before it arrived.</summary>
+    private void Inherit(SubscriberPosition stopped)
+    {
+        if (FindPrevious(stopped.Subject, stopped.Identity) is { } previous)
+        {
+            AddAbsent(previous, -Math.Min(stopped.AbsentCount, previous.AbsentCount));
+            stopped.Point = stopped.Point.Min(previous.Point);
+            stopped.HasLoss |= previous.HasLoss;
+            stopped.Handled = previous.Handled;
+        }
+        if (stopped.Point.Position == ResumePoint.NoBacklog) TopicOf(stopped).WithoutBacklog.Add(stopped);
+    }
+
+    private SubscriberPosition? FindPrevious(string subject, string identity) =>
+        _previous.GetValueOrDefault((subject, identity))
+        ?? _previous.GetValueOrDefault((subject, SubscriberIdentity.Any));
 
     private void AddAbsent(SubscriberPosition previous, int count)
     {

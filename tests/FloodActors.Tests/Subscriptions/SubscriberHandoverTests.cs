@@ -105,7 +105,7 @@ public sealed class SubscriberHandoverTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
-    public void Positions_that_arrive_during_a_shutdown_are_passed_on_unless_a_message_came_first(bool hasMessage)
+    public void Positions_that_arrive_during_the_leave_are_passed_on_unless_a_message_came_first(bool hasMessage)
     {
         var (first, second) = (new Run(), new Run());
         first.Subscribe();
@@ -116,6 +116,47 @@ public sealed class SubscriberHandoverTests
         second.State.Subscribers.OnPreviousPositions(positions);
 
         Assert.Same(hasMessage ? null : positions, second.State.Subscribers.UnusedPositions);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Positions_that_arrive_between_the_start_of_a_shutdown_and_the_leave_apply(bool hasStopped)
+    {
+        var (first, second) = (new Run(), new Run());
+        var subscriber = first.Subscribe();
+        first.Receive(1);
+        first.Pull(subscriber);
+        subscriber = second.Subscribe();
+        second.State.Subscribers.BeginShutdown(hasStartFailed: false);
+        if (hasStopped) second.State.Subscribers.Remove(subscriber);
+
+        second.State.Subscribers.OnPreviousPositions(first.Stop());
+        second.Receive(1, 2);
+
+        if (!hasStopped) Assert.Equal([2L], second.Pull(subscriber));
+        var third = new Run(second.Stop());
+        third.Receive(1, 2, 3);
+        Assert.Equal(hasStopped ? [2L, 3L] : [3L], third.Pull(third.Subscribe()));
+        third.State.Now = AfterStartupMs;
+        Assert.Empty(third.Pull(third.Subscribe())); // Only one subscriber was expected back.
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Stream_whose_place_a_new_one_may_have_taken_is_logged_once_if_it_skips_messages(bool skips)
+    {
+        var first = new Run();
+        first.State.Subscribers.BeginShutdown(hasStartFailed: false);
+        first.State.Disconnect(first.OpenStream("old"), keep: false, first.State.Now);
+        var second = new Run(first.Stop());
+        second.OpenStream("new");
+        if (skips) second.Receive(1);
+
+        second.OpenStream("old");
+        second.OpenStream("another");
+
+        Assert.Equal(skips ? 1 : 0, second.Warnings.Count);
+        Assert.All(second.Warnings, line => Assert.StartsWith("The stream 'old'", line, StringComparison.Ordinal));
     }
 
     [Fact]
@@ -298,6 +339,9 @@ public sealed class SubscriberHandoverTests
                 subscriber, new(topic) { Identity = identity, Resumes = identity != SubscriberIdentity.Listener });
             return subscriber;
         }
+
+        public Peer OpenStream(string id) =>
+            State.ConnectStream(id, incarnation: 9, new StreamPeer(id) { CatchUp = false });
 
         public void Receive(params int[] numbers) => Array.ForEach(numbers, number => Receive("numbers", number));
 
