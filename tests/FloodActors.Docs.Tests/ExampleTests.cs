@@ -102,6 +102,16 @@ public sealed partial class ExampleTests
     }
 
     [Fact]
+    public void Each_instance_of_the_README_example_has_a_fixed_port_by_which_peers_recognise_it()
+    {
+        var commands = File.ReadLines(Path.Combine(MarkdownPageReader.Root, "README.md"))
+            .Where(line => line.Contains("--Flood:Seeds", StringComparison.Ordinal)).ToList();
+
+        Assert.Equal(2, commands.Count);
+        Assert.All(commands, command => Assert.Matches("--Flood:Port [1-9]", command));
+    }
+
+    [Fact]
     public void Every_CSharp_block_of_the_documentation_is_covered_by_a_test()
     {
         var sources = Sources("tests").Concat(Sources("samples")).Select(File.ReadAllText).Select(Normalize).ToList();

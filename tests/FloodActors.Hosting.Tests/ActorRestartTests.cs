@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Routing;
 
@@ -61,6 +62,43 @@ public sealed class ActorRestartTests : PlainSystemTest
         await SubscribeAsync(CreateSystem(hocon), props);
 
         await Eventually.Holds(() => Received.OfType<MessagesMissed>().Any(), "the actor has a notice");
+    }
+
+    [Fact]
+    public async Task Unnamed_actor_does_not_get_the_notice_of_an_unnamed_actor_that_stashes()
+    {
+        var stashed = new ConcurrentQueue<object>();
+        Action<object> record = stashed.Enqueue;
+        for (var run = 1; run <= 2; run++)
+        {
+            var system = CreateSystem(Store);
+            await Numbers(system).SubscribeAsync(system.ActorOf(Worker()));
+            await Numbers(system).SubscribeAsync(system.ActorOf(Props.Create(() => new Stasher(record))));
+            await Numbers(system).PublishAsync(run);
+            await Eventually.Holds(
+                () => Handled.Contains(run) && stashed.OfType<TopicMessage<int>>().Any(one => one.Value == run),
+                "both actors have the message");
+            await system.Terminate();
+        }
+
+        Assert.Single(stashed.OfType<MessagesMissed>());
+        Assert.Empty(Received.OfType<FloodEvent>());
+    }
+
+    [Fact]
+    public async Task Actor_that_subscribes_after_a_slow_recovery_gets_a_notice()
+    {
+        var first = CreateSystem(Store);
+        await SubscribeAsync(first, Worker());
+        await first.Terminate();
+        var second = CreateSystem(Store);
+        await PublishAsync(second, 3);
+        await Task.Delay(TimeSpan.FromSeconds(2.5)); // longer than the startup
+
+        await SubscribeAsync(second, Worker());
+
+        await Eventually.Holds(() => !Received.IsEmpty, "the actor has a notice");
+        Assert.Equal([new SubscriberLagged(3)], Received);
     }
 
     private static async Task<IActorRef> SubscribeAsync(ActorSystem system, Props props)

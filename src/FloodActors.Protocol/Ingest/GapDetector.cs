@@ -52,7 +52,6 @@ internal sealed partial class GapDetector(
     private long _evictedUpToMs = long.MinValue;
     private long _nextReportAt;
     private long _nextLogAt;
-    private bool _hasWarnedOfEviction;
 
     /// <summary>
     /// The number of sequence gaps found so far. When this number changes, peers are warned to expect gaps.
@@ -358,6 +357,11 @@ internal sealed partial class GapDetector(
     /// </summary>
     private void EvictOldest()
     {
+        if (_evictedUpToMs == long.MinValue)
+            LogWarning?.Invoke(
+                $"More than {VersionVectorProgressRecord.MaxEntries} nodes have published, counting each restart. This "
+                + "node now detects lost messages only for the most recently active ones. If that is too few, publish "
+                + "through fewer or longer-lived nodes. This is logged once");
         var oldest = _origins.Values.OrderBy(progress => (progress.PublishedAtMs, progress.Change));
         foreach (var progress in oldest.Take(VersionVectorProgressRecord.MaxEntries / 4).ToList())
         {
@@ -366,10 +370,5 @@ internal sealed partial class GapDetector(
             _evictedUpToMs = Math.Max(_evictedUpToMs, progress.PublishedAtMs + AgeToleranceMs);
         }
         _irregularChanges++;
-        if (_hasWarnedOfEviction || !HasEvictedActiveOrigin) return;
-        _hasWarnedOfEviction = true;
-        LogWarning?.Invoke(
-            $"Too many nodes have published recently. This node tracks at most {VersionVectorProgressRecord.MaxEntries}"
-            + " of them, and cannot detect lost messages of the others. Publish through fewer or longer-lived nodes");
     }
 }

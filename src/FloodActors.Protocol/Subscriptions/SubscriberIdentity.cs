@@ -8,10 +8,12 @@ namespace FloodActors.Subscriptions;
 internal static class SubscriberIdentity
 {
     public const string Lambda = "$lambda";
-    public const string UnnamedActor = "$actor";
     public const string Enumeration = "$enumeration";
     public const string Listener = "$listener";
     public const string Stream = "$stream";
+
+    /// <summary>Precedes the type of an actor with a generated name. Earlier releases recorded no type.</summary>
+    public const string UnnamedActor = "$actor";
 
     /// <summary>The callbacks that were passed to the node at its start.</summary>
     public const string NodeCallbacks = "$callbacks";

@@ -27,10 +27,14 @@ internal sealed partial class Subscribers
             .Where(subscriber => subscriber.Description.Identity is not null),
     ];
 
-    /// <summary>The positions of earlier runs whose subscribers have not returned, under any name.</summary>
+    /// <summary>
+    /// The positions of earlier runs whose subscribers have not returned. A new subscriber of the topic may be one of
+    /// them under another name, but it replaces only a position that names nobody.
+    /// </summary>
     private IEnumerable<SubscriberPosition> AbsentPositions => _previous.Values.Where(previous =>
         previous is { Identity: not SubscriberIdentity.Any, AbsentCount: > 0 }
-        && _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount > 0);
+        && (previous.Identity is not (SubscriberIdentity.Unknown or SubscriberIdentity.UnnamedActor)
+            || _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount > 0));
 
     /// <summary>Frees the index by topic, which is built again on demand.</summary>
     public void ReleaseTopicIndex() => _topicIndex = null;

@@ -144,7 +144,8 @@ public sealed partial class Flood
 
     /// <summary>Names that Akka generates begin with '$', and can belong to another actor in the next run.</summary>
     internal static string IdentityOf(IActorRef actor) => actor.Path.Elements.Any(name => name.StartsWith('$'))
-        ? SubscriberIdentity.UnnamedActor : actor.Path.ToStringWithoutAddress();
+        ? $"{SubscriberIdentity.UnnamedActor}:{new SubscriberMailbox(actor).ActorType}"
+        : actor.Path.ToStringWithoutAddress();
 
     internal async Task<IAsyncDisposable> AddListener(SubscriberDeliverySink sink, SubscriptionDescription description)
     {

@@ -80,7 +80,7 @@ public sealed record SubscriptionOptions
 
     /// <summary>
     /// Whether <see cref="Flood.DrainSubscriptionsAsync"/> leaves the subscription running. Backplanes set this,
-    /// because they must receive messages until the node leaves.
+    /// because they must receive messages until the node leaves. Such a subscription does not resume after a restart.
     /// </summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public bool RunsUntilNodeLeaves { get; init; }

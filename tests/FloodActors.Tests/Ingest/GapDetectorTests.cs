@@ -66,8 +66,8 @@ public sealed class GapDetectorTests
     }
 
     [Theory]
-    [InlineData(0, 1), InlineData(3_600_000, 0)]
-    public void Node_warns_once_if_it_stops_tracking_a_recent_publisher(long idleMs, int expectedWarnings)
+    [InlineData(0), InlineData(3_600_000)]
+    public void Node_warns_once_if_it_stops_tracking_a_publisher(long idleMs)
     {
         var (lossy, _) = Start(new FloodSettings { MessageId = MessageIdMode.Sequence, SeenMaxOrigins = 100_000 });
         List<string> warnings = [];
@@ -78,7 +78,7 @@ public sealed class GapDetectorTests
         Assert.Empty(warnings);
 
         for (var origin = 10 + Limit; origin < 10 + (Limit * 3 / 2); origin++) Receive(lossy, origin, 1);
-        Assert.Equal(expectedWarnings, warnings.Count);
+        Assert.Single(warnings);
     }
 
     [Fact]

@@ -41,6 +41,23 @@ public sealed class SubscriberHandoverTests
     }
 
     [Theory]
+    [InlineData(SubscriberIdentity.Lambda), InlineData("/user/other")]
+    public void New_subscriber_does_not_erase_the_position_of_an_absent_one(string newcomer)
+    {
+        var first = new Run();
+        first.Subscribe("/user/ledger");
+        var second = new Run(first.Stop());
+        var subscriber = second.Subscribe(newcomer);
+        second.Receive(1);
+        second.Pull(subscriber);
+        second.State.Now = AfterStartupMs;
+        var third = new Run(second.Stop());
+
+        Assert.Equal([new MessagesMissed(1)], third.Pull(third.Subscribe("/user/ledger")));
+        Assert.Empty(third.Pull(third.Subscribe(newcomer)));
+    }
+
+    [Theory]
     [InlineData(true), InlineData(false)]
     public void Late_lambda_whose_notice_a_new_one_may_have_taken_is_logged_once_if_it_skips_messages(bool skips)
     {
