@@ -175,7 +175,7 @@ internal sealed class FlowController
             if (!peer.Connected) continue;
             // Ids that this node delays on purpose are no backlog: the peer gets their messages over another link.
             var cursor = peer.Cursor;
-            var progress = Examine(peer, cursor.Scanned, (cursor.Acked, 0), peer.Link?.ArrivedFrames.Value ?? 0);
+            var progress = Examine(peer, cursor.Scanned, (cursor.Acked, 0));
             progress.Needed = _state.Retention.Backpressure.NeededBy(peer);
             if (Now - progress.BehindSince < LinkTimeoutMs)
                 linkBoundUntil = Math.Max(linkBoundUntil, progress.ActiveAt + ReaderProgress.StallTimeoutMs);
@@ -183,20 +183,21 @@ internal sealed class FlowController
                 (_isAnyBehind, linkBoundUntil) = (true, Now + ReaderProgress.StallTimeoutMs);
         }
         foreach (var (subscriber, needed) in _state.Subscribers.Needs)
-            Examine(subscriber, needed, subscriber.Progress, frames: 0).Needed = needed;
+            Examine(subscriber, needed, subscriber.Progress).Needed = needed;
         _previousReaders.Clear();
         (_scannedBytes, _nextScanAt) = (_state.Log.TotalBytes, Now + (_readers.Count / ReadersPerMs));
         Pause(PublisherKind.LinkBound, ref _linkBoundUntil, linkBoundUntil);
     }
 
-    private ReaderProgress Examine(object reader, long position, (long, long) handled, long frames)
+    private ReaderProgress Examine(object reader, long position, (long, long) handled)
     {
         var log = _state.Log;
         // A reader of messages that have left the log is catching up, and no pause helps it.
         var lag = position < log.First ? long.MaxValue : log.BytesBetween(position, log.Next);
         var progress = _readers[reader] = _previousReaders.GetValueOrDefault(reader)
             ?? new ReaderProgress(initialLag: Math.Max(0, lag - (log.TotalBytes - _scannedBytes)));
-        progress.Update(lag, handled, frames, MaxLag, Now);
+        var peer = reader as Peer;
+        progress.Update(lag, handled, peer?.Link?.ArrivedFrames.Value ?? 0, peer?.SkipCounts.Lost ?? 0, MaxLag, Now);
         if (progress.BehindSince is null) return progress;
         _isAnyBehind = true;
         _isPacingForReader |= Now - progress.ActiveAt < PacingTimeoutMs && MayLoseMessages(reader);
