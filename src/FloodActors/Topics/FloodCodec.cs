@@ -42,7 +42,8 @@ public static class FloodCodec
     /// <param name="options">
     /// The serializer's options; null for the defaults. An exact name wins when a value is read, and otherwise case is
     /// ignored. Only exact names are read by <see cref="CaseSensitiveJson"/>, and with the web defaults and
-    /// <c>PropertyNameCaseInsensitive = false</c>.
+    /// <c>PropertyNameCaseInsensitive = false</c>. Other options that do not ignore case require the exact name from
+    /// a <see cref="JsonPropertyNameAttribute"/>, unless no name of the object is exact.
     /// </param>
     /// <exception cref="NotSupportedException">
     /// A value of this type would lose data. The message names the member.
@@ -110,7 +111,8 @@ public static class FloodCodec
 
     /// <summary>The web defaults ignore case, so such options are case-sensitive only on request.</summary>
     private static bool IsCaseSensitiveWeb(JsonSerializerOptions options) =>
-        options is { PropertyNameCaseInsensitive: false, NumberHandling: JsonNumberHandling.AllowReadingFromString }
+        !options.PropertyNameCaseInsensitive
+        && options.NumberHandling.HasFlag(JsonNumberHandling.AllowReadingFromString)
         && options.PropertyNamingPolicy == JsonNamingPolicy.CamelCase;
 
     private sealed class TextCodec : IFloodCodec<string>

@@ -21,6 +21,7 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     private readonly JsonRoundTripRisks _risks;
     private readonly bool _isCaseSensitive;
     private readonly bool _isHandBuilt;
+    private bool _hasApplicationOptions;
 
     private JsonCodec(JsonTypeInfo<T> type, bool? isCaseSensitive)
     {
@@ -38,7 +39,8 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     /// <inheritdoc cref="JsonRoundTripRisks.AmbiguousBaseType"/>
     public Type? AmbiguousBaseType => _risks.AmbiguousBaseType;
 
-    public JsonValueReader<T> Reader => field ??= new JsonValueReader<T>(_type, _isCaseSensitive, _isHandBuilt);
+    public JsonValueReader<T> Reader =>
+        field ??= new JsonValueReader<T>(_type, _isCaseSensitive, _isHandBuilt, _hasApplicationOptions);
 
     /// <summary>True if the type is written as an object with named members.</summary>
     public bool IsObject => _type.Kind == JsonTypeInfoKind.Object;
@@ -56,6 +58,7 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     public static JsonCodec<T> Of(JsonSerializerOptions? options, bool isCaseSensitive)
     {
         var codec = Of((JsonTypeInfo<T>)LosslessJsonOptions.Of(options).GetTypeInfo(typeof(T)), isCaseSensitive);
+        codec._hasApplicationOptions = options is not null;
         // A type without a contract, such as JsonElement, holds JSON whose names the application has chosen.
         if (options is null) codec.IsDefault = codec._type.Kind != JsonTypeInfoKind.None;
         // Earlier releases mistook a subclass without modifiers for the default resolver, and replaced it.

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Text;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace FloodActors.Topics;
@@ -15,13 +16,21 @@ internal record struct JsonMemberScan(bool HasExactName, string? Mismatch, byte[
 /// Compares the names in a JSON message with the members of a contract, at every level. System.Text.Json does not
 /// report the names that it skips, and when it ignores case, the last of "p" and "P" wins instead of the exact one.
 /// </summary>
-internal sealed class JsonMemberScanner(JsonTypeInfo contract)
+/// <param name="contract">The contract to read with.</param>
+/// <param name="keepsDeclaredCase">
+/// Whether a name from a <see cref="JsonPropertyNameAttribute"/> must be exact in an object that has any exact name.
+/// The writer of such an object follows the type's spelling, so its "P" is not the member "p".
+/// </param>
+internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclaredCase)
 {
     private const int MaxStackItems = 64;
 
     private readonly ConcurrentDictionary<Type, Shape> _shapes = new() { [contract.Type] = new Shape(contract) };
 
     public JsonTypeInfo Contract => contract;
+
+    public static bool HasDeclaredName(JsonPropertyInfo member) =>
+        member.AttributeProvider?.IsDefined(typeof(JsonPropertyNameAttribute), inherit: false) == true;
 
     /// <exception cref="JsonException">The message is not JSON.</exception>
     public JsonMemberScan Scan(ReadOnlySpan<byte> json)
@@ -62,6 +71,7 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
             ? stackalloc FoundName[members.Length] : new FoundName[members.Length];
         Span<char> buffer = stackalloc char[MaxStackItems];
         var unknown = ReadOnlySpan<byte>.Empty;
+        var hasExactName = false;
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             ReadOnlySpan<char> name =
@@ -78,17 +88,30 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
                 (int)reader.TokenStartIndex + 1, reader.ValueSpan.Length, name.SequenceEqual(members[index].Name));
             var earlier = found[index];
             var (kept, other) = earlier.IsExact && !current.IsExact ? (earlier, current) : (current, earlier);
-            // Overwrite an inexact name that competes with another, so that the serializer skips it as unknown.
-            if (other is { Length: > 0, IsExact: false } && !shape.HasExtensionData)
-                (scan.Rewritten ??= json.ToArray()).AsSpan(other.Start, other.Length).Fill((byte)'?');
+            if (!shape.HasExtensionData) HideIfInexact(json, other, ref scan);
             found[index] = kept;
-            scan.HasExactName |= current.IsExact;
+            hasExactName |= current.IsExact;
             reader.Read();
             // A member's own converter may write anything, and its type may have no contract.
             if (members[index].CustomConverter is not null) reader.Skip();
             else ScanValue(json, ref reader, members[index].PropertyType, ref scan);
         }
+        scan.HasExactName |= hasExactName;
+        foreach (var index in keepsDeclaredCase && hasExactName ? shape.DeclaredNames : [])
+        {
+            if (!HideIfInexact(json, found[index], ref scan)) continue;
+            unknown = json.Slice(found[index].Start, found[index].Length);
+            found[index] = default;
+        }
         if (!unknown.IsEmpty && !shape.HasExtensionData) scan.Mismatch ??= FindMismatch(shape, found, unknown);
+    }
+
+    /// <summary>Overwrites a name that is in another case, so that the serializer skips it as unknown.</summary>
+    private static bool HideIfInexact(ReadOnlySpan<byte> json, FoundName name, ref JsonMemberScan scan)
+    {
+        if (name is not { Length: > 0, IsExact: false }) return false;
+        (scan.Rewritten ??= json.ToArray()).AsSpan(name.Start, name.Length).Fill((byte)'?');
+        return true;
     }
 
     /// <summary>
@@ -138,6 +161,7 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
         {
             Contract = contract;
             Members = [.. contract.Properties.Where(p => !p.IsExtensionData && p is not { Get: null, Set: null })];
+            DeclaredNames = [.. Enumerable.Range(0, Members.Length).Where(index => HasDeclaredName(Members[index]))];
             HasExtensionData = contract.Properties.Any(property => property.IsExtensionData);
             var comparer = contract.Options.PropertyNameCaseInsensitive
                 ? StringComparer.OrdinalIgnoreCase : StringComparer.Ordinal;
@@ -148,6 +172,9 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract)
         public JsonTypeInfo Contract { get; }
 
         public JsonPropertyInfo[] Members { get; }
+
+        /// <summary>The indexes of the members that have a <see cref="JsonPropertyNameAttribute"/>.</summary>
+        public int[] DeclaredNames { get; }
 
         public Dictionary<string, int>.AlternateLookup<ReadOnlySpan<char>> Indexes { get; }
 

@@ -27,16 +27,17 @@ internal sealed class JsonValueReader<T>
     private int _skippedPaths;
     private int _readsSinceRetry;
 
-    public JsonValueReader(JsonTypeInfo<T> type, bool isCaseSensitive, bool isHandBuilt)
+    public JsonValueReader(JsonTypeInfo<T> type, bool isCaseSensitive, bool isHandBuilt, bool hasApplicationOptions)
     {
         var keepsCaseRule = isCaseSensitive || isHandBuilt || type.Options.PropertyNameCaseInsensitive;
+        var keepsDeclaredCase = hasApplicationOptions && !keepsCaseRule;
         _scanner = new JsonMemberScanner(
-            keepsCaseRule ? type : Derive(type, ignoreCase: true, isStrict: false) ?? type);
+            keepsCaseRule ? type : Derive(type, ignoreCase: true, isStrict: false) ?? type, keepsDeclaredCase);
         if (isHandBuilt || Derive(type, ignoreCase: false, isStrict: true) is not { } exact) return;
         List<JsonBodyReader<T>> readers = FlatRecordReader.TryCreate(exact) is { } flat ? [flat] : [];
         readers.Add(json => JsonSerializer.Deserialize(json, exact)!);
         if (_scanner.Contract.Options.PropertyNameCaseInsensitive
-            && Derive(type, ignoreCase: true, isStrict: true) is { } anyCase)
+            && Derive(type, ignoreCase: true, isStrict: true, keepsDeclaredCase) is { } anyCase)
             readers.Add(json => JsonSerializer.Deserialize(json, anyCase)!);
         _fastPaths = [.. readers];
     }
@@ -69,7 +70,8 @@ internal sealed class JsonValueReader<T>
     /// Recreates a contract for reading. Returns null if a modifier refuses one of its types, or if case cannot be
     /// ignored because two members' names differ only in case.
     /// </summary>
-    private static JsonTypeInfo<T>? Derive(JsonTypeInfo<T> type, bool ignoreCase, bool isStrict)
+    private static JsonTypeInfo<T>? Derive(
+        JsonTypeInfo<T> type, bool ignoreCase, bool isStrict, bool refusesDeclaredNames = false)
     {
         var options = new JsonSerializerOptions(type.Options)
         {
@@ -78,6 +80,8 @@ internal sealed class JsonValueReader<T>
             TypeInfoResolver = type.Options.TypeInfoResolver!.WithAddedModifier(
                 isStrict ? DisallowUnknownNames : RefuseExtensionData),
         };
+        if (refusesDeclaredNames)
+            options.TypeInfoResolver = options.TypeInfoResolver.WithAddedModifier(RefuseDeclaredNames);
         if (ignoreCase && !isStrict)
         {
             options.Converters.Add(new CaseSensitiveJsonNodeConverter<JsonNode>());
@@ -103,6 +107,13 @@ internal sealed class JsonValueReader<T>
     {
         if (type.Properties.Any(property => property.IsExtensionData))
             throw new InvalidOperationException($"{type.Type} has extension data.");
+    }
+
+    /// <summary>Throws for a type with declared names, whose case only the scanner can check.</summary>
+    private static void RefuseDeclaredNames(JsonTypeInfo type)
+    {
+        if (type.Properties.Any(JsonMemberScanner.HasDeclaredName))
+            throw new InvalidOperationException($"{type.Type} has declared names.");
     }
 
     /// <summary>

@@ -50,6 +50,30 @@ public sealed class JsonCaseTests
         Assert.Equal(new Tick(null, 0), context.Decode("""{"S":"BTC","P":-2.25}"""u8.ToArray()));
     }
 
+    [Theory]
+    [InlineData("""{"s":"BTC","P":-2.25}""", 0), InlineData("""{"P":-2.25,"s":"BTC"}""", 0)]
+    [InlineData("""{"S":"BTC","P":-2.25}""", -2.25), InlineData("""{"s":"BTC","P":1,"p":2}""", 2)]
+    public void Given_options_require_the_case_of_a_declared_name_beside_an_exact_name(string json, double price)
+    {
+        var codec = FloodCodec.Json<Tick[]>(new JsonSerializerOptions { PropertyNameCaseInsensitive = false });
+        // Each read that fails a fast path makes the next read take another.
+        for (var i = 0; i < 4; i++)
+            Assert.Equal([new Tick("BTC", price)], codec.Decode(Encoding.UTF8.GetBytes($"[{json}]")));
+    }
+
+    [Fact]
+    public void Case_sensitive_web_options_may_have_further_number_handling()
+    {
+        var options = new JsonSerializerOptions(JsonSerializerOptions.Web) { PropertyNameCaseInsensitive = false };
+        options.NumberHandling |= ParseLike(options.NumberHandling, "WriteAsString");
+
+        Assert.Equal(
+            new Price("x", 0), FloodCodec.Json<Price>(options).Decode("""{"symbol":"x","Rate":17}"""u8.ToArray()));
+
+        // This project references the source generator, whose copy of the enum makes its name ambiguous.
+        static TEnum ParseLike<TEnum>(TEnum _, string name) where TEnum : struct => Enum.Parse<TEnum>(name);
+    }
+
     [Fact]
     public void Case_sensitive_codec_reads_no_name_in_another_case_even_if_none_matches()
     {
