@@ -1,3 +1,4 @@
+using Akka.Event;
 using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.Hosting;
@@ -23,7 +24,12 @@ internal sealed class RequestDrainService(RunningHandlers handlers) : IHostedLif
         if (handlers.WebServer is not { } server || handlers.Floods.All(flood => flood.DurableSubscriptions.IsEmpty))
             return;
         // A service that stops before the server may be the one that ends long-running requests.
-        if (!handlers.HasServiceAfterWebServer) await server.StopAsync(cancellationToken).ConfigureAwait(false);
+        if (handlers.ServiceAfterWebServer is { } service)
+            handlers.Floods.First().Log.Warning(
+                "Durable subscriptions stop before the web server, because the service {Service} stops before it. A "
+                    + "request that awaits a durable handler will fail. Register the service before the web server",
+                service.GetType());
+        else await server.StopAsync(cancellationToken).ConfigureAwait(false);
         await handlers.StopDurableAsync(cancellationToken).ConfigureAwait(false);
     }
 

@@ -4,8 +4,13 @@ using System.Net.Sockets;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.DataProtection;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 using Recorder = FloodActors.Hosting.Tests.RestartTests.Recorder;
 
 namespace FloodActors.Hosting.Tests;
@@ -15,6 +20,9 @@ public sealed class RequestShutdownTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-requests-");
     private readonly Recorder _recorder = new();
+
+    private IConfiguration StoreConfiguration =>
+        TestHostHelpers.Configuration(("Store:Path", Path.Combine(_folder.FullName, "flood.db")));
 
     public void Dispose() => _folder.Delete(recursive: true);
 
@@ -37,7 +45,8 @@ public sealed class RequestShutdownTests : IDisposable
         app.MapGet("/", async (Flood flood) =>
         {
             steps.Enqueue("request began");
-            await Eventually.HoldsAsync(async () => !await IsListeningAsync(app), "the web server is stopping");
+            await Eventually.HoldsAsync(
+                async () => !await IsListeningAsync(app.Urls.Single()), "the web server is stopping");
             await flood.Topic<int>("numbers").PublishAsync(1);
             await Eventually.Holds(() => !_recorder.Handled.IsEmpty, "the handler has the message");
             steps.Enqueue("request ended");
@@ -61,12 +70,34 @@ public sealed class RequestShutdownTests : IDisposable
         var (observer, wasListening) = (new StoppingObserver(), false);
         await using var app = Build(services => services.AddSingleton<IHostedService>(observer)
             .AddFloodSubscriber<Recorder, int>("numbers", new() { DurableName = "audit" }));
-        observer.OnStopping = async () => wasListening = await IsListeningAsync(app);
+        observer.OnStopping = async () => wasListening = await IsListeningAsync(app.Urls.Single());
         await app.StartAsync();
 
         await app.StopAsync();
 
         Assert.True(wasListening);
+    }
+
+    [Fact]
+    public async Task Service_after_the_web_server_finds_it_listening_and_causes_a_warning()
+    {
+        var log = new LogCollector();
+        var (address, wasListening) = ("", false);
+        using var host = new HostBuilder()
+            .ConfigureWebHost(web => web.UseKestrelCore().UseUrls("http://127.0.0.1:0").Configure(_ => { }))
+            .ConfigureServices(services => services.AddLogging(logging => logging.AddProvider(log))
+                .AddFloodNode(StoreConfiguration).AddSingleton(_recorder)
+                .AddFloodSubscriber<Recorder, int>("numbers", new() { DurableName = "audit" })
+                .AddStep(stop: async _ => wasListening = await IsListeningAsync(address)))
+            .Build();
+        await host.StartAsync();
+        address = host.Services.GetRequiredService<IServer>().Features
+            .GetRequiredFeature<IServerAddressesFeature>().Addresses.Single();
+
+        await host.StopAsync();
+
+        Assert.True(wasListening);
+        Assert.Single(log.Warnings, line => line.Contains("stop before the web server", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -90,10 +121,10 @@ public sealed class RequestShutdownTests : IDisposable
         Assert.True(await handler.Call!);
     }
 
-    private static async Task<bool> IsListeningAsync(WebApplication app)
+    private static async Task<bool> IsListeningAsync(string address)
     {
         using var client = new TcpClient();
-        var port = new Uri(app.Urls.Single()).Port;
+        var port = new Uri(address).Port;
         return await Record.ExceptionAsync(() => client.ConnectAsync(IPAddress.Loopback, port)) is null;
     }
 
@@ -102,8 +133,7 @@ public sealed class RequestShutdownTests : IDisposable
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
         add(builder.Services.AddRouting().AddSingleton(_recorder));
-        builder.Services.AddFloodNode(
-            TestHostHelpers.Configuration(("Store:Path", Path.Combine(_folder.FullName, "flood.db"))));
+        builder.Services.AddFloodNode(StoreConfiguration);
         return builder.Build();
     }
 

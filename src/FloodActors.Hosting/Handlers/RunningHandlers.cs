@@ -51,9 +51,9 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     public IHostedService? WebServer =>
         HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);
 
-    /// <summary>True if the host stops one of the application's services before the web server.</summary>
-    public bool HasServiceAfterWebServer =>
-        HostedServices.SkipWhile(service => service != WebServer).Skip(1).Any(NeedsTimeToStop);
+    /// <summary>One of the application's services that the host stops before the web server, or null.</summary>
+    public IHostedService? ServiceAfterWebServer =>
+        HostedServices.SkipWhile(service => service != WebServer).Skip(1).FirstOrDefault(NeedsTimeToStop);
 
     private IHostedService[] HostedServices => field ??= [.. services.GetServices<IHostedService>()];
 
