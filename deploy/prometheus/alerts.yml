@@ -107,7 +107,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.flood_subscriber }} on {{ $labels.flood_node }} has not handled a message that arrived
+          summary: "{{ $labels.flood_subscriber }} on {{ $labels.flood_node }} has not handled a message that was due
             {{ $value | humanizeDuration }} ago."
           description: "The subscriber is not running or is too slow for the traffic."
       - alert: FloodCallbacksFail

@@ -23,6 +23,24 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
         await Eventually.Holds(() => _handled.Count == 50, "the healthy jobs are handled");
     }
 
+    [Fact, Trait("Tier", "Integration")]
+    public async Task Healthy_jobs_between_two_bad_batches_are_found_while_the_member_is_paused()
+    {
+        await using var node = new TogetherNode("one", Folder).Start();
+        for (var number = -400; number < 450; number++) await node.Orders.PublishAsync(new Order(number, ""));
+        var failures = 0;
+        await using var consumer = await node.Orders.ConsumeAsync("billing", order =>
+        {
+            if (order.Value.Number is >= 0 and < 50) return HandleAsync(order);
+            if (_handled.IsEmpty) Interlocked.Increment(ref failures);
+            throw new IOException();
+        });
+
+        await Eventually.Holds(() => _handled.Count == 50, "the healthy jobs are handled");
+        // A paused member makes about one call a second, so the count of calls stands for the time.
+        Assert.InRange(failures, 1, 100);
+    }
+
     [Fact]
     public async Task Success_between_failures_lets_a_single_healthy_job_through_a_bad_batch()
     {

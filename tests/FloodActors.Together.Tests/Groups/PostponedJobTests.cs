@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
+using FloodActors.Storage;
 using Microsoft.Data.Sqlite;
 
 namespace FloodActors.Together.Tests;
@@ -138,6 +139,31 @@ public sealed class PostponedJobTests : InFolder
             await Eventually.Holds(() => _handled.Contains(otherJob) && successor.Status.Lag == 4, "four jobs wait");
         }
         Assert.Equal([10, 11], _handled);
+    }
+
+    [Fact]
+    public async Task Job_beyond_the_quota_for_replicas_releases_the_log_once_there_is_room()
+    {
+        // The quota of 2 MiB holds only one of the large jobs, as a dead letter or as a replica.
+        var large = new string('x', 900_000);
+        await using var node = new TogetherNode("one", Folder).Start();
+        await using var consumer = await node.Orders.ConsumeAsync(
+            "send", job => job.Value.Number == 0 ? throw new DeadLetterException("bad") : Postpone(Quarter)(job));
+        foreach (var job in new Order[] { new(0, large), new(1, large), new(2, "") })
+        {
+            await node.Orders.PublishAsync(job, OnDisk);
+            await Eventually.HoldsAsync(
+                async () => _postponed == job.Number && await CountValuesAsync() == 1 + (job.Number / 2),
+                "only the dead letter and the small job are replicated");
+        }
+
+        await consumer.DeadLetters.DiscardAsync();
+
+        await WhenOffsetHasPassedAsync(node);
+
+        Task<int> CountValuesAsync() => node.Flood.Read(state => state.State.Keys.Latest(ConsumerGroupKeyFormat.Topic)
+            .Count(value => ConsumerGroupKeyFormat.IsDeadLetter(value.Key!)
+                || ConsumerGroupKeyFormat.PostponedIn(value.Key!) is not null));
     }
 
     [Fact]

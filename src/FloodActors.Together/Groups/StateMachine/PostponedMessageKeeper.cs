@@ -20,6 +20,7 @@ internal sealed class PostponedMessageKeeper(
 {
     private const long SweepIntervalMs = 1_000;
     private const long SaveRetryMs = 5_000;
+    private const long ReplicateRetryMs = 15_000;
     private const long HandoverMs = 2_000;
     private const int MaxPendingSaves = 20_000;
 
@@ -33,6 +34,7 @@ internal sealed class PostponedMessageKeeper(
     private readonly Dictionary<MessageId, (LogEntry Entry, AttemptRecord Attempt)> _replicas = [];
     private readonly HashSet<MessageId> _unplacedReplicas = [];
     private long _nextSweepAt = long.MinValue;
+    private long _nextReplicateRetryAt = long.MinValue;
     private long _refusedAt = long.MinValue / 2;
     private int _pendingSaves;
     private long? _handoverEndsAt;
@@ -222,11 +224,14 @@ internal sealed class PostponedMessageKeeper(
     private void Share(View view)
     {
         var queries = new List<(ulong Owner, MessageId Id)>();
+        // All groups share the quota, so room for a refused replica can appear at any time.
+        var retriesReplicas = context.Now >= _nextReplicateRetryAt;
+        if (retriesReplicas) _nextReplicateRetryAt = context.Now + ReplicateRetryMs;
         foreach (var (id, copy) in _copies)
         {
             if (context.Queues.Find(id) is not { } item || copy.Attempt is not { } attempt) continue;
             var owner = view.OwnerOf(item.Partition).Id;
-            if (copy.SharedWith == owner) continue;
+            if (copy.SharedWith == owner && !(retriesReplicas && owner == context.Self.Id)) continue;
             if (owner != context.Self.Id)
             {
                 if (!IsOnlyInCopies(item)) continue;
