@@ -232,7 +232,8 @@ internal sealed class FloodHubLifetimeManager<THub> : HubLifetimeManager<THub>, 
 
         return reply switch
         {
-            null => throw new IOException($"Connection '{connectionId}' does not exist."),
+            null => throw new IOException(
+                $"Connection '{UntrustedTextSanitizer.Escape(connectionId)}' does not exist."),
             { Payloads: [var payload] } => _protocols.ParseCompletion(payload, resultType),
             _ => throw new HubException(reply.Text),
         };

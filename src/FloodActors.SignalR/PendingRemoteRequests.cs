@@ -156,7 +156,7 @@ internal sealed class PendingRemoteRequests(Flood flood, string queryName)
 
         public FloodNode? Server { get => _server; set => _server = value; }
 
-        public void Fail(string reason) =>
-            Reply.TrySetException(new IOException($"The request to connection '{connectionId}' failed: {reason}."));
+        public void Fail(string reason) => Reply.TrySetException(new IOException(
+            $"The request to connection '{UntrustedTextSanitizer.Escape(connectionId)}' failed: {reason}."));
     }
 }

@@ -118,7 +118,8 @@ public static partial class FloodTogether
         if (result.Silent.Count > 0)
             throw new TimeoutException($"The node {node.Name} did not answer '{name}' within {timeout}.");
         throw new InvalidOperationException(result.Failed.Count > 0
-            ? $"The node {node.Name} failed to answer '{name}': {result.Failed.Values.Single()}"
+            ? $"The node {node.Name} failed to answer '{name}': "
+                + UntrustedTextSanitizer.Escape(result.Failed.Values.Single(), maxLength: 4_000)
             : $"The node {node.Name} is unreachable, or has not registered a responder for '{name}' with AnswerAsync.");
     }
 
