@@ -36,6 +36,9 @@ jobs:
         with:
           path: /tmp/cache/flood-actors/releases
           key: releases-${{ matrix.stage }}-${{ hashFiles('tests/compatibility/[Rr]elease*') }}
+      - name: Install actionlint
+        if: matrix.stage == 'lint'
+        run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
       # The stages install packages and create network namespaces, which needs root.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ matrix.stage }}
       - uses: actions/upload-artifact@v4

@@ -1,5 +1,6 @@
 namespace FloodActors.Host.Tests;
 
+[Trait("Tier", "Integration")]
 public sealed class CommandErrorTests(CommandErrorTests.SharedNode node) : IClassFixture<CommandErrorTests.SharedNode>
 {
     [Theory]
