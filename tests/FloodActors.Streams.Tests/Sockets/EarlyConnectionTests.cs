@@ -16,7 +16,10 @@ public sealed class EarlyConnectionTests
         for (var round = 0; round < listeners; round++)
         {
             var endPoint = new IPEndPoint(IPAddress.Loopback, FreePort.Next());
-            var early = Enumerable.Range(0, diallers).Select(_ => Task.Run(() => DialUntilAnswered(endPoint))).ToList();
+            // On the thread pool, the diallers would keep the listener from starting until the pool has grown.
+            var early = Enumerable.Range(0, diallers).Select(_ => Task.Factory.StartNew(
+                () => DialUntilAnswered(endPoint), default, TaskCreationOptions.LongRunning, TaskScheduler.Default))
+                .ToList();
             await using var listener = await node.Flood.ListenJsonAsync(
                 endPoint.ToString(), new JsonPeerOptions { MaxPeers = 100 });
             var sockets = await Task.WhenAll(early);
