@@ -32,13 +32,15 @@ class_durations() {
     | sort -rn
 }
 
-# run_tests RUN [OPTION...]: runs 'dotnet test' and counts its passed tests. A test that hangs is named and stopped.
+# run_tests RUN [OPTION...]: runs 'dotnet test' and counts its passed tests. A test that hangs is named after ten
+# minutes, and its project is stopped after thirty. The blame collector would do that for a twentieth of all CPU time.
 run_tests() {
   local run=$1 status=0 count
   shift
   rm -rf "${results:?}/$run" "$results/$run-retry"
-  dotnet test "$@" --no-build --blame-hang-timeout 10m --blame-hang-dump-type none --logger trx \
-    --results-directory "$results/$run" || status=$?
+  DOTNET_TieredPGO=0 dotnet test "$@" --no-build --logger trx --results-directory "$results/$run" -- \
+    xUnit.DiagnosticMessages=true xUnit.LongRunningTestSeconds=600 RunConfiguration.TestSessionTimeout=1800000 \
+    || status=$?
   count=$(outcomes "$run" Passed | wc -l)
   passed=$((passed + count))
   if aborted "$run" || [ "$count" -eq 0 ] || { [ "$status" -ne 0 ] && [ -z "$(outcomes "$run" Failed)" ]; }; then

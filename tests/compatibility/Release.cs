@@ -12,7 +12,7 @@ internal sealed class Release
     /// <summary>
     /// Part of the cache folder's name. Increment this when the output of <see cref="Build"/> changes.
     /// </summary>
-    private const string Recipe = "1";
+    private const string Recipe = "2";
 
     /// <summary>Long enough for a machine that runs several builds at once.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(20);
@@ -81,7 +81,7 @@ internal sealed class Release
         var changelog = Path.Combine(source, "CHANGELOG.md");
         if (!Published.Contains(this)) await File.AppendAllTextAsync(changelog, $"\n## {Version}\n\nA build of main\n");
 
-        // Build only the shipped projects, without tests or analyzers.
+        // Build only the shipped projects, without tests, analyzers, symbols or documentation.
         var all = Path.Combine(making, "packages.proj");
         await File.WriteAllTextAsync(all, """
             <Project>
@@ -96,7 +96,8 @@ internal sealed class Release
             "-p:Configuration=Release",
             $"-p:PackageOutputPath={packages}", $"-p:Version={Version}", "-p:IsPackable=true", "-p:TrialPack=true",
             "-p:IncludeSymbols=false", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
-            "-p:NuGetAudit=false");
+            "-p:NuGetAudit=false", "-p:Nullable=annotations", "-p:DebugType=none", "-p:EmbedAllSources=false",
+            "-p:GenerateDocumentationFile=false", "-p:EnforceCodeStyleInBuild=false");
         File.Delete(all);
         foreach (var project in Directory.GetDirectories(Path.Combine(source, "src")))
         {

@@ -7,6 +7,7 @@ namespace FloodActors.Host.Tests;
 
 /// <summary>Tests large headers and baggage with the last release that has no room for them.</summary>
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class HeaderCompatibilityTests : IAsyncLifetime
 {
     private static readonly Dictionary<string, string> Large = new() { ["token"] = new('h', 8000) };

@@ -18,6 +18,7 @@ namespace FloodActors.Store.Tests.AllAtOnce;
 /// is deleted on success.
 /// </remarks>
 [Trait("Tier", "Integration")]
+[Trait("Stage", "Compatibility")]
 public sealed class CombinedFailureSoakTests(ITestOutputHelper output)
 {
     private const string Earlier = "0.2.0-main.2";

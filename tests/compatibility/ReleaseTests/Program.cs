@@ -7,7 +7,14 @@ const string Usage = """
       --tier       default, integration or all. Default: default.
       --projects   Test projects, such as FloodActors.Tests,FloodActors.Store.Tests. Default: all.
       --filter     A filter of 'dotnet test' that narrows the tier.
+    With --pack alone, it only builds and caches the packages of every release, which the compatibility tests need.
     """;
+
+if (args is ["--pack"])
+{
+    foreach (var one in Release.All) await one.Build();
+    return 0;
+}
 
 var options = new Dictionary<string, string>
 {
