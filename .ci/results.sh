@@ -33,12 +33,12 @@ class_durations() {
 }
 
 # run_tests RUN [OPTION...]: runs 'dotnet test' and counts its passed tests. A test that hangs is named after ten
-# minutes, and its project is stopped after thirty. The blame collector would do that for a twentieth of all CPU time.
+# minutes, and its project is stopped after thirty. --blame-hang would cost 2.5 s of CPU time for each project.
 run_tests() {
   local run=$1 status=0 count
   shift
   rm -rf "${results:?}/$run" "$results/$run-retry"
-  DOTNET_TieredPGO=0 dotnet test "$@" --no-build --logger trx --results-directory "$results/$run" -- \
+  dotnet test "$@" --no-build --logger trx --results-directory "$results/$run" -- \
     xUnit.DiagnosticMessages=true xUnit.LongRunningTestSeconds=600 RunConfiguration.TestSessionTimeout=1800000 \
     || status=$?
   count=$(outcomes "$run" Passed | wc -l)

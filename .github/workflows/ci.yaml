@@ -31,7 +31,7 @@ jobs:
         with:
           global-json-file: global.json
       - name: Cache the packages of earlier releases
-        if: matrix.stage == 'compatibility' || matrix.stage == 'integration'
+        if: matrix.stage == 'compatibility'
         uses: actions/cache@v4
         with:
           path: /tmp/cache/flood-actors/releases
