@@ -42,8 +42,8 @@ public static class FloodCodec
     /// <param name="options">
     /// The serializer's options; null for the defaults. An exact name wins when a value is read, and otherwise case is
     /// ignored. Only exact names are read by <see cref="CaseSensitiveJson"/>, and with the web defaults and
-    /// <c>PropertyNameCaseInsensitive = false</c>. Other options that do not ignore case require the exact name from
-    /// a <see cref="JsonPropertyNameAttribute"/>, unless no name of the object is exact.
+    /// <c>PropertyNameCaseInsensitive = false</c>. With other options that do not ignore case, a name from a
+    /// <see cref="JsonPropertyNameAttribute"/> must be exact if any name of the same JSON object is.
     /// </param>
     /// <exception cref="NotSupportedException">
     /// A value of this type would lose data. The message names the member.

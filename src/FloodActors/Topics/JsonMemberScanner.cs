@@ -30,7 +30,8 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclare
     public JsonTypeInfo Contract => contract;
 
     public static bool HasDeclaredName(JsonPropertyInfo member) =>
-        member.AttributeProvider?.IsDefined(typeof(JsonPropertyNameAttribute), inherit: false) == true;
+        member.AttributeProvider?.GetCustomAttributes(typeof(JsonPropertyNameAttribute), inherit: false)
+            is [JsonPropertyNameAttribute attribute] && attribute.Name == member.Name;
 
     /// <exception cref="JsonException">The message is not JSON.</exception>
     public JsonMemberScan Scan(ReadOnlySpan<byte> json)
@@ -99,9 +100,9 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclare
         scan.HasExactName |= hasExactName;
         foreach (var index in keepsDeclaredCase && hasExactName ? shape.DeclaredNames : [])
         {
-            if (!HideIfInexact(json, found[index], ref scan)) continue;
-            unknown = json.Slice(found[index].Start, found[index].Length);
-            found[index] = default;
+            if (HideIfInexact(json, found[index], ref scan))
+                scan.Mismatch = $"it has the member '{members[index].Name}' of {shape.Contract.Type.Name} only in "
+                    + "another case, which is read only with PropertyNameCaseInsensitive";
         }
         if (!unknown.IsEmpty && !shape.HasExtensionData) scan.Mismatch ??= FindMismatch(shape, found, unknown);
     }

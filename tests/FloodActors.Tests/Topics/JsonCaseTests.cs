@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FloodActors.Topics;
 
 namespace FloodActors.Tests.Topics;
 
@@ -59,6 +60,8 @@ public sealed class JsonCaseTests
         // Each read that fails a fast path makes the next read take another.
         for (var i = 0; i < 4; i++)
             Assert.Equal([new Tick("BTC", price)], codec.Decode(Encoding.UTF8.GetBytes($"[{json}]")));
+        var scan = ((JsonCodec<Tick[]>)codec).Reader.Scan(Encoding.UTF8.GetBytes($"[{json}]"));
+        Assert.Equal(price == 0, scan.Mismatch is not null);
     }
 
     [Fact]
