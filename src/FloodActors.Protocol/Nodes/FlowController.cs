@@ -34,7 +34,8 @@ internal sealed class FlowController
 
     /// <summary>
     /// How long a link may take to work off a backlog while adapters wait. With the default <c>max-lag</c>, this is
-    /// enough for a link of 5 Mbit/s. A link that would lose messages may also receive nothing for this long.
+    /// enough for a link of 5 Mbit/s. A link that would lose messages may also receive nothing for this long. The same
+    /// limit applies once other publishers have made the link skip messages.
     /// </summary>
     internal const long LinkTimeoutMs = 15_000;
 
@@ -196,8 +197,9 @@ internal sealed class FlowController
         var lag = position < log.First ? long.MaxValue : log.BytesBetween(position, log.Next);
         var progress = _readers[reader] = _previousReaders.GetValueOrDefault(reader)
             ?? new ReaderProgress(initialLag: Math.Max(0, lag - (log.TotalBytes - _scannedBytes)));
-        var peer = reader as Peer;
-        progress.Update(lag, handled, peer?.Link?.ArrivedFrames.Value ?? 0, peer?.SkipCounts.Lost ?? 0, MaxLag, Now);
+        var (frames, skipped) = reader is Peer peer
+            ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore) : default;
+        progress.Update(lag, handled, frames, skipped, MaxLag, Now);
         if (progress.BehindSince is null) return progress;
         _isAnyBehind = true;
         _isPacingForReader |= Now - progress.ActiveAt < PacingTimeoutMs && MayLoseMessages(reader);

@@ -19,7 +19,7 @@ internal sealed class ReaderProgress(long initialLag)
     private long _toleratedLag = initialLag;
     private (long, long)? _handled;
     private long _frames;
-    private long? _lostBeforeNearLoss;
+    private long? _skippedBeforeNearLoss;
     private bool _wasIdle;
 
     /// <summary>When the reader last finished a message or a batch.</summary>
@@ -50,16 +50,16 @@ internal sealed class ReaderProgress(long initialLag)
     /// <param name="lag">The accounted bytes between the reader and the end of the log.</param>
     /// <param name="handled">A value that changes whenever the reader finishes a message or a batch.</param>
     /// <param name="frames">The number of frames that a peer has received. One batch can take seconds.</param>
-    /// <param name="lost">The number of messages that a peer has lost.</param>
+    /// <param name="skipped">A value that changes whenever messages are skipped for a peer.</param>
     /// <param name="maxLag">The value of <c>max-lag</c>.</param>
     /// <param name="now">The current time.</param>
-    public void Update(long lag, (long, long) handled, long frames, long lost, long maxLag, long now)
+    public void Update(long lag, (long, long) handled, long frames, long skipped, long maxLag, long now)
     {
         if (handled != _handled) (AdvancedAt, WarnAfterMs) = (now, FirstWarningMs);
         if (handled != _handled || frames != _frames || _wasIdle) ActiveAt = now;
         var isNearLoss = lag >= maxLag / 8 * 7 && lag != long.MaxValue;
-        _lostBeforeNearLoss = isNearLoss ? _lostBeforeNearLoss ?? lost : null;
-        var isRecovering = frames != _frames && lost == _lostBeforeNearLoss;
+        _skippedBeforeNearLoss = isNearLoss ? _skippedBeforeNearLoss ?? skipped : null;
+        var isRecovering = frames != _frames && skipped == _skippedBeforeNearLoss;
         NearLossSince = !isNearLoss ? null : isRecovering ? now : NearLossSince ?? now;
         (_handled, _frames, _wasIdle) = (handled, frames, lag == 0);
         var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= maxLag / 4 * 3;
