@@ -52,6 +52,7 @@ internal sealed partial class GapDetector(
     private long _evictedUpToMs = long.MinValue;
     private long _nextReportAt;
     private long _nextLogAt;
+    private bool _hasWarnedOfEviction;
 
     /// <summary>
     /// The number of sequence gaps found so far. When this number changes, peers are warned to expect gaps.
@@ -357,11 +358,12 @@ internal sealed partial class GapDetector(
     /// </summary>
     private void EvictOldest()
     {
-        if (_evictedUpToMs == long.MinValue)
+        if (!_hasWarnedOfEviction)
             LogWarning?.Invoke(
                 $"More than {VersionVectorProgressRecord.MaxEntries} nodes have published, counting each restart. This "
                 + "node now detects lost messages only for the most recently active ones. If that is too few, publish "
                 + "through fewer or longer-lived nodes. This is logged once");
+        _hasWarnedOfEviction = true;
         var oldest = _origins.Values.OrderBy(progress => (progress.PublishedAtMs, progress.Change));
         foreach (var progress in oldest.Take(VersionVectorProgressRecord.MaxEntries / 4).ToList())
         {

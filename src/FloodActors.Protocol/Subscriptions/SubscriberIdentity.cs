@@ -12,7 +12,7 @@ internal static class SubscriberIdentity
     public const string Listener = "$listener";
     public const string Stream = "$stream";
 
-    /// <summary>Precedes the type of an actor with a generated name. Earlier releases recorded no type.</summary>
+    /// <summary>Precedes the type of an actor with a generated name. Earlier builds recorded no type.</summary>
     public const string UnnamedActor = "$actor";
 
     /// <summary>The callbacks that were passed to the node at its start.</summary>

@@ -23,6 +23,18 @@ internal sealed record SubscriberPosition(string Subject, string Identity, Resum
     /// </summary>
     public Dictionary<ulong, long> Handled { get; set; } = [];
 
+    /// <summary>The position at which a subscriber that did not resume has started in this run. Not encoded.</summary>
+    public long UnresumedStart { get; set; }
+
+    /// <summary>True if the position was saved by an earlier build, which could not identify the subscriber.</summary>
+    public bool IsAnonymous => Identity is SubscriberIdentity.Unknown or SubscriberIdentity.UnnamedActor;
+
+    /// <summary>
+    /// True if a new subscriber of the topic may be this one under another name. That is no longer assumed once the
+    /// subscriber has skipped a whole run, because every new subscriber would inherit its loss.
+    /// </summary>
+    public bool MayBeRenamed => IsAnonymous || AbsentRuns == 0 || !HasLoss;
+
     public (string Subject, string Identity) Key => (Subject, Identity);
 
     public bool HasHandled(FloodMessage message) => message is { Position: >= 0, Number: > 0 }
@@ -36,6 +48,7 @@ internal sealed record SubscriberPosition(string Subject, string Identity, Resum
         merged.Point = Point.Min(merged.Point);
         merged.AbsentCount += AbsentCount;
         merged.HasLoss |= HasLoss;
+        merged.UnresumedStart = Math.Max(merged.UnresumedStart, UnresumedStart);
         merged.AbsentRuns = Math.Min(merged.AbsentRuns, AbsentRuns);
         merged.Handled = merged.Handled.ToDictionary(
             entry => entry.Key, entry => Math.Min(entry.Value, Handled.GetValueOrDefault(entry.Key)));

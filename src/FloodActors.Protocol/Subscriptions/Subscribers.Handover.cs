@@ -141,7 +141,7 @@ internal sealed partial class Subscribers
         }
         foreach (var position in positions)
         {
-            (position with { Identity = SubscriberIdentity.Any }).AddTo(_previous);
+            if (position.MayBeRenamed) (position with { Identity = SubscriberIdentity.Any }).AddTo(_previous);
             position.AddTo(_previous);
         }
         foreach (var position in _previous.Values.Where(position => position.Point.Position >= _log.Next))

@@ -101,8 +101,10 @@ internal sealed partial class Subscribers
         if (FindPrevious(stopped.Subject, stopped.Identity) is { } previous)
         {
             AddAbsent(previous, -Math.Min(stopped.AbsentCount, previous.AbsentCount));
-            stopped.Point = stopped.Point.Min(previous.Point);
-            stopped.HasLoss |= previous.HasLoss;
+            // The messages that arrived before the subscription are still owed to it.
+            var hasSkipped = previous.Point.Position < stopped.UnresumedStart;
+            if (hasSkipped) stopped.Point = stopped.Point.Min(previous.Point);
+            stopped.HasLoss |= previous.HasLoss || (hasSkipped && previous.Point.Position < _log.First);
             stopped.Handled = previous.Handled;
         }
         if (stopped.Point.Position == ResumePoint.NoBacklog) TopicOf(stopped).WithoutBacklog.Add(stopped);
@@ -115,7 +117,7 @@ internal sealed partial class Subscribers
     private void AddAbsent(SubscriberPosition previous, int count)
     {
         previous.AbsentCount += count;
-        if (previous.Identity != SubscriberIdentity.Any)
+        if (previous is { Identity: not SubscriberIdentity.Any, MayBeRenamed: true })
             _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount += count;
     }
 

@@ -28,13 +28,12 @@ internal sealed partial class Subscribers
     ];
 
     /// <summary>
-    /// The positions of earlier runs whose subscribers have not returned. A new subscriber of the topic may be one of
-    /// them under another name, but it replaces only a position that names nobody.
+    /// The positions of earlier runs whose subscribers have not returned. A new subscriber of the topic replaces only
+    /// an anonymous position, because the owner of any other can still return.
     /// </summary>
     private IEnumerable<SubscriberPosition> AbsentPositions => _previous.Values.Where(previous =>
         previous is { Identity: not SubscriberIdentity.Any, AbsentCount: > 0 }
-        && (previous.Identity is not (SubscriberIdentity.Unknown or SubscriberIdentity.UnnamedActor)
-            || _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount > 0));
+        && (!previous.IsAnonymous || _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount > 0));
 
     /// <summary>Frees the index by topic, which is built again on demand.</summary>
     public void ReleaseTopicIndex() => _topicIndex = null;
@@ -118,6 +117,7 @@ internal sealed partial class Subscribers
         {
             HasLoss = (owesNotice && !description.Resumes) || subscriber.Unfinished?.MayHaveUnfinishedMessages == true,
             Handled = subscriber.Previous?.Handled ?? [],
+            UnresumedStart = subscriber.UnresumedStart?.Position ?? 0,
         };
         Record(position, into, subscriber.Overflow?.UnorderedItems.Select(item => item.Element));
         // Unlike HasLoss, this notice also passes through peers of earlier releases.

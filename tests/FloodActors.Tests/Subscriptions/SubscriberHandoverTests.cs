@@ -160,6 +160,42 @@ public sealed class SubscriberHandoverTests
 
     [Theory]
     [InlineData(true), InlineData(false)]
+    public void Late_positions_rewind_a_stopped_subscriber_only_over_what_it_has_skipped(bool hasSkipped)
+    {
+        var (first, second) = (new Run(), new Run());
+        first.Subscribe();
+        if (hasSkipped) second.Receive(1);
+        var subscriber = second.Subscribe();
+        if (!hasSkipped) second.Receive(1);
+        second.Pull(subscriber);
+        second.State.Subscribers.BeginShutdown(hasStartFailed: false);
+        second.State.Subscribers.Remove(subscriber);
+
+        second.State.Subscribers.OnPreviousPositions(first.Stop());
+
+        var third = new Run(second.Stop());
+        third.Receive(1, 2);
+        Assert.Equal(hasSkipped ? [1L, 2L] : [2L], third.Pull(third.Subscribe()));
+    }
+
+    [Fact]
+    public void Position_of_a_renamed_subscriber_does_not_affect_later_subscribers()
+    {
+        var first = new Run();
+        first.Subscribe("First");
+        var second = new Run(first.Stop());
+        var renamed = second.Subscribe("Second");
+        second.Receive(1);
+        second.Pull(renamed);
+        second.State.Now = AfterStartupMs;
+        var third = new Run(second.Stop());
+        third.Receive(1, 2);
+
+        Assert.Equal([2L], third.Pull(third.Subscribe("Third")));
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
     public void Stream_whose_place_a_new_one_may_have_taken_is_logged_once_if_it_skips_messages(bool skips)
     {
         var first = new Run();
