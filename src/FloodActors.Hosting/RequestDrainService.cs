@@ -26,8 +26,9 @@ internal sealed class RequestDrainService(RunningHandlers handlers) : IHostedLif
         // A service that stops before the server may be the one that ends long-running requests.
         if (handlers.ServiceAfterWebServer is { } service)
             handlers.Floods.First().Log.Warning(
-                "Durable subscriptions stop before the web server, because the service {Service} stops before it. A "
-                    + "request that awaits a durable handler will fail. Register the service before the web server",
+                "The service {Service} is registered after the web server, so durable subscriptions stop while "
+                    + "requests still run. A request that awaits a durable handler will fail. Register the service "
+                    + "before the web server",
                 service.GetType());
         else await server.StopAsync(cancellationToken).ConfigureAwait(false);
         await handlers.StopDurableAsync(cancellationToken).ConfigureAwait(false);

@@ -93,7 +93,7 @@ public sealed class ActorRestartTests : PlainSystemTest
         await first.Terminate();
         var second = CreateSystem(Store);
         await PublishAsync(second, 3);
-        await Task.Delay(TimeSpan.FromSeconds(2.5)); // longer than the startup
+        await Task.Delay(TimeSpan.FromSeconds(2.5)); // The recovery outlasts the documented startup of 2 s.
 
         await SubscribeAsync(second, Worker());
 

@@ -97,7 +97,7 @@ public sealed class RequestShutdownTests : IDisposable
         await host.StopAsync();
 
         Assert.True(wasListening);
-        Assert.Single(log.Warnings, line => line.Contains("stop before the web server", StringComparison.Ordinal));
+        Assert.Single(log.Warnings, line => line.Contains("after the web server", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -37,7 +37,7 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
         });
 
         await Eventually.Holds(() => _handled.Count == 50, "the healthy jobs are handled");
-        // A paused member makes about one call a second, so the count of calls stands for the time.
+        // A paused member makes about one call a second, so the number of calls bounds the search without a clock.
         Assert.InRange(failures, 1, 100);
     }
 
