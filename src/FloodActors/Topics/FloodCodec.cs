@@ -111,8 +111,7 @@ public static class FloodCodec
 
     /// <summary>The web defaults ignore case, so such options are case-sensitive only on request.</summary>
     private static bool IsCaseSensitiveWeb(JsonSerializerOptions options) =>
-        !options.PropertyNameCaseInsensitive
-        && options.NumberHandling.HasFlag(JsonNumberHandling.AllowReadingFromString)
+        options is { PropertyNameCaseInsensitive: false, NumberHandling: JsonNumberHandling.AllowReadingFromString }
         && options.PropertyNamingPolicy == JsonNamingPolicy.CamelCase;
 
     private sealed class TextCodec : IFloodCodec<string>

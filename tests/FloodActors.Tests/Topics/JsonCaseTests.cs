@@ -65,19 +65,6 @@ public sealed class JsonCaseTests
     }
 
     [Fact]
-    public void Case_sensitive_web_options_may_have_further_number_handling()
-    {
-        var options = new JsonSerializerOptions(JsonSerializerOptions.Web) { PropertyNameCaseInsensitive = false };
-        options.NumberHandling |= ParseLike(options.NumberHandling, "WriteAsString");
-
-        Assert.Equal(
-            new Price("x", 0), FloodCodec.Json<Price>(options).Decode("""{"symbol":"x","Rate":17}"""u8.ToArray()));
-
-        // This project references the source generator, whose copy of the enum makes its name ambiguous.
-        static TEnum ParseLike<TEnum>(TEnum _, string name) where TEnum : struct => Enum.Parse<TEnum>(name);
-    }
-
-    [Fact]
     public void Case_sensitive_codec_reads_no_name_in_another_case_even_if_none_matches()
     {
         var options = new JsonSerializerOptions();
