@@ -10,7 +10,6 @@ internal sealed class NodeProcess : IAsyncDisposable
     private readonly Worker _worker;
     private readonly bool _isReusable;
     private readonly TaskCompletionSource _killRequested = new();
-    private int _exitCode;
 
     /// <summary>Runs <see cref="OrderApplication"/>.</summary>
     public NodeProcess(NodeRun run, NodeIdentity identity, bool limitMemory)
@@ -34,7 +33,9 @@ internal sealed class NodeProcess : IAsyncDisposable
     /// <summary>Completes when the application has ended and all its output is recorded.</summary>
     public Task Exited { get; }
 
-    public bool HasCrashed => Exited.IsCompleted && Run.Kill is null && _exitCode != 0;
+    public int ExitCode { get; private set; }
+
+    public bool HasCrashed => Exited.IsCompleted && Run.Kill is null && ExitCode != 0;
 
     public void RequestBurst(int megabytes) => _worker.Process.Input.WriteLine(megabytes);
 
@@ -74,7 +75,7 @@ internal sealed class NodeProcess : IAsyncDisposable
         else
         {
             _worker.Process.Kill();
-            _exitCode = await _worker.ExitCode;
+            ExitCode = await _worker.ExitCode;
             await _worker.Process.DisposeAsync();
         }
         Run.RecordExit(Stopwatch.GetTimestamp());

@@ -74,7 +74,7 @@ internal abstract class Runner(string description) : IAsyncDisposable
         {
             var isDone = !findObstacles().Any();
             if (Processes.Find(process => process.HasCrashed) is { } crashed)
-                throw new DeploymentStalledException($"{crashed.Run.Name} has crashed.");
+                throw new DeploymentStalledException($"{crashed.Run.Name} ended with code {crashed.ExitCode}.");
             if (isDone) return;
             if (waiting.Elapsed > s_timeout) throw new DeploymentStalledException(string.Join('\n', findObstacles()));
             // The ledger grows while the checker waits, so the checker consults it less and less often.

@@ -114,7 +114,12 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
             Consumption.Group => Repeated(runs.SelectMany(run => run.Calls)).Except(duringFailures),
             _ => runs.SelectMany(ExcessRepeatsOf),
         };
-        if (repeated.ToList() is [_, ..] orders) yield return $"{name} repeated {Order.Describe(orders)}.";
+        if (repeated.ToList() is not [var first, ..] orders) yield break;
+        var calls = runs.SelectMany(run => run.Calls.Where(call => call.Order == first)
+            .Select(call => (run.Process.Name, call.At))).OrderBy(call => call.At).ToList();
+        yield return $"{name} repeated {Order.Describe(orders)}. The first ran in "
+            + $"{string.Join(" and ", calls.Select(call => call.Name))}, within "
+            + $"{Stopwatch.GetElapsedTime(calls[0].At, calls[^1].At).TotalSeconds:F1} s.";
     }
 
     /// <summary>Returns what a run repeated after a graceful restart, if that is more than it may.</summary>
