@@ -31,7 +31,7 @@ public sealed class DeadLetterCostTests : StoreTestBase
             });
         }
         using var connection = new SqliteStoreConnection(File, SqliteOpenMode.ReadWrite);
-        long Execute(FloodMessage message) => SubscriberTables.ExecuteCommand(
+        long Execute(FloodMessage message) => DeadLetterTable.ExecuteCommand(
             connection,
             new DeadLetterCommand("billing", null, message.Id, retries ? DeadLetterCause.Asked : DeadLetterCause.None));
         Assert.Equal(1, Execute(messages[0]));

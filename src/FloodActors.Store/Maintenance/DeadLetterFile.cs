@@ -19,7 +19,7 @@ internal static class DeadLetterFile
             if (StoreSchema.IsEmpty(connection) || StoreSchema.DefectOf(connection) is not null)
                 throw new StoreIOException($"{path} is not a FloodActors store that this release can write.");
             connection.Run("BEGIN IMMEDIATE");
-            var count = SubscriberTables.ExecuteCommand(connection, command);
+            var count = DeadLetterTable.ExecuteCommand(connection, command);
             connection.Run("COMMIT");
             return count;
         }

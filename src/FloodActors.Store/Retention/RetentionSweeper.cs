@@ -274,7 +274,8 @@ internal sealed class RetentionSweeper(
             connection.Cached("INSERT OR REPLACE INTO earlier_ids SELECT first, ids FROM messages WHERE first = ?")
                 .Set(1, group.First).Run();
         _dropIds.Set(1, neededIds - MessageGroupWriter.MaxCount).Run();
-        subscribers.OnDeleting(group.First, group.End, PostponedCopies.MaxBytes(setup.KeepBytes), _wallTicks);
+        subscribers.OnDeleting(
+            group.First, group.End, HasRoomForCopies, PostponedCopies.MaxBytes(setup.KeepBytes), _wallTicks);
         connection.Cached("DELETE FROM messages WHERE first = ?").Set(1, group.First).Run();
         _retentionClock!.TrimBefore(group.End);
         _clockRegressions.DeleteUpTo(group.First);

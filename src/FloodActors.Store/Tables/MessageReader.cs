@@ -26,7 +26,7 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
 
     public LogRangePage Read(LogRangeQuery query)
     {
-        if (query.DeadLetters is not null) return SubscriberTables.Read(connection, query, decoder);
+        if (query.DeadLetters is not null) return DeadLetterTable.Read(connection, query, decoder);
         try
         {
             var from = query.SinceTicks > 0 ? Math.Max(query.From, PositionAt(query.SinceTicks)) : query.From;

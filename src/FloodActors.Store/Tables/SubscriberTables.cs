@@ -1,44 +1,13 @@
-using FloodActors.Deduplication;
 using FloodActors.Storage;
 using FloodActors.Subscriptions;
 
 namespace FloodActors.Store;
 
-/// <summary>Stores the offsets, dead-letter queues and missed-message counts of durable subscriptions.</summary>
-/// <remarks>
-/// The dead-letter table is created on first use. Earlier releases ignore it, so at worst a message that they handle is
-/// redelivered after an upgrade.
-/// </remarks>
+/// <summary>
+/// Stores the offsets and missed-message counts of durable subscriptions, and protects their messages from retention.
+/// </summary>
 internal sealed class SubscriberTables(SqliteStoreConnection connection)
 {
-    /// <summary>
-    /// A query for dead-lettered messages returns one page of results, which ends after this many bytes.
-    /// </summary>
-    private const int PageBytes = 1 << 20;
-
-    private const string Table =
-        """
-        CREATE TABLE IF NOT EXISTS set_aside (
-            number INTEGER PRIMARY KEY, name TEXT NOT NULL, topic TEXT NOT NULL, position INTEGER NOT NULL,
-            key TEXT NOT NULL, cause INTEGER NOT NULL, attempts INTEGER NOT NULL, ticks INTEGER NOT NULL,
-            reason TEXT NOT NULL, id BLOB NOT NULL, record BLOB NOT NULL, UNIQUE (name, topic, position, key))
-        """;
-
-    /// <summary>
-    /// An index that lets a retry or discard command find one message without a table scan. It is created by the first
-    /// such command.
-    /// </summary>
-    private const string IdIndex =
-        "CREATE INDEX IF NOT EXISTS set_aside_by_id ON set_aside (name, topic, substr(id, 1, 16))";
-
-    private const string MarkDiscarded =
-        $"UPDATE OR REPLACE set_aside SET name = '{ConsumerGroupKeyFormat.DiscardedPrefix}' || name, "
-        + "key = hex(substr(id, 1, 16))";
-
-    /// <summary>Tells a polling node that the dead letters have changed without its knowledge.</summary>
-    private const string CountChange =
-        "INSERT INTO facts VALUES ('wishes', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1";
-
     private const string NoRoomForCopy = "Retention deleted this message from the log while it waited behind a "
         + "postponed one, and the space for copies was full. Retry it, unless the handler has received it from memory.";
 
@@ -48,14 +17,13 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
             name TEXT NOT NULL, topic TEXT NOT NULL, count INTEGER NOT NULL, PRIMARY KEY (name, topic)) WITHOUT ROWID
         """;
 
-    private readonly MessageGroupWriter _group = new();
+    private readonly DeadLetterTable _deadLetters = new(connection);
     private readonly PreparedSqliteStatement _behind =
         connection.Prepare("SELECT name, topic, position FROM subscribers WHERE position < ?");
     private readonly PreparedSqliteStatement _offsetOf =
         connection.Prepare("SELECT position FROM subscribers WHERE name = ? AND topic = ?");
     private readonly List<SubscriptionMissedMessageCount> _missed = [];
     private bool _mayHaveMissed = true;
-    private bool _hasTable; // whether set_aside exists; a rollback can undo its creation
     private (long First, string Name, string Topic, long Last) _waiting = (-1, "", "", -1); // last match
 
     public PostponedTable Postponed { get; } = new(connection);
@@ -68,44 +36,19 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         while (row.Step())
         {
             subscribers.Add(new SubscriptionOffset(
-                row.Text(0), TopicIn(row, 1), row.Number(2), row.Number(3), row.Number(4)));
+                row.Text(0), DeadLetterTable.TopicIn(row, 1), row.Number(2), row.Number(3), row.Number(4)));
         }
         var missed = new List<SubscriptionMissedMessageCount>();
         if (connection.HasTable("missed"))
         {
             using var gone = connection.PrepareOnce("SELECT name, topic, count FROM missed");
-            while (gone.Step())
-                missed.Add(new SubscriptionMissedMessageCount(gone.Text(0), TopicIn(gone, 1), gone.Number(2)));
+            while (gone.Step()) missed.Add(new(gone.Text(0), DeadLetterTable.TopicIn(gone, 1), gone.Number(2)));
         }
         return node with
         {
             Subscribers = subscribers, Missed = missed,
             LostBefore = connection.Fact("never_got"),
-            DeadLetters = new DeadLetterPage([], ReadMetadata(connection), connection.Fact("wishes")),
-        };
-    }
-
-    /// <summary>Executes a dead-letter query.</summary>
-    public static LogRangePage Read(SqliteStoreConnection connection, LogRangeQuery query, IPayloadDecoder? decoder)
-    {
-        if (query.DeadLetters is { Name: { } name } copies && PostponedCopies.IsName(name))
-        {
-            if (copies.Position is { } at) query = query with { From = Math.Max(query.From, at), Before = at + 1 };
-            return PostponedTable.Read(connection, name[PostponedCopies.Prefix.Length..], copies.Topic, query, decoder);
-        }
-        if (query.DeadLetters!.IsMetadataOnly)
-        {
-            return new LogRangePage(query.From, query.From)
-            {
-                DeadLetters = new DeadLetterPage([], ReadMetadata(connection, query.DeadLetters)),
-            };
-        }
-        if (query.DeadLetters.Name is not null) return ReadMessages(connection, query, decoder);
-        var commandCount = connection.Fact("wishes");
-        return new LogRangePage(query.From, commandCount)
-        {
-            DeadLetters = new DeadLetterPage(
-                [], commandCount == query.From ? null : ReadMetadata(connection), commandCount),
+            DeadLetters = new DeadLetterPage([], DeadLetterTable.ReadMetadata(connection), connection.Fact("wishes")),
         };
     }
 
@@ -131,18 +74,17 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     /// <summary>
     /// Called before retention deletes a row of messages. Counts each message as missed by the durable subscriptions
     /// that have not handled it and have no copy of it. A subscription that waits for a postponed message gets copies
-    /// up to <paramref name="maxBytes"/>, and then dead letters up to the same size, which it misses only in order.
+    /// if <paramref name="mayCopy"/> is set, and otherwise dead letters up to <paramref name="maxBytes"/>.
     /// </summary>
-    public void OnDeleting(long first, long end, long maxBytes, long ticks)
+    public void OnDeleting(long first, long end, bool mayCopy, long maxBytes, long ticks)
     {
-        var mayCopy = Postponed.Bytes < maxBytes;
         foreach (var (name, topic, count, _) in WaitingFor(first, end))
         {
             var from = Math.Max(first, _offsetOf.Set(1, name).Set(2, topic).Number() ?? 0);
             var hasDeadLetters = false;
             if (mayCopy && GetsCopies(name, topic))
                 Postponed.ReadUncopied(name, topic, from, first).ForEach(one => Postponed.Write(name, topic, one, ""));
-            else hasDeadLetters = Postponed.Covers(name, topic) && HasRoomForDeadLetters(name, topic, maxBytes);
+            else hasDeadLetters = Postponed.Covers(name, topic) && _deadLetters.HasRoomForRetention(name, topic, maxBytes);
             if (hasDeadLetters) DeadLetterUncopied(name, topic, from, first, ticks);
             if (count - Postponed.Count(name, topic, from, end) is > 0 and var missed)
                 AddMissed(name, topic, missed, hasDeadLetters);
@@ -173,7 +115,7 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     {
         _missed.Clear();
         _mayHaveMissed = connection.HasTable("missed");
-        _hasTable = connection.HasTable("set_aside");
+        _deadLetters.Refresh();
         Postponed.Refresh();
         _waiting = (-1, "", "", -1);
     }
@@ -204,29 +146,11 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         }
         foreach (var deadLetter in writeBatch.DeadLetters)
             if (PostponedCopies.IsName(deadLetter.Name)) Postponed.Write(deadLetter);
-            else Write(deadLetter);
+            else _deadLetters.Write(deadLetter);
         foreach (var (name, topic, position, keyChange, usedTicks) in writeBatch.Subscribers)
             if (keyChange != DurableSubscriptions.GroupKeyChange)
                 Postponed.Delete(name, topic ?? "", 0, usedTicks == 0 ? long.MaxValue : position);
-        foreach (var command in writeBatch.DeadLetterCommands) ExecuteCommand(connection, command);
-    }
-
-    /// <summary>Retries or discards dead letters. Returns the number of affected messages.</summary>
-    public static long ExecuteCommand(SqliteStoreConnection connection, DeadLetterCommand command)
-    {
-        if (!connection.HasTable("set_aside")) return 0;
-        // Other nodes have copies of a group's dead letters, so the rows stay until the discard is replicated.
-        var what = command.Cause != DeadLetterCause.None ? $"UPDATE set_aside SET cause = {(int)command.Cause}"
-            : IsGroup(connection, command) ? MarkDiscarded : "DELETE FROM set_aside";
-        if (command.Message is not null) connection.Run(IdIndex);
-        using var change = connection.PrepareOnce(
-            what + " WHERE name = ?1 AND topic = ?2" + (command.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
-        change.Set(1, command.Name).Set(2, command.Topic ?? "");
-        if (command.Message is { } message) change.Set(3, BytesOf(message));
-        change.Run();
-        var count = connection.Run("SELECT changes()") ?? 0;
-        connection.Run(CountChange);
-        return count;
+        foreach (var command in writeBatch.DeadLetterCommands) DeadLetterTable.ExecuteCommand(connection, command);
     }
 
     // After a loss a subscription gets no more copies, because it learns of the loss at the gap that follows them.
@@ -234,21 +158,16 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         && !(_mayHaveMissed && connection.Cached("SELECT count(*) FROM missed WHERE name = ? AND topic = ?")
             .Set(1, name).Set(2, topic).Number() > 0);
 
-    /// <summary>Retention fills at most half of the dead-letter queue, because a full queue stops delivery.</summary>
-    private bool HasRoomForDeadLetters(string name, string topic, long maxBytes) => !_hasTable || connection
-        .Cached("SELECT count(*) < ? AND total(length(record)) < ? FROM set_aside WHERE name = ? AND topic = ?")
-        .Set(1, DeadLetterQueues.MaxPerSubscription / 2).Set(2, maxBytes).Set(3, name).Set(4, topic).Number() == 1;
-
     private void DeadLetterUncopied(string name, string topic, long from, long first, long ticks)
     {
         foreach (var message in Postponed.ReadUncopied(name, topic, from, first))
         {
-            Write(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), DeadLetterCause.Failed)
+            _deadLetters.Write(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), DeadLetterCause.Failed)
             {
                 Message = message, Reason = NoRoomForCopy, Ticks = ticks,
             });
         }
-        connection.Run(CountChange);
+        connection.Run(DeadLetterTable.CountChange);
     }
 
     /// <summary>
@@ -321,111 +240,4 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         }
         return topics;
     }
-
-    private void Write(DeadLetterEntry deadLetter)
-    {
-        if (deadLetter.Cause == DeadLetterCause.None)
-        {
-            if (!connection.HasTable("set_aside")) return;
-            connection.Cached("DELETE FROM set_aside WHERE name = ? AND topic = ? AND position = ? AND key = ?")
-                .Set(1, deadLetter.Name).Set(2, deadLetter.Topic ?? "").Set(3, deadLetter.Which.Position)
-                .Set(4, deadLetter.Which.Key).Run();
-            return;
-        }
-        if (!_hasTable) connection.Run(Table);
-        _hasTable = true;
-        // A retried entry keeps its row number, and therefore its order.
-        var save = connection.Cached(
-            """
-            INSERT INTO set_aside (name, topic, position, key, cause, attempts, ticks, reason, id, record)
-            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
-            ON CONFLICT (name, topic, position, key) DO UPDATE SET cause = excluded.cause,
-                attempts = excluded.attempts, reason = excluded.reason, id = excluded.id, record = excluded.record
-            """);
-        _group.Begin(SeenSet.NoPosition);
-        _group.Add(deadLetter.Message!);
-        save.Set(1, deadLetter.Name).Set(2, deadLetter.Topic ?? "").Set(3, deadLetter.Which.Position)
-            .Set(4, deadLetter.Which.Key)
-            .Set(5, (long)deadLetter.Cause).Set(6, deadLetter.Attempts).Set(7, deadLetter.Ticks)
-            .Set(8, deadLetter.Reason)
-            .Set(9, _group.Ids).Set(10, _group.Finish()).Run();
-    }
-
-    private static LogRangePage ReadMessages(
-        SqliteStoreConnection connection, LogRangeQuery query, IPayloadDecoder? decoder)
-    {
-        var (found, next) = (new List<DeadLetterEntry>(), query.From);
-        if (!connection.HasTable("set_aside"))
-            return new LogRangePage(next, next) { DeadLetters = new DeadLetterPage(found) };
-        var (name, topic, causes) = (query.DeadLetters!.Name!, query.DeadLetters.Topic, query.DeadLetters.Causes);
-        var which = causes.Length == 0
-            ? "" : $" AND position >= 0 AND cause IN ({string.Join(',', causes.Select(cause => (int)cause))})";
-        if (query.DeadLetters.Position is { } position) which += $" AND position = {position}";
-        using var row = connection.PrepareOnce(
-            "SELECT number, position, cause, attempts, ticks, reason, id, record FROM set_aside "
-            + $"WHERE name = ? AND topic = ? AND number >= ?{which} ORDER BY number");
-        row.Set(1, name).Set(2, topic ?? "").Set(3, next);
-        var defects = new List<string>();
-        for (var bytes = 0L; bytes < PageBytes && row.Step();)
-        {
-            if (IntegrityCheck.DeadLetterDefectOf(name, topic, row.Bytes(6), row.Bytes(7)) is { } defect)
-            {
-                // Skip the damaged row so that it does not block the others. The caller reports it.
-                defects.Add(defect);
-                next = row.Number(0) + 1;
-                continue;
-            }
-            var reader = new MessageGroupReader(SeenSet.NoPosition, row.Bytes(6), row.Bytes(7));
-            reader.Next();
-            var message = reader.ToMessage(decoder, position: row.Number(1));
-            found.Add(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), (DeadLetterCause)row.Number(2))
-            {
-                Message = message, Number = row.Number(0), Attempts = (int)row.Number(3), Ticks = row.Number(4),
-                Reason = row.Text(5),
-            });
-            (next, bytes) = (row.Number(0) + 1, bytes + message.AccountedSize);
-        }
-        return new LogRangePage(query.From, next) { DeadLetters = new DeadLetterPage(found) { Defects = defects } };
-    }
-
-    private static List<DeadLetterMetadata> ReadMetadata(
-        SqliteStoreConnection connection, DeadLetterQuery? query = null)
-    {
-        var metadata = new List<DeadLetterMetadata>();
-        if (!connection.HasTable("set_aside")) return metadata;
-        using var row = connection.PrepareOnce(
-            "SELECT name, topic, position, key, cause FROM set_aside"
-            + (query is null ? "" : " WHERE name = ?1 AND topic = ?2")
-            + (query?.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
-        if (query is not null) row.Set(1, query.Name!).Set(2, query.Topic ?? "");
-        if (query?.Message is { } message) row.Set(3, BytesOf(message));
-        while (row.Step())
-        {
-            metadata.Add(new DeadLetterMetadata(
-                row.Text(0), TopicIn(row, 1), new DeadLetterKey(
-                    row.Number(2), row.Text(3)), (DeadLetterCause)row.Number(4)));
-        }
-        return metadata;
-    }
-
-    /// <summary>Returns true if the store has replicated state of a consumer group with the command's name.</summary>
-    private static bool IsGroup(SqliteStoreConnection connection, DeadLetterCommand command)
-    {
-        // The name of a stored key consists of the topic's length, the topic and the key.
-        var topic = $"char({ConsumerGroupKeyFormat.Topic.Length}) || '{ConsumerGroupKeyFormat.Topic}'";
-        var hash = ConsumerGroupKeyFormat.Hash(command.Topic, command.Name);
-        return command.Topic is not null && connection.Run(
-            $"SELECT 1 FROM keys WHERE name BETWEEN CAST({topic} AS BLOB) AND CAST({topic} || 'e' AS BLOB) "
-            + $"AND instr(name, CAST('{hash}' AS BLOB))") is not null;
-    }
-
-    private static byte[] BytesOf(MessageId message)
-    {
-        var id = new byte[MessageId.Size];
-        message.WriteTo(id);
-        return id;
-    }
-
-    private static string? TopicIn(PreparedSqliteStatement row, int column) =>
-        row.Text(column) is { Length: > 0 } topic ? topic : null;
 }

@@ -1,0 +1,202 @@
+using FloodActors.Deduplication;
+using FloodActors.Storage;
+using FloodActors.Subscriptions;
+
+namespace FloodActors.Store;
+
+/// <summary>Stores the dead-letter queues of durable subscriptions and consumer groups.</summary>
+/// <remarks>
+/// The table is created on first use. Earlier releases ignore it, so at worst a message that they handle is redelivered
+/// after an upgrade.
+/// </remarks>
+internal sealed class DeadLetterTable(SqliteStoreConnection connection)
+{
+    /// <summary>
+    /// A query for dead-lettered messages returns one page of results, which ends after this many bytes.
+    /// </summary>
+    private const int PageBytes = 1 << 20;
+
+    private const string Table =
+        """
+        CREATE TABLE IF NOT EXISTS set_aside (
+            number INTEGER PRIMARY KEY, name TEXT NOT NULL, topic TEXT NOT NULL, position INTEGER NOT NULL,
+            key TEXT NOT NULL, cause INTEGER NOT NULL, attempts INTEGER NOT NULL, ticks INTEGER NOT NULL,
+            reason TEXT NOT NULL, id BLOB NOT NULL, record BLOB NOT NULL, UNIQUE (name, topic, position, key))
+        """;
+
+    /// <summary>
+    /// An index that lets a retry or discard command find one message without a table scan. It is created by the first
+    /// such command.
+    /// </summary>
+    private const string IdIndex =
+        "CREATE INDEX IF NOT EXISTS set_aside_by_id ON set_aside (name, topic, substr(id, 1, 16))";
+
+    private const string MarkDiscarded =
+        $"UPDATE OR REPLACE set_aside SET name = '{ConsumerGroupKeyFormat.DiscardedPrefix}' || name, "
+        + "key = hex(substr(id, 1, 16))";
+
+    /// <summary>Tells a polling node that the dead letters have changed without its knowledge.</summary>
+    public const string CountChange =
+        "INSERT INTO facts VALUES ('wishes', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1";
+
+    private readonly MessageGroupWriter _group = new();
+    private bool _hasTable; // a rollback can undo the table's creation
+
+    /// <summary>Executes a dead-letter query.</summary>
+    public static LogRangePage Read(SqliteStoreConnection connection, LogRangeQuery query, IPayloadDecoder? decoder)
+    {
+        if (query.DeadLetters is { Name: { } name } copies && PostponedCopies.IsName(name))
+        {
+            if (copies.Position is { } at) query = query with { From = Math.Max(query.From, at), Before = at + 1 };
+            return PostponedTable.Read(connection, name[PostponedCopies.Prefix.Length..], copies.Topic, query, decoder);
+        }
+        if (query.DeadLetters!.IsMetadataOnly)
+        {
+            return new LogRangePage(query.From, query.From)
+            {
+                DeadLetters = new DeadLetterPage([], ReadMetadata(connection, query.DeadLetters)),
+            };
+        }
+        if (query.DeadLetters.Name is not null) return ReadMessages(connection, query, decoder);
+        var commandCount = connection.Fact("wishes");
+        return new LogRangePage(query.From, commandCount)
+        {
+            DeadLetters = new DeadLetterPage(
+                [], commandCount == query.From ? null : ReadMetadata(connection), commandCount),
+        };
+    }
+
+    /// <summary>Retries or discards dead letters. Returns the number of affected messages.</summary>
+    public static long ExecuteCommand(SqliteStoreConnection connection, DeadLetterCommand command)
+    {
+        if (!connection.HasTable("set_aside")) return 0;
+        // Other nodes have copies of a group's dead letters, so the rows stay until the discard is replicated.
+        var what = command.Cause != DeadLetterCause.None ? $"UPDATE set_aside SET cause = {(int)command.Cause}"
+            : IsGroup(connection, command) ? MarkDiscarded : "DELETE FROM set_aside";
+        if (command.Message is not null) connection.Run(IdIndex);
+        using var change = connection.PrepareOnce(
+            what + " WHERE name = ?1 AND topic = ?2" + (command.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
+        change.Set(1, command.Name).Set(2, command.Topic ?? "");
+        if (command.Message is { } message) change.Set(3, BytesOf(message));
+        change.Run();
+        var count = connection.Run("SELECT changes()") ?? 0;
+        connection.Run(CountChange);
+        return count;
+    }
+
+    /// <summary>Reloads the cached state after a failure or an external change.</summary>
+    public void Refresh() => _hasTable = connection.HasTable("set_aside");
+
+    /// <summary>Retention fills at most half of the dead-letter queue, because a full queue stops delivery.</summary>
+    public bool HasRoomForRetention(string name, string topic, long maxBytes) => !_hasTable || connection
+        .Cached("SELECT count(*) < ? AND total(length(record)) < ? FROM set_aside WHERE name = ? AND topic = ?")
+        .Set(1, DeadLetterQueues.MaxPerSubscription / 2).Set(2, maxBytes).Set(3, name).Set(4, topic).Number() == 1;
+
+    public void Write(DeadLetterEntry deadLetter)
+    {
+        if (deadLetter.Cause == DeadLetterCause.None)
+        {
+            if (!connection.HasTable("set_aside")) return;
+            connection.Cached("DELETE FROM set_aside WHERE name = ? AND topic = ? AND position = ? AND key = ?")
+                .Set(1, deadLetter.Name).Set(2, deadLetter.Topic ?? "").Set(3, deadLetter.Which.Position)
+                .Set(4, deadLetter.Which.Key).Run();
+            return;
+        }
+        if (!_hasTable) connection.Run(Table);
+        _hasTable = true;
+        // A retried entry keeps its row number, and therefore its order.
+        var save = connection.Cached(
+            """
+            INSERT INTO set_aside (name, topic, position, key, cause, attempts, ticks, reason, id, record)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+            ON CONFLICT (name, topic, position, key) DO UPDATE SET cause = excluded.cause,
+                attempts = excluded.attempts, reason = excluded.reason, id = excluded.id, record = excluded.record
+            """);
+        _group.Begin(SeenSet.NoPosition);
+        _group.Add(deadLetter.Message!);
+        save.Set(1, deadLetter.Name).Set(2, deadLetter.Topic ?? "").Set(3, deadLetter.Which.Position)
+            .Set(4, deadLetter.Which.Key)
+            .Set(5, (long)deadLetter.Cause).Set(6, deadLetter.Attempts).Set(7, deadLetter.Ticks)
+            .Set(8, deadLetter.Reason)
+            .Set(9, _group.Ids).Set(10, _group.Finish()).Run();
+    }
+
+    private static LogRangePage ReadMessages(
+        SqliteStoreConnection connection, LogRangeQuery query, IPayloadDecoder? decoder)
+    {
+        var (found, next) = (new List<DeadLetterEntry>(), query.From);
+        if (!connection.HasTable("set_aside"))
+            return new LogRangePage(next, next) { DeadLetters = new DeadLetterPage(found) };
+        var (name, topic, causes) = (query.DeadLetters!.Name!, query.DeadLetters.Topic, query.DeadLetters.Causes);
+        var which = causes.Length == 0
+            ? "" : $" AND position >= 0 AND cause IN ({string.Join(',', causes.Select(cause => (int)cause))})";
+        if (query.DeadLetters.Position is { } position) which += $" AND position = {position}";
+        using var row = connection.PrepareOnce(
+            "SELECT number, position, cause, attempts, ticks, reason, id, record FROM set_aside "
+            + $"WHERE name = ? AND topic = ? AND number >= ?{which} ORDER BY number");
+        row.Set(1, name).Set(2, topic ?? "").Set(3, next);
+        var defects = new List<string>();
+        for (var bytes = 0L; bytes < PageBytes && row.Step();)
+        {
+            if (IntegrityCheck.DeadLetterDefectOf(name, topic, row.Bytes(6), row.Bytes(7)) is { } defect)
+            {
+                // Skip the damaged row so that it does not block the others. The caller reports it.
+                defects.Add(defect);
+                next = row.Number(0) + 1;
+                continue;
+            }
+            var reader = new MessageGroupReader(SeenSet.NoPosition, row.Bytes(6), row.Bytes(7));
+            reader.Next();
+            var message = reader.ToMessage(decoder, position: row.Number(1));
+            found.Add(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), (DeadLetterCause)row.Number(2))
+            {
+                Message = message, Number = row.Number(0), Attempts = (int)row.Number(3), Ticks = row.Number(4),
+                Reason = row.Text(5),
+            });
+            (next, bytes) = (row.Number(0) + 1, bytes + message.AccountedSize);
+        }
+        return new LogRangePage(query.From, next) { DeadLetters = new DeadLetterPage(found) { Defects = defects } };
+    }
+
+    public static List<DeadLetterMetadata> ReadMetadata(
+        SqliteStoreConnection connection, DeadLetterQuery? query = null)
+    {
+        var metadata = new List<DeadLetterMetadata>();
+        if (!connection.HasTable("set_aside")) return metadata;
+        using var row = connection.PrepareOnce(
+            "SELECT name, topic, position, key, cause FROM set_aside"
+            + (query is null ? "" : " WHERE name = ?1 AND topic = ?2")
+            + (query?.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
+        if (query is not null) row.Set(1, query.Name!).Set(2, query.Topic ?? "");
+        if (query?.Message is { } message) row.Set(3, BytesOf(message));
+        while (row.Step())
+        {
+            metadata.Add(new DeadLetterMetadata(
+                row.Text(0), TopicIn(row, 1), new DeadLetterKey(
+                    row.Number(2), row.Text(3)), (DeadLetterCause)row.Number(4)));
+        }
+        return metadata;
+    }
+
+    /// <summary>Returns true if the store has replicated state of a consumer group with the command's name.</summary>
+    private static bool IsGroup(SqliteStoreConnection connection, DeadLetterCommand command)
+    {
+        // The name of a stored key consists of the topic's length, the topic and the key.
+        var topic = $"char({ConsumerGroupKeyFormat.Topic.Length}) || '{ConsumerGroupKeyFormat.Topic}'";
+        var hash = ConsumerGroupKeyFormat.Hash(command.Topic, command.Name);
+        return command.Topic is not null && connection.Run(
+            $"SELECT 1 FROM keys WHERE name BETWEEN CAST({topic} AS BLOB) AND CAST({topic} || 'e' AS BLOB) "
+            + $"AND instr(name, CAST('{hash}' AS BLOB))") is not null;
+    }
+
+    private static byte[] BytesOf(MessageId message)
+    {
+        var id = new byte[MessageId.Size];
+        message.WriteTo(id);
+        return id;
+    }
+
+    /// <summary>Reads a topic column, in which an empty text stands for all topics.</summary>
+    public static string? TopicIn(PreparedSqliteStatement row, int column) =>
+        row.Text(column) is { Length: > 0 } topic ? topic : null;
+}
