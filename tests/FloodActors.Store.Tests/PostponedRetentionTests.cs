@@ -57,6 +57,29 @@ public sealed class PostponedRetentionTests : StoreTestBase
             copies.Select(copy => MessageHeader.HeadersOf(copy.Header)["token"]));
     }
 
+    [Theory, InlineData("$group:send", Row, 9), InlineData("send", Row, 9), InlineData("other", 2 * Row, 0)]
+    public void Relocations_are_kept_until_keep_unhandled_only_for_their_own_group(string name, long first, long missed)
+    {
+        var headers = new Dictionary<string, string> { ["group"] = ConsumerGroupKeyFormat.Hash("jobs", "send") };
+        using var store = SqliteStore.Open(
+            Setup with { Recent = Row, KeepFor = TimeSpan.FromHours(1), KeepUnhandled = TimeSpan.FromDays(30) });
+        for (var from = 0; from < 3 * Row; from += Row)
+        {
+            var messages = Enumerable.Range(from, Row)
+                .Select(at => _data.Message(at, size: 7_000, topic: "$flood.postponed"))
+                .Select(one => one.WithHeader(MessageHeader.WithHeaders(one.Header!, headers)));
+            store.Write(new WriteBatch
+            {
+                At = _clock.Now, From = from, Messages = [.. messages],
+                Subscribers = [new(name, "jobs", Row + 1, 0, 1)],
+            });
+        }
+
+        Assert.Equal(first, Age(store, days: 1).First);
+        var expired = Age(store, days: 30);
+        Assert.Equal((2 * Row, missed), (expired.First, expired.Missed!.Sum(one => one.Count)));
+    }
+
     private static List<long> CopiesBefore(IMessageStore store, long before)
     {
         var query = new LogRangeQuery(0, before) { Subscription = ("send", "jobs"), MaxBytes = int.MaxValue };

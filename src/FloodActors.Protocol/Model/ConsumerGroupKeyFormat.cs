@@ -13,10 +13,28 @@ internal static class ConsumerGroupKeyFormat
     public const string Topic = "$flood.shared";
 
     /// <summary>
+    /// The topic of relocations. A relocation repeats a postponed message at the end of the log, so that the log need
+    /// not be retained from the message's earlier position.
+    /// </summary>
+    public const string RelocationTopic = "$flood.postponed";
+
+    /// <summary>The header in which a relocation carries the <see cref="Hash"/> of its group.</summary>
+    public const string RelocationHeader = "group";
+
+    /// <summary>
     /// Precedes a group's name in the dead-letter table, in rows whose discard has not been replicated yet. The key of
     /// such a row is the message id in hexadecimal.
     /// </summary>
     public const string DiscardedPrefix = "$discarded:";
+
+    /// <summary>
+    /// Precedes a group's name in its offset on a node without a member. A member's offset has the group's name alone.
+    /// </summary>
+    public const string OffsetPrefix = "$group:";
+
+    /// <summary>Returns the name of the group that an offset with this name would belong to.</summary>
+    public static string GroupOfOffset(string name) =>
+        name.StartsWith(OffsetPrefix, StringComparison.Ordinal) ? name[OffsetPrefix.Length..] : name;
 
     /// <summary>
     /// Returns a short hash that identifies a consumer group in keys. The full names might exceed the 128-byte limit of
@@ -24,6 +42,10 @@ internal static class ConsumerGroupKeyFormat
     /// </summary>
     public static string Hash(string? topic, string group) =>
         XxHash3.HashToUInt64(Encoding.UTF8.GetBytes($"{topic}\n{group}")).ToString("x16", CultureInfo.InvariantCulture);
+
+    /// <summary>Returns the <see cref="Hash"/> of a relocation's group, given its message header; or null.</summary>
+    public static string? HashInRelocation(ReadOnlySpan<byte> header) =>
+        MessageHeader.HeadersOf(header).GetValueOrDefault(RelocationHeader);
 
     public static string Checkpoint(string hash, ulong member) =>
         string.Create(CultureInfo.InvariantCulture, $"c:{hash}:{member:x16}");

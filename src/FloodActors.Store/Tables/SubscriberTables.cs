@@ -84,7 +84,8 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
             var hasDeadLetters = false;
             if (mayCopy && GetsCopies(name, topic))
                 Postponed.ReadUncopied(name, topic, from, first).ForEach(one => Postponed.Write(name, topic, one, ""));
-            else hasDeadLetters = Postponed.Covers(name, topic) && _deadLetters.HasRoomForRetention(name, topic, maxBytes);
+            else if (Postponed.Covers(name, topic))
+                hasDeadLetters = _deadLetters.HasRoomForRetention(name, topic, maxBytes);
             if (hasDeadLetters) DeadLetterUncopied(name, topic, from, first, ticks);
             if (count - Postponed.Count(name, topic, from, end) is > 0 and var missed)
                 AddMissed(name, topic, missed, hasDeadLetters);
@@ -219,12 +220,21 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         {
             if (one.Topic.Length == 0) return (one.Name, one.Topic, end - Math.Max(first, one.Position), end - 1);
             var positions = topics.GetValueOrDefault(one.Topic, []);
+            // A consumer group also waits for the records that repeat its postponed messages.
+            var group = ConsumerGroupKeyFormat.Hash(one.Topic, ConsumerGroupKeyFormat.GroupOfOffset(one.Name));
+            if (topics.TryGetValue(RelocationsOf(group), out var relocations))
+                positions = [.. positions.Concat(relocations).Order()];
             var count = positions.Count(position => position >= one.Position);
             return (one.Name, one.Topic, count, count > 0 ? positions[^1] : -1);
         }).Where(one => one.Item3 > 0);
     }
 
-    /// <summary>Returns the log positions of each topic's messages in the row that starts at a position.</summary>
+    private static string RelocationsOf(string? groupHash) => $"{ConsumerGroupKeyFormat.RelocationTopic} {groupHash}";
+
+    /// <summary>
+    /// Returns the log positions of each topic's messages in the row that starts at a position. Relocations are listed
+    /// under <see cref="RelocationsOf"/> their group.
+    /// </summary>
     private Dictionary<string, List<long>> TopicsIn(long first)
     {
         var topics = new Dictionary<string, List<long>>();
@@ -235,6 +245,8 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
         {
             if (reader.Header.IsEmpty || MessageHeader.TextOf(MessageHeader.TopicOf(reader.Header)) is not { } topic)
                 continue;
+            if (topic == ConsumerGroupKeyFormat.RelocationTopic)
+                topic = RelocationsOf(ConsumerGroupKeyFormat.HashInRelocation(reader.Header));
             if (!topics.TryGetValue(topic, out var positions)) topics.Add(topic, positions = []);
             positions.Add(reader.Position);
         }

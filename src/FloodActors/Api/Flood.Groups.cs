@@ -48,7 +48,8 @@ public sealed partial class Flood
             var headerLength = reader.ReadUInt16();
             var header = reader.ReadBytes(headerLength);
             if (!Enum.IsDefined(kind) || header.Length != headerLength
-                || MessageHeader.Validate(header) is not null || origin.WireSize > Origin.MaxWireSize)
+                || MessageHeader.Validate(header) is not null || origin.WireSize > Origin.MaxWireSize
+                || Wire.LinkCodec.HasControls(origin.Name + origin.Stream))
                 throw new InvalidDataException("the exported message is malformed");
             return new FloodMessage(
                 id, kind, exported.AsMemory((int)reader.BaseStream.Position), origin, position, DateTime.UtcNow.Ticks,
@@ -96,7 +97,7 @@ public sealed partial class Flood
     /// </summary>
     private async Task<bool?> ForgetGroupAsync(string name, string topic)
     {
-        var group = ConsumerGroupOffsets.GroupOf(name);
+        var group = ConsumerGroupKeyFormat.GroupOfOffset(name);
         if (ConsumerGroupRetentionGuard.Of(this).HasMember(topic, group)) return false;
         if (IGroupAdministration.Of(this, topic, group) is not { } administration)
         {

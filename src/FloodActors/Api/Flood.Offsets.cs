@@ -44,7 +44,7 @@ public sealed partial class Flood
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<bool> ForgetSubscriberAsync(string name, string? topic = null)
     {
-        if (topic is not null && (name.StartsWith(ConsumerGroupOffsets.Prefix, StringComparison.Ordinal)
+        if (topic is not null && (name.StartsWith(ConsumerGroupKeyFormat.OffsetPrefix, StringComparison.Ordinal)
             || await IsGroupAsync(name, topic).ConfigureAwait(false)))
         {
             if (await ForgetGroupAsync(name, topic).ConfigureAwait(false) is { } isDeleted) return isDeleted;

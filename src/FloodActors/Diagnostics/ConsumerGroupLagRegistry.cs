@@ -15,7 +15,7 @@ internal sealed class ConsumerGroupLagRegistry
 
     /// <summary>Returns the entry of <see cref="DueTimes"/> for a group's offset, or null.</summary>
     public DateTimeOffset? DueAt(NamedSubscriber offset) =>
-        DueTimes?.TryGetValue((offset.Topic, ConsumerGroupOffsets.GroupOf(offset.Name)), out var unixMs) == true
+        DueTimes?.TryGetValue((offset.Topic, ConsumerGroupKeyFormat.GroupOfOffset(offset.Name)), out var unixMs) == true
             ? DateTimeOffset.FromUnixTimeMilliseconds(
                 Math.Clamp(unixMs, 0, DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()))
             : null;

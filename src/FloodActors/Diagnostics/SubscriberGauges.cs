@@ -52,8 +52,8 @@ internal sealed class SubscriberGauges(ConsumerGroupLagRegistry groupLags)
         // A consumer group without a local member can have two offsets here: one that protects its messages from
         // retention, and an inactive one that a stopped member left under the group's own name.
         bool IsGroupWithoutMember(NamedSubscriber one) =>
-            one.Name.StartsWith(ConsumerGroupOffsets.Prefix, StringComparison.Ordinal)
-            || (!one.IsPresent && offsets.Contains((ConsumerGroupOffsets.Prefix + one.Name, one.Topic)));
+            one.Name.StartsWith(ConsumerGroupKeyFormat.OffsetPrefix, StringComparison.Ordinal)
+            || (!one.IsPresent && offsets.Contains((ConsumerGroupKeyFormat.OffsetPrefix + one.Name, one.Topic)));
     }
 
     private IEnumerable<Measurement<long>> Measure(

@@ -4,15 +4,6 @@ namespace FloodActors;
 internal static class ConsumerGroupOffsets
 {
     /// <summary>
-    /// Precedes the group's name on a node without a member. A member's offset has the group's name alone.
-    /// </summary>
-    public const string Prefix = "$group:";
-
-    /// <summary>Returns the name of the group that an offset with this name would belong to.</summary>
-    public static string GroupOf(string name) =>
-        name.StartsWith(Prefix, StringComparison.Ordinal) ? name[Prefix.Length..] : name;
-
-    /// <summary>
     /// Reports a group's offset with the group's lag, and returns any other offset unchanged. A group's offset marks
     /// only its oldest unfinished message, so the distance to the end of the log also counts finished messages, other
     /// topics and the group's records.
@@ -22,7 +13,7 @@ internal static class ConsumerGroupOffsets
     public static NamedSubscriber WithLag(NamedSubscriber offset, Func<(string Group, string? Topic), long?> lagOf)
     {
         // A group's offset has no subscriber, so an active subscription only shares the name of a group elsewhere.
-        return !offset.IsPresent && lagOf((GroupOf(offset.Name), offset.Topic)) is { } lag
+        return !offset.IsPresent && lagOf((ConsumerGroupKeyFormat.GroupOfOffset(offset.Name), offset.Topic)) is { } lag
             ? offset with { Behind = lag, Oldest = lag == 0 ? null : offset.Oldest } : offset;
     }
 }

@@ -113,7 +113,7 @@ internal sealed class ConsumerGroupRetentionGuard
             var position = scanner.Oldest;
             if (position == offset) continue;
             var refusal = await _flood.Read(node => node.State.Subscribers.Durable.SetOffset(
-                ConsumerGroupOffsets.Prefix + key.Group, key.Topic, position)).ConfigureAwait(false);
+                ConsumerGroupKeyFormat.OffsetPrefix + key.Group, key.Topic, position)).ConfigureAwait(false);
             if (refusal is not null) Warn(refusal);
         }
         await UpdateDueTimesAsync(logEnd).ConfigureAwait(false);
@@ -146,7 +146,7 @@ internal sealed class ConsumerGroupRetentionGuard
         var offsets = new Dictionary<(string Topic, string Group), long>();
         foreach (var (name, topic, position, _, _) in durable.Offsets.Where(one => one.Topic is not null).ToList())
         {
-            var key = (Topic: topic!, Group: ConsumerGroupOffsets.GroupOf(name));
+            var key = (Topic: topic!, Group: ConsumerGroupKeyFormat.GroupOfOffset(name));
             if (name != key.Group)
             {
                 if (_groups.ContainsKey(key) && !_members.ContainsKey(key)) offsets[key] = position;

@@ -122,4 +122,5 @@ public enum InjectedGroupDefect
     CallsAreNotSupervised,
     ContentIdsAreDropped,
     PostponedCopiesAreIgnored,
+    RelocationsAreDropped,
 }

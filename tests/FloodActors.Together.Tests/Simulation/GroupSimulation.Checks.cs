@@ -136,6 +136,16 @@ internal sealed partial class GroupSimulation
         }
     }
 
+    /// <summary>Without faults, a postponed job holds no log for much longer than <c>keep-for</c>.</summary>
+    private void CheckLogIsNotPinned(SimNode node)
+    {
+        if (!HasLongDelays || Has(Events) || node.Store.Retained.Take(2).ToList() is not [var oldest, _]) return;
+        if (oldest.Job?.Calls is [.., { Outcome: HandlerCallOutcome.Postponed, EndedAt: { } postponedAt }]
+            && !oldest.Job.WasDeadLettered && Now - postponedAt < RetryAfterMs
+            && Now - Math.Max(postponedAt, oldest.ReceivedAt) > 3 * KeepForMs)
+            Fail($"{oldest.Job} pins the log of {node.Name}");
+    }
+
     private void CheckStandstillIsReported()
     {
         if (Now - _lastActivityAt < SilentStandstillMs || _running.Count > 0) return;

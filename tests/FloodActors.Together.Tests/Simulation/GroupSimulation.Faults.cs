@@ -233,6 +233,7 @@ internal sealed partial class GroupSimulation
                 if (store.Log[store.First++].Message.Body is SimCoordinationRecord { Payload: WorkCompleted done })
                     foreach (var id in done.ContentIds) _jobs[id].HasLostCompletion = true;
             }
+            CheckLogIsNotPinned(node);
         }
         After(2_000, ApplyRetention);
     }
@@ -248,14 +249,20 @@ internal sealed partial class GroupSimulation
         {
             if (value.Body is SimCheckpoint checkpoint) done.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
             if (value.Body is SimDeadLetter dead) done.Add(dead.Job.Id);
+            if (value.Body is SimPostponed replica) done.Add(replica.Entry.Id);
         }
         foreach (var stored in store.Retained)
             if (stored.Message.Body is SimCoordinationRecord { Payload: WorkCompleted completed })
                 foreach (var id in completed.ContentIds) done.Add(id);
-        var oldest = store.Log.FindIndex(
-            store.First,
-            stored => stored.Message.Body is SimWorkMessage job && !done.Contains(job.Id, stored.Message.SequenceId));
-        return oldest < 0 ? store.Log.Count : oldest;
+        // A job counts at the position of its latest relocation.
+        var positions = new Dictionary<SimWorkMessage, int>();
+        for (var position = store.First; position < store.Log.Count; position++)
+        {
+            if (store.Log[position] is not { Job: { } job, Message: var message }) continue;
+            if (!done.Contains(job.Id, (message.Body as SimPostponed)?.Entry.SequenceId ?? message.SequenceId))
+                positions[job] = position;
+        }
+        return positions.Values.DefaultIfEmpty(store.Log.Count).Min();
     }
 
     /// <summary>Destroys part of a store, and marks the jobs that have no copy left as allowed to be lost.</summary>

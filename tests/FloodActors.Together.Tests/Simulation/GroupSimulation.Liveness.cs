@@ -104,8 +104,9 @@ internal sealed partial class GroupSimulation
     /// under another ordering key version may have any key.
     /// </summary>
     private IEnumerable<SimWorkMessage> ReadyJobsOf(SimProcess process, View view) => process.Node.Store.Values
-        .Values.Select(one => one.Value.Body).OfType<SimPostponed>().Where(replica => replica.Entry.Rank > 0)
-        .OrderBy(replica => replica.Entry.Rank)
+        .Values.Select(one => one.Value.Body).Concat(process.Node.Store.Postponed.Values)
+        .Concat(process.Node.Store.Retained.Select(stored => stored.Message.Body))
+        .OfType<SimPostponed>().Where(ranked => ranked.Entry.Rank > 0).OrderBy(ranked => ranked.Entry.Rank)
         .Concat(process.Node.Store.Postponed.Values.OrderBy(copy => copy.Entry.Position))
         .Select(copy => copy.Entry.Payload)
         .Concat(process.Node.Store.Retained.Select(stored => stored.Message.Body)).OfType<SimWorkMessage>()

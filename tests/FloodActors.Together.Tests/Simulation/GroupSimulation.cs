@@ -277,6 +277,9 @@ internal sealed partial class GroupSimulation
             || process.Inbound.Exists(link => link.IsSending || link.SyncedAt is null))) return false;
         if (Has(Faults.Singleton))
             return _rounds.Count(round => round.EndedAt is null && !round.Process.Node.IsBroken) == 1;
+        // A member's lag includes a new replica only after its next sweep.
+        if (Processes.SelectMany(process => process.Node.Store.Values.Values).Any(one => one.Value.Body is SimPostponed
+            { Entry.Payload: SimWorkMessage { HasSucceeded: false, WasDeadLettered: false } })) return false;
         var statuses = Members.Select(process => process.Member!.Status).ToList();
         return statuses.TrueForAll(status => status is { Lag: 0, InFlight: 0, State: not GroupState.Joining })
             && statuses.DistinctBy(status => status.DeadLetters).Count() == 1;

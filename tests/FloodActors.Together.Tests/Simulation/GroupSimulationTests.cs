@@ -47,6 +47,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.SlowPresence | Faults.Singleton | Faults.Deployments | Faults.Kills | Faults.LostStores,
         Faults.LongDelays | Faults.Retention | Faults.Deployments | Faults.Kills,
         Faults.LongDelays | Operations,
+        Faults.LongDelays | Faults.Retention | Faults.LostStores,
         Faults.LenientRetries | Faults.Outages | Faults.Deployments,
         Faults.LenientRetries | Faults.Outages | Operations | Failures,
     ];
@@ -144,6 +145,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(InjectedGroupDefect.ContentIdsAreDropped, Faults.ContentIds | Faults.Deployments)]
     [InlineData(
         InjectedGroupDefect.PostponedCopiesAreIgnored, Faults.LongDelays | Faults.Retention | Faults.Deployments)]
+    [InlineData(InjectedGroupDefect.RelocationsAreDropped, Faults.LongDelays | Faults.Retention | Faults.LostStores)]
     public void Group_simulation_detects_each_injected_defect_within_500_seeds(
         InjectedGroupDefect mutation, Faults faults) =>
         Assert.Contains(

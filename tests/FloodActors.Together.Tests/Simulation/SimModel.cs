@@ -102,7 +102,11 @@ internal sealed record SimPostponed(LogEntry Entry, AttemptRecord Attempt);
 /// <summary>A version of a keyed value. A null body is a tombstone.</summary>
 internal sealed record SimKeyedValue(string Key, long Version, object? Body);
 
-internal readonly record struct StoredMessage(SimMessage Message, long ReceivedAt, SimNode? From);
+internal readonly record struct StoredMessage(SimMessage Message, long ReceivedAt, SimNode? From)
+{
+    /// <summary>The job that this message is, or that it relocates.</summary>
+    public SimWorkMessage? Job => ((Message.Body as SimPostponed)?.Entry.Payload ?? Message.Body) as SimWorkMessage;
+}
 
 /// <summary>A node's store.</summary>
 internal sealed class SimStore
@@ -134,7 +138,7 @@ internal sealed class SimStore
         DeadLetters = new(DeadLetters), Postponed = new(Postponed), RetainFrom = RetainFrom,
     };
 
-    public bool Holds(SimWorkMessage job) => Retained.Any(stored => stored.Message.Body == job)
+    public bool Holds(SimWorkMessage job) => Retained.Any(stored => stored.Job == job)
         || Values.Values.Any(one => one.Value.Body is SimDeadLetter dead && dead.Job == job)
         || Values.Values.Any(one => one.Value.Body is SimPostponed replica && replica.Entry.Payload == job);
 

@@ -15,7 +15,7 @@ internal sealed partial class SimProcess : IGroupDriver
     {
         var job = (SimWorkMessage)payload;
         if (job.Kind == SimHandlerBehavior.Unreadable && !_world.IsRepaired) return null;
-        // Such a key belongs to a single job. Only messages without an ordering key get replicas.
+        // Such a key belongs to a single job, which stands for a message without an ordering key.
         if (_world.HasLongDelays && job.Key >= 100) return PartitionSet.KeyHashOf(job.Id);
         var key = (ulong)(Has(InjectedGroupDefect.OrderingKeysAreIgnored) ? job.Index + 1_000 : job.Key);
         return _world.HashOf(KeyVersion.Length > 0 ? key * 7919 : key);

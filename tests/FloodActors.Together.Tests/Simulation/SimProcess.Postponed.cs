@@ -2,7 +2,7 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Tests.Simulation;
 
-/// <content>Keeps the copies and replicas of postponed messages.</content>
+/// <content>Keeps the copies, replicas and relocations of postponed messages.</content>
 internal sealed partial class SimProcess : IPostponedMessageStore
 {
     public IPostponedMessageStore? PostponedStore => _world.HasLongDelays ? this : null;
@@ -20,12 +20,35 @@ internal sealed partial class SimProcess : IPostponedMessageStore
 
     public void Replicate(WorkItem item, AttemptRecord attempt)
     {
-        // The messages of every other ordering key find the quota for replicas full.
-        if (item.Rank > 0 && _world.JobOf(item.Id).Key % 2 == 0) return;
+        // The messages of every other key find the quota for replicas full.
+        if (_world.JobOf(item.Id).Key % 2 == 0) return;
+        _world.Trace?.Invoke($"{this} replicates {_world.JobOf(item.Id)} with rank {item.Rank}");
         InOrder(() => Set(ConsumerGroupKeyFormat.Postponed(KeyHash, item.Id), CopyOf(item, attempt)));
     }
 
     public void RemoveReplica(MessageId id) => InOrder(() => Set(ConsumerGroupKeyFormat.Postponed(KeyHash, id), null));
+
+    public void Relocate(IReadOnlyList<(WorkItem Item, AttemptRecord Attempt)> batch) => InOrder(() =>
+    {
+        var count = _world.Random.Next(4) == 0 ? _world.Random.Next(batch.Count) + 1 : batch.Count;
+        foreach (var (item, attempt) in batch.Take(Has(InjectedGroupDefect.RelocationsAreDropped) ? 0 : count))
+        {
+            _world.Trace?.Invoke($"{this} relocates {_world.JobOf(item.Id)} with rank {item.Rank}");
+            Publish(NextId(), CopyOf(item, attempt));
+        }
+        Enter(member => member.Postponed.OnRelocationEnded(count));
+    });
+
+    private void PassRelocation(int position, SimPostponed relocation)
+    {
+        var entry = relocation.Entry;
+        Member!.Postponed.OnRelocated(
+            EntryAt(position) with
+            {
+                Id = entry.Id, SequenceId = entry.SequenceId, Payload = entry.Payload, Rank = entry.Rank,
+            },
+            relocation.Attempt);
+    }
 
     private void RestorePostponed()
     {

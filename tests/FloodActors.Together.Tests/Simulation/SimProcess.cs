@@ -224,6 +224,8 @@ internal sealed partial class SimProcess
 
     private void PassRecord(int position)
     {
+        if (Store.Log[position].Message.Body is SimPostponed relocation && !IsOldRelease)
+            PassRelocation(position, relocation);
         if (Store.Log[position] is not
             { Message.Body: SimCoordinationRecord { Payload: { } payload } record } stored) return;
         if (!IsOldRelease || IsKnownToOldRelease(payload))

@@ -35,6 +35,7 @@ internal static class ReservedTopics
     [
         new("$flood.shared", IsKeyed: false, 256 * KiB, RecordsPerSecond: 10_000, BytesPerSecond: 8 * MiB),
         new("$flood.shared", IsKeyed: true, 2 * MiB, RecordsPerSecond: 20_000, BytesPerSecond: 32 * MiB),
+        new("$flood.postponed", IsKeyed: false, 16 * MiB, RecordsPerSecond: 10_000, BytesPerSecond: 32 * MiB),
         new("$flood.votes", IsKeyed: true, 64 * KiB, RecordsPerSecond: 10_000, BytesPerSecond: 8 * MiB),
         new("$flood.nodes", IsKeyed: true, MiB, RecordsPerSecond: 2_000, BytesPerSecond: 16 * MiB),
         new("$flood.letters", IsKeyed: true, 512 * KiB, RecordsPerSecond: 10_000, BytesPerSecond: 16 * MiB),

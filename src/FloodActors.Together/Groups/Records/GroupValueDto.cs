@@ -5,7 +5,8 @@ namespace FloodActors.Together.Groups;
 /// <summary>
 /// A keyed value in <see cref="GroupMessageDto.Topic"/> that holds a checkpoint, a dead letter or a postponed
 /// message. All are stored as keyed values because those reach every node and are not deleted by retention. Older
-/// releases relay these values and otherwise ignore them.
+/// releases relay these values and otherwise ignore them. A record in
+/// <see cref="ConsumerGroupKeyFormat.RelocationTopic"/> has the same form as the value for a postponed message.
 /// </summary>
 /// <param name="Group">The name of the group or singleton task.</param>
 internal sealed record GroupValueDto([property: JsonPropertyName("group")] string Group)
@@ -62,6 +63,16 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
             GroupMessageCodec.Validate(attempt);
         }
         return value;
+    }
+
+    /// <summary>Parses and validates a relocation.</summary>
+    /// <exception cref="InvalidDataException">The record is malformed.</exception>
+    public static PostponedDto ParseRelocation(ReadOnlySpan<byte> json)
+    {
+        var value = GroupMessageCodec.Parse(json, GroupMessageJsonContext.Default.GroupValueDto);
+        GroupMessageCodec.Require(value.Postponed?.Exported is not null, "the relocation has no message");
+        GroupMessageCodec.Validate(value.Postponed.Attempt);
+        return value.Postponed;
     }
 }
 
@@ -136,20 +147,20 @@ internal sealed record DeadLetterDto(
     public MessageId SequenceId => Sequence is [var origin, var number] ? new MessageId(origin, number) : Id;
 }
 
-/// <summary>The state of a postponed message, in its copy or its replica.</summary>
+/// <summary>The state of a postponed message, in its copy, its replica or its relocation.</summary>
 /// <param name="Attempt">The message's id, attempt count and delay.</param>
 /// <param name="Sequence">The origin and number of the message, as two numbers.</param>
 internal sealed record PostponedDto(
     [property: JsonPropertyName("attempt")] AttemptRecord Attempt,
     [property: JsonPropertyName("sequence")] IReadOnlyList<ulong> Sequence)
 {
-    /// <summary>In a replica, the message as <see cref="Flood.ExportMessage"/> writes it.</summary>
+    /// <summary>The message as <see cref="Flood.ExportMessage"/> writes it. Null in a local copy.</summary>
     [JsonPropertyName("message")]
     public byte[]? Message { get; init; }
 
     /// <summary>
-    /// Replaces <see cref="Message"/> in a replica with a rank, so that earlier releases, which would queue it out of
-    /// order, ignore it.
+    /// Replaces <see cref="Message"/> in a replica or relocation with a rank. Earlier releases, which would queue the
+    /// replica out of order, therefore ignore it.
     /// </summary>
     [JsonPropertyName("rankedMessage"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public byte[]? RankedMessage { get; init; }
@@ -158,13 +169,19 @@ internal sealed record PostponedDto(
     [JsonPropertyName("rank"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Rank { get; init; }
 
+    [JsonIgnore]
+    public byte[]? Exported => Message ?? RankedMessage;
+
     public static PostponedDto Of(WorkItem item, AttemptRecord attempt) =>
-        new(attempt, [item.SequenceId.High, item.SequenceId.Low]);
+        new(attempt, [item.SequenceId.High, item.SequenceId.Low]) { Rank = item.Rank };
+
+    public PostponedDto WithMessage(byte[] exported) =>
+        Rank == 0 ? this with { Message = exported } : this with { RankedMessage = exported };
 
     public LogEntry EntryOf(FloodMessage message) =>
         new(message.Position, message.Id, From: null, IsLate: false, message, message.AccountedSize)
         {
             SequenceId = Sequence is [var origin, var number] ? new MessageId(origin, number) : message.Id,
-            ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(), Rank = Rank,
+            ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(), AgeMs = LogEntry.AgeOf(message), Rank = Rank,
         };
 }

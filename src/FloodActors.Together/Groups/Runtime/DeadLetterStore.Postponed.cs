@@ -17,12 +17,20 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
 
     private const long MaxValueBytesForPostponed = MaxValueBytes / 6;
 
+    /// <summary>A batch of relocations ends after this many bytes, so that other operations do not wait long.</summary>
+    private const int MaxRelocatedBytes = 4 << 20;
+
     private readonly ConcurrentDictionary<MessageId, (long Position, int Bytes)> _postponed = new();
+    private readonly FloodTopic<GroupValueDto> _relocations =
+        flood.Topic(ConsumerGroupKeyFormat.RelocationTopic, GroupMessageJsonContext.Default.GroupValueDto).MayRepeat();
+    private readonly HashSet<MessageId> _tooLargeToRelocate = [];
     private long _postponedBytes;
 
     public long LogStart { get; private set; }
 
     bool IPostponedMessageStore.IsFull => !HasRoomForCopy;
+
+    bool IPostponedMessageStore.MayRelocate => Volatile.Read(ref _postponedBytes) <= flood.Settings.StoreKeepBytes / 3;
 
     /// <summary>Whether this member has had a copy of a postponed message at any time.</summary>
     public bool HasCopiedPostponed { get; private set; }
@@ -55,8 +63,10 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         {
             var hasCopy = _postponed.ContainsKey(item.Id);
             if (!hasCopy && (!HasRoomForCopy || (after is { } previous && !_postponed.ContainsKey(previous)))) return;
-            if ((item.Payload as FloodMessage ?? await ReadAsync(item).ConfigureAwait(false)) is not { } message)
-                return;
+            // Prefer the existing copy, because its position identifies the row to update.
+            var message = await FindPostponedAsync(item.Id).ConfigureAwait(false) ?? item.Payload as FloodMessage
+                ?? await ReadAsync(item).ConfigureAwait(false);
+            if (message is null) return;
             var state = JsonSerializer.Serialize(
                 PostponedDto.Of(item, attempt), GroupMessageJsonContext.Default.PostponedDto);
             isSaved = await flood.Read(node => node.State.Subscribers.Durable.DeadLetters.TryCopyPostponed(
@@ -71,6 +81,7 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
 
     public void Delete(MessageId id) => Post(() =>
     {
+        _tooLargeToRelocate.Remove(id);
         if (!_postponed.TryRemove(id, out var copy)) return Task.CompletedTask;
         _postponedBytes -= copy.Bytes;
         return flood.RemoveSetAsideAsync(PostponedName, copy.Position, definition.Topic);
@@ -84,20 +95,83 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         var divisor = attempt.DelayMs > 0 ? 1 : 2;
         if (!HasRoom(key, size, MaxValuesForPostponed / divisor, MaxValueBytesForPostponed / divisor)
             || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return;
-        var (state, exported) = (PostponedDto.Of(item, attempt), Flood.ExportMessage(message));
-        var value = item.Rank == 0
-            ? state with { Message = exported } : state with { RankedMessage = exported, Rank = item.Rank };
         // The TTL only removes the values of a group that was abandoned.
         var lifetimeMs = Math.Max(attempt.DelayMs, item.DueUnixMs - item.ReceivedUnixMs)
             + GroupAdministration.CheckpointLifetime(flood.Settings).TotalMilliseconds;
         var lifetime = TimeSpan.FromMilliseconds(Math.Min(lifetimeMs, TopicCodecAndKey.MaxLifetimeMs));
-        var result = await _values.AppendAsync(
-            new GroupValueDto(definition.Name) { Topic = definition.Topic, Postponed = value },
-            new AppendOptions { Key = key, Lifetime = lifetime }).ConfigureAwait(false);
+        var options = new AppendOptions { Key = key, Lifetime = lifetime };
+        var result = await _values.AppendAsync(ValueOf(item, attempt, message), options).ConfigureAwait(false);
         if (result is Appended) SetSize(key, size);
     });
 
     public void RemoveReplica(MessageId id) => RemoveValue(ConsumerGroupKeyFormat.Postponed(_keyHash, id));
+
+    public void Relocate(IReadOnlyList<(WorkItem Item, AttemptRecord Attempt)> batch) => Post(async () =>
+    {
+        var (count, bytes, failedKeys) = (0, 0, new HashSet<ulong>());
+        try
+        {
+            while (count < batch.Count && bytes < MaxRelocatedBytes)
+            {
+                var (item, attempt) = batch[count++];
+                if (failedKeys.Contains(item.KeyHash)) continue;
+                bytes += _postponed.GetValueOrDefault(item.Id).Bytes;
+                if (!await TryRelocateAsync(item, attempt).ConfigureAwait(false)) failedKeys.Add(item.KeyHash);
+            }
+        }
+        finally
+        {
+            enter(member => member.Postponed.OnRelocationEnded(count));
+        }
+    });
+
+    /// <summary>
+    /// Decodes a relocation, and gives its message the record's position. Returns null for another group's record.
+    /// </summary>
+    /// <exception cref="InvalidDataException">The record is malformed.</exception>
+    public (PostponedDto State, FloodMessage Message)? ReadRelocation(FloodMessage record)
+    {
+        if (definition.IsSingleton || ConsumerGroupKeyFormat.HashInRelocation(record.Header) != _keyHash) return null;
+        var state = GroupValueDto.ParseRelocation(record.Body.Span);
+        return (state, Import(flood, state.Attempt.Id, state.Exported!, position: record.Position));
+    }
+
+    /// <summary>Returns the message in a relocation of this group, or the argument if it is no relocation.</summary>
+    private FloodMessage? Unwrap(FloodMessage message)
+    {
+        try
+        {
+            return message.Topic == ConsumerGroupKeyFormat.RelocationTopic ? ReadRelocation(message)?.Message : message;
+        }
+        catch (InvalidDataException)
+        {
+            // The member reports an invalid record when its head cursor reads it.
+            return null;
+        }
+    }
+
+    private async Task<bool> TryRelocateAsync(WorkItem item, AttemptRecord attempt)
+    {
+        if (_tooLargeToRelocate.Contains(item.Id)
+            || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return false;
+        var headers = new Dictionary<string, string> { [ConsumerGroupKeyFormat.RelocationHeader] = _keyHash };
+        var result = await _relocations.AppendAsync(
+            ValueOf(item, attempt, message), new AppendOptions { Headers = headers }).ConfigureAwait(false);
+        // Other rejections are temporary, and the node reports their causes.
+        if (result is Rejected { Rejection: { Reason: RejectReason.TooLarge } rejection })
+        {
+            _tooLargeToRelocate.Add(item.Id);
+            log.Warning(
+                "The postponed message {Id} is too large to be moved to the end of the log, so it holds back retention "
+                    + "for up to flood.store.keep-unhandled: {Reason}", item.Id, rejection.Message);
+        }
+        return result is Appended;
+    }
+
+    private GroupValueDto ValueOf(WorkItem item, AttemptRecord attempt, FloodMessage message) => new(definition.Name)
+    {
+        Topic = definition.Topic, Postponed = PostponedDto.Of(item, attempt).WithMessage(Flood.ExportMessage(message)),
+    };
 
     /// <summary>Reads a copy's state. If that is damaged, the message is due now, so that it is not lost.</summary>
     private PostponedDto ParseState(string json, FloodMessage message)

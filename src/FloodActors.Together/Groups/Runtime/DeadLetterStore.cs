@@ -144,7 +144,7 @@ internal sealed partial class DeadLetterStore(
     /// dead-letter table has the message.
     /// </summary>
     public Task<FloodMessage?> ReadAsync(WorkItem item) =>
-        ReadAsync(item.Id, item.IsDeadLetterRetry ? null : item.Position);
+        ReadAsync(item.Id, item.IsDeadLetterRetry ? null : item.LogPosition);
 
     /// <summary>
     /// Reads a message from the node's dead-letter table, or from the replicated value if the row cannot be read.
@@ -239,7 +239,7 @@ internal sealed partial class DeadLetterStore(
         {
             await foreach (var message in flood.ReadAsync(new FloodRange { From = at, Before = at + 1 })
                 .ConfigureAwait(false))
-                if (message.Id == id) return message;
+                if (Unwrap(message) is { } found && found.Id == id) return found;
         }
         if (await FindCopyAsync(id).ConfigureAwait(false) is { } copy) return copy.Message;
         if (await FindPostponedAsync(id).ConfigureAwait(false) is { } postponed) return postponed;

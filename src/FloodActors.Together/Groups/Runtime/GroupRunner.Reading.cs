@@ -169,6 +169,7 @@ internal sealed partial class GroupRunner
         {
             member.OnLogEntry(entry);
             if (record is { } decoded) PassRecord(message, decoded);
+            else if (message.Topic == ConsumerGroupKeyFormat.RelocationTopic) PassRelocation(message, entry);
         }
         _batch.Clear();
         _batchBytes = 0;
@@ -207,7 +208,7 @@ internal sealed partial class GroupRunner
         {
             SequenceId = message.SequenceId(), IsSkipped = isSkipped,
             ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(),
-            AgeMs = (long)((message.Received - message.Appended)?.TotalMilliseconds ?? 0),
+            AgeMs = LogEntry.AgeOf(message),
         };
     }
 
@@ -235,6 +236,17 @@ internal sealed partial class GroupRunner
     {
         var author = new Member(record.Envelope.Member, record.Envelope.Node);
         if (record.Payload is not null) _member.OnRecord(author, record.Payload, message.Position, message.IsOwn);
+    });
+
+    private void PassRelocation(FloodMessage record, LogEntry entry) => SkipIfInvalid(record, () =>
+    {
+        if (_deadLetters.ReadRelocation(record) is not var (state, message)) return;
+        _member.Postponed.OnRelocated(
+            state.EntryOf(message) with
+            {
+                From = entry.From, IsLate = entry.IsLate, ReceivedUnixMs = entry.ReceivedUnixMs, AgeMs = entry.AgeMs,
+            },
+            state.Attempt);
     });
 
     private async Task LoadValuesAsync()
@@ -283,8 +295,7 @@ internal sealed partial class GroupRunner
             var finished = MessageIdRangeSet.Decode(progress);
             Enter(member => member.OnDeletedProgress(finished));
         }
-        else if (value.Postponed is { } replica && (replica.Message ?? replica.RankedMessage) is { } exported
-            && !_definition.IsSingleton)
+        else if (value.Postponed is { Exported: { } exported } replica && !_definition.IsSingleton)
         {
             var entry = replica.EntryOf(DeadLetterStore.Import(_flood, replica.Attempt.Id, exported));
             Enter(member => member.Postponed.OnReplica(entry, replica.Attempt));

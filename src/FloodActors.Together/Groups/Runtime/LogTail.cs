@@ -6,8 +6,8 @@ using FloodActors.Storage;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// A bounded queue into which the node pushes the new messages that one group member needs: those of its topic and the
-/// group records, in log order. A member whose queue overflows reads the missing part from the log.
+/// A bounded queue into which the node pushes the new messages that one group member needs: those of its topic, group
+/// records and relocations, in log order. A member whose queue overflows reads the missing part from the log.
 /// </summary>
 /// <remarks>
 /// A producer numbers its messages across all topics, so the member must also mark the numbers of other topics as
@@ -96,6 +96,7 @@ internal sealed class LogTail(string? topic, Action signal) : IAsyncDisposable
     private sealed class Dispatcher
     {
         private static readonly byte[] RecordTopic = Encoding.UTF8.GetBytes(GroupMessageDto.Topic);
+        private static readonly byte[] RelocationTopic = Encoding.UTF8.GetBytes(ConsumerGroupKeyFormat.RelocationTopic);
 
         private readonly List<LogTail> _tails = [];
         private readonly Dictionary<byte[], List<LogTail>> _byTopic = new(Utf8NameComparer.Comparer);
@@ -142,7 +143,7 @@ internal sealed class LogTail(string? topic, Action signal) : IAsyncDisposable
                         tail.Enqueue(message, events);
                     }
                 }
-                if (!isInLog || !name.SequenceEqual(RecordTopic)) return;
+                if (!isInLog || !(name.SequenceEqual(RecordTopic) || name.SequenceEqual(RelocationTopic))) return;
                 foreach (var tail in _tails)
                     if (consumers?.Contains(tail) != true) tail.Enqueue(message, events);
             }
@@ -167,7 +168,7 @@ internal sealed class LogTail(string? topic, Action signal) : IAsyncDisposable
 /// <summary>The contents of a <see cref="LogTail"/>.</summary>
 internal sealed class LogTailBatch
 {
-    /// <summary>The messages and keyed values of the group's topic, and the records of all groups.</summary>
+    /// <summary>The messages and keyed values of the group's topic, and all groups' records and relocations.</summary>
     public List<FloodMessage> Messages { get; } = [];
 
     /// <summary>Inclusive ranges of sequence numbers that belong to other topics.</summary>

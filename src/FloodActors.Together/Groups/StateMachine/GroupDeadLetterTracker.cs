@@ -79,7 +79,8 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     {
         if (_entries.ContainsKey(item.Id)) return;
         var entry = GetOrAdd(item.Id);
-        (entry.Reason, entry.Attempts, entry.Payload, entry.Position) = (reason, attempts, item.Payload, item.Position);
+        (entry.Reason, entry.Attempts) = (reason, attempts);
+        (entry.Payload, entry.Position) = (item.Payload, item.LogPosition);
         Copy(entry);
     }
 
@@ -252,7 +253,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         _unsettled.Add(entry);
         _nextRetryCheckAt = long.MinValue;
         if (context.Queues.Find(entry.Id) is not { IsDeadLetterRetry: false } item) return;
-        (entry.Position, entry.SequenceId) = (item.Position, item.SequenceId);
+        (entry.Position, entry.SequenceId) = (item.LogPosition, item.SequenceId);
         if (!entry.HasCopy) entry.Payload ??= item.Payload;
         context.Queues.Close(item);
     }

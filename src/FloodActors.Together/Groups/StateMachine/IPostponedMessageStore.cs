@@ -9,6 +9,9 @@ internal interface IPostponedMessageStore
     /// <summary>Whether the copies have used up their space, so that no further message gets one.</summary>
     bool IsFull => false;
 
+    /// <summary>Whether the log is large enough to take all copies without evicting most other messages.</summary>
+    bool MayRelocate => true;
+
     /// <summary>
     /// Copies a message in the node's store, and then calls <see cref="PostponedMessageKeeper.OnSaved"/>.
     /// </summary>
@@ -23,4 +26,11 @@ internal interface IPostponedMessageStore
     void Replicate(WorkItem item, AttemptRecord attempt);
 
     void RemoveReplica(MessageId id);
+
+    /// <summary>
+    /// Appends copied messages to the log again, in order, and then calls
+    /// <see cref="PostponedMessageKeeper.OnRelocationEnded"/>. The store may end the batch early. After a failure, it
+    /// skips the other messages of that ordering key.
+    /// </summary>
+    void Relocate(IReadOnlyList<(WorkItem Item, AttemptRecord Attempt)> batch);
 }

@@ -19,6 +19,7 @@ internal sealed class PendingWorkQueues
     private readonly HashSet<ulong> _blockedKeys = [];
     private readonly int[] _inFlight = new int[PartitionSet.Capacity];
     private readonly int[] _counts = new int[PartitionSet.Capacity];
+    private WorkItem? _lastRanked;
     private int _runningRetries;
     private int _runningClosed;
 
@@ -80,7 +81,10 @@ internal sealed class PendingWorkQueues
     public void SetRank(WorkItem item, int rank)
     {
         item.Rank = rank;
-        var next = item;
+        // Ranks usually arrive in order, so start behind the previous one instead of at the end of a long list.
+        var next = _lastRanked is { Next: { State: not WorkItemState.InFlight } following } last
+            && last.ListKey == item.ListKey && last.Rank == rank - 1 && item.Previous is not null ? following : item;
+        _lastRanked = item;
         while (next.Previous is { State: not WorkItemState.InFlight } ahead && (ahead.Rank == 0 || ahead.Rank > rank))
             next = ahead;
         if (next == item) return;

@@ -9,12 +9,12 @@ namespace FloodActors.Together.Groups;
 /// </summary>
 /// <remarks>
 /// <para>Keyed values have no order, so the replicas of an ordering key carry a <see cref="WorkItem.Rank"/>. They also
-/// have a small quota. A message beyond it stays in the log for as long as retention allows, and an owner that still
-/// lacks the message dead-letters it when asked.</para>
+/// have a small quota. The owner relocates each message beyond it to the end of the log before <c>keep-for</c> ends.
+/// If retention still deletes such a message, an owner that lacks it dead-letters it when asked.</para>
 /// <para>When the space for copies is full, the owner dead-letters each further message whose remaining delay exceeds
 /// <c>keep-for</c>, that will be too old for the log when it is due, or that has left the log but is in memory.</para>
 /// </remarks>
-internal sealed class PostponedMessageKeeper(
+internal sealed partial class PostponedMessageKeeper(
     GroupContext context, DeliveryAttemptTracker attempts, GroupDeadLetterTracker deadLetters,
     UnfinishedMessageLoader intake, RetryOrDeadLetterDecider decider)
 {
@@ -26,6 +26,9 @@ internal sealed class PostponedMessageKeeper(
 
     /// <summary>A new replica waits this long for those of lower ranks, because a sync has no order.</summary>
     private const long EarlierRankWaitMs = 2_000;
+
+    /// <summary>The part of a retention period after which a member acts, so that it is ahead of retention.</summary>
+    private const double RetentionMargin = 0.75;
 
     private const string NoRoomForCopy = "The space for postponed messages is full, so retention could have deleted "
         + "this message before it was due. Raise flood.store.keep-bytes, and retry the message.";
@@ -57,8 +60,9 @@ internal sealed class PostponedMessageKeeper(
     /// <summary>Queues a message from its copy. Called at startup in log order, before the log is read.</summary>
     public void Restore(in LogEntry entry, AttemptRecord attempt)
     {
-        _copies[entry.Id] = new Copy(entry.SequenceId) { Attempt = attempt, IsSaved = true };
+        _copies[entry.Id] = new Copy(entry.SequenceId) { Attempt = attempt, Rank = entry.Rank, IsSaved = true };
         Admit(entry, attempt);
+        if (entry.Rank > 0) context.Queues.SetRank(context.Queues.Find(entry.Id)!, entry.Rank);
     }
 
     public void OnSaved(MessageId id, bool isSaved)
@@ -120,11 +124,14 @@ internal sealed class PostponedMessageKeeper(
         foreach (var item in context.Queues.Items)
         {
             if (item.Previous is null or { IsClosed: true }) SweepOrderingKey(item, lacksRoom);
-            if (NeedsLog(item)) oldestNeeded = Math.Min(oldestNeeded, item.Position);
-            else isAnyReleased = true;
+            var needsLog = NeedsLog(item);
+            if (needsLog) oldestNeeded = Math.Min(oldestNeeded, item.LogPosition);
+            isAnyReleased |= !needsLog || item.Relocation is not null;
         }
         RetainFrom = isAnyReleased ? Math.Min(oldestNeeded, deadLetters.OldestNeededPosition()) : null;
-        if (view is not null && isSettled) Share(view);
+        if (view is null || !isSettled) return;
+        Share(view);
+        if (!isFinal) Relocate(view);
     }
 
     /// <summary>
@@ -139,9 +146,12 @@ internal sealed class PostponedMessageKeeper(
         return _copies.Keys.Any(id => context.Queues.Find(id) is { } item && IsOnlyInCopies(item));
     }
 
-    /// <summary>Whether a message that only copies hold is long past its due time, so its owner may lack it.</summary>
-    public bool IsOverdue(WorkItem item) =>
-        !NeedsLog(item) && context.Driver.UnixTimeMs - item.DueUnixMs >= context.Timeouts.StallMs;
+    /// <summary>
+    /// Whether a message is long past its due time, and its owner may lack it. That applies if only copies hold the
+    /// message, or a relocation, which an owner of an earlier release ignores.
+    /// </summary>
+    public bool IsOverdue(WorkItem item) => (!NeedsLog(item) || item.Relocation is not null)
+        && context.Driver.UnixTimeMs - item.DueUnixMs >= context.Timeouts.StallMs;
 
     private void Admit(in LogEntry entry, AttemptRecord attempt)
     {
@@ -168,8 +178,9 @@ internal sealed class PostponedMessageKeeper(
 
     // The offset passes a message shortly before retention would delete it, which would otherwise report a loss.
     private bool NeedsLog(WorkItem item) => _copies.GetValueOrDefault(item.Id) is not { IsSaved: true }
-        || !(_replicas.ContainsKey(item.Id) || item.Position < Store!.LogStart
-            || context.Driver.UnixTimeMs - item.ReceivedUnixMs >= context.Timeouts.KeepUnhandledMs * 0.75);
+        || !(_replicas.ContainsKey(item.Id) || item.LogPosition < Store!.LogStart
+            || context.Driver.UnixTimeMs - (item.Relocation?.ReceivedUnixMs ?? item.ReceivedUnixMs)
+                >= context.Timeouts.KeepUnhandledMs * RetentionMargin);
 
     private bool IsOnlyInCopies(WorkItem item) => !NeedsLog(item) && !_replicas.ContainsKey(item.Id);
 
@@ -180,7 +191,7 @@ internal sealed class PostponedMessageKeeper(
         if (remainingMs <= 0 || _replicas.ContainsKey(item.Id)
             || _copies.GetValueOrDefault(item.Id) is { IsSaved: true } or { Attempt: not null }) return false;
         // A message that has left the log can be saved only from memory.
-        if (item.Position < Store!.LogStart) return item.Payload is not null;
+        if (item.LogPosition < Store!.LogStart) return item.Payload is not null;
         return remainingMs >= timeouts.KeepForMs
             || dueUnixMs - item.ReceivedUnixMs >= Math.Max(timeouts.KeepForMs, timeouts.KeepUnhandledMs);
     }
@@ -212,9 +223,9 @@ internal sealed class PostponedMessageKeeper(
         {
             var attempt = attempts.Find(item.Id)?.Postponement ?? new(item.Id, 0, AttemptState.Ended, crashes: 0);
             if (!_copies.TryGetValue(item.Id, out var copy)) _copies[item.Id] = copy = new Copy(item.SequenceId);
-            if (copy.Attempt is { } saved && (saved == attempt || attempt.DelayMs < PostponedCopies.MinDelayMs))
-                continue;
-            (copy.Attempt, copy.SharedWith) = (attempt, null);
+            if (copy.Attempt is { } saved && copy.Rank == item.Rank
+                && (saved == attempt || attempt.DelayMs < PostponedCopies.MinDelayMs)) continue;
+            (copy.Attempt, copy.Rank, copy.SharedWith) = (attempt, item.Rank, null);
             _pendingSaves++;
             Store.Save(item, attempt, after: item == first ? null : item.Previous!.Id);
         }
@@ -242,7 +253,7 @@ internal sealed class PostponedMessageKeeper(
                 if (item.DueUnixMs - item.ReceivedUnixMs < context.Timeouts.KeepForMs && NeedsLog(item)) continue;
                 // Only the front of a key's list has replicas, so a replica precedes every message that has none.
                 if (item.Previous is { } previous && !_replicas.ContainsKey(previous.Id)) continue;
-                if (item is { IsOrdered: true, Rank: 0 }) item.Rank = (item.Previous?.Rank ?? 0) + 1;
+                AssignRank(item);
                 Store!.Replicate(item, attempt);
             }
             copy.SharedWith = owner;
@@ -252,6 +263,11 @@ internal sealed class PostponedMessageKeeper(
                 context.Outbox.Send(new OverdueMessagesQuery(owner.Key, ids));
     }
 
+    private static void AssignRank(WorkItem item)
+    {
+        if (item is { IsOrdered: true, Rank: 0 }) item.Rank = (item.Previous?.Rank ?? 0) + 1;
+    }
+
     private sealed class Copy(MessageId sequenceId)
     {
         public MessageId SequenceId { get; } = sequenceId;
@@ -259,7 +275,13 @@ internal sealed class PostponedMessageKeeper(
         /// <summary>The state that is saved or being saved; null if the copy must be written.</summary>
         public AttemptRecord? Attempt { get; set; }
 
+        /// <summary>The <see cref="WorkItem.Rank"/> that is saved or being saved.</summary>
+        public int Rank { get; set; }
+
         public bool IsSaved { get; set; }
+
+        /// <summary>The earliest time of the next attempt to relocate the message.</summary>
+        public long RelocateAt { get; set; } = long.MinValue;
 
         /// <summary>The owner for which <see cref="Share"/> has already handled the message.</summary>
         public ulong? SharedWith { get; set; }

@@ -29,8 +29,15 @@ internal readonly record struct LogEntry(
     /// <summary>When the message arrived on this node, by the wall clock.</summary>
     public long ReceivedUnixMs { get; init; }
 
+    /// <summary>When the message entered its publisher's log, but no later than it arrived here.</summary>
+    public long AppendedUnixMs => ReceivedUnixMs - Math.Max(0, AgeMs);
+
     /// <inheritdoc cref="WorkItem.Rank"/>
     public int Rank { get; init; }
+
+    /// <inheritdoc cref="AgeMs"/>
+    public static long AgeOf(FloodMessage message) =>
+        (long)((message.Received - message.Appended)?.TotalMilliseconds ?? 0);
 }
 
 /// <summary>The state of the node's links while the log was read.</summary>
@@ -66,6 +73,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     private const long ReplayEpisodeGapMs = 60_000;
 
     private readonly Queue<LogEntry> _buffer = new();
+    private readonly Queue<(LogEntry Entry, ulong? KeyHash)> _relocated = new(); // without their payloads
     private readonly HashSet<ulong> _publishers = []; // the origins that have published to the group's topic
     private readonly Dictionary<string, (long FromPosition, long? LostAt)> _syncs = [];
     private readonly Dictionary<ulong, long> _lateAges = []; // by origin
@@ -83,12 +91,14 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     public long ConfirmedEnd { get; private set; }
 
     /// <summary>Every message before this log position has been queued for delivery or skipped.</summary>
-    public long AdmittedUpTo => _buffer.TryPeek(out var first) ? first.Position : _bufferedUpTo;
+    public long AdmittedUpTo => Math.Min(
+        _buffer.TryPeek(out var first) ? first.Position : _bufferedUpTo,
+        _relocated.TryPeek(out var relocated) ? relocated.Entry.Position : long.MaxValue);
 
     /// <summary>
     /// The number of the group's messages that are in the log but have not been queued for delivery yet.
     /// </summary>
-    public long Pending => _buffer.Count + _unbuffered;
+    public long Pending => _buffer.Count + _unbuffered + _relocated.Count;
 
     /// <summary>When the first <see cref="Pending"/> message arrived; <c>long.MaxValue</c> if none is read.</summary>
     public long PendingSinceUnixMs => _buffer.TryPeek(out var first) ? first.ReceivedUnixMs : long.MaxValue;
@@ -144,6 +154,16 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         {
             _unbuffered++;
         }
+    }
+
+    /// <summary>
+    /// Takes a postponed message from its relocation, which the head cursor has read. A message that is not queued yet
+    /// bypasses the backlog, because later messages of its ordering key may precede the relocation in the log.
+    /// </summary>
+    public void OnRelocated(in LogEntry entry)
+    {
+        if (context.Queues.Find(entry.Id) is { } item) Relocate(item, entry);
+        else _relocated.Enqueue((entry with { Payload = null, Size = 0 }, context.Driver.KeyHashOf(entry.Payload!)));
     }
 
     /// <summary>
@@ -206,7 +226,8 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         }
         var limit = isStarved ? ReadAheadSize : context.Timeouts.WindowSize;
         HeldForPeer = null;
-        while (_buffer.TryPeek(out var entry))
+        AdmitRelocated();
+        while (_relocated.Count == 0 && _buffer.TryPeek(out var entry))
         {
             if (!context.Finished.Match(entry.Id, entry.SequenceId))
             {
@@ -222,6 +243,25 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         if (_isBacklogRequested || BacklogRequest is null) return;
         _isBacklogRequested = true;
         context.Driver.RequestBacklog();
+    }
+
+    private void AdmitRelocated()
+    {
+        while (_relocated.TryPeek(out var next) && IsCompletionKnown(next.Entry))
+        {
+            var (entry, keyHash) = _relocated.Dequeue();
+            if (!context.Finished.Match(entry.Id, entry.SequenceId) && !tryDismiss(entry))
+                Relocate(context.Queues.Find(entry.Id) ?? Admit(entry, keyHash), entry);
+        }
+    }
+
+    private void Relocate(WorkItem item, in LogEntry entry)
+    {
+        // The dead-letter queue has the message of a retry.
+        if (item.IsDeadLetterRetry) return;
+        item.Relocation = new Relocation(entry.Position, entry.ReceivedUnixMs);
+        item.AppendedUnixMs = entry.AppendedUnixMs;
+        if (entry.Rank > 0) context.Queues.SetRank(item, entry.Rank);
     }
 
     private bool IsCompletionKnown(in LogEntry entry)
@@ -247,8 +287,11 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// <summary>Queues a message for delivery, unless it is queued already.</summary>
     public void Admit(in LogEntry entry)
     {
-        if (context.Queues.Find(entry.Id) is not null) return;
-        var keyHash = context.Driver.KeyHashOf(entry.Payload!);
+        if (context.Queues.Find(entry.Id) is null) Admit(entry, context.Driver.KeyHashOf(entry.Payload!));
+    }
+
+    private WorkItem Admit(in LogEntry entry, ulong? keyHash)
+    {
         if (keyHash is null && context.Queues.UnreadableCount == 0)
         {
             context.Report(
@@ -260,13 +303,14 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         var item = new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))
         {
             SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
-            ReceivedUnixMs = entry.ReceivedUnixMs,
+            ReceivedUnixMs = entry.ReceivedUnixMs, AppendedUnixMs = entry.AppendedUnixMs,
         };
         // A message that is read ahead may wait for long, so it leaves room for the payloads that are needed sooner.
         var keepsPayload = queues.Count < context.Timeouts.WindowSize
             ? HasRoomForPayloads : queues.MayStart(item) && queues.PayloadBytes < MaxWindowPayloadBytes / 2;
         if (keepsPayload) queues.KeepPayload(item, entry);
         queues.Add(item);
+        return item;
     }
 
     private void Buffer(in LogEntry entry)

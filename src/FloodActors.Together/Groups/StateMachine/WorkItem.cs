@@ -16,6 +16,12 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
 
     public long Position { get; } = position;
 
+    /// <summary>The latest log record that repeats this postponed message; null if there is none.</summary>
+    public Relocation? Relocation { get; set; }
+
+    /// <summary>The position from which the log must be retained to keep the message.</summary>
+    public long LogPosition => Relocation?.Position ?? Position;
+
     public ulong KeyHash { get; } = keyHash;
 
     public int Partition { get; } = PartitionSet.PartitionOf(keyHash);
@@ -36,6 +42,9 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
 
     /// <inheritdoc cref="LogEntry.ReceivedUnixMs"/>
     public long ReceivedUnixMs { get; init; }
+
+    /// <summary>The <see cref="LogEntry.AppendedUnixMs"/> of the entry at <see cref="LogPosition"/>.</summary>
+    public long AppendedUnixMs { get; set; }
 
     /// <summary>The message's arrival, or the end of the latest requested delay that has held it back.</summary>
     public long DueUnixMs { get => Math.Max(field, ReceivedUnixMs); set; }
@@ -63,7 +72,7 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
     public bool IsOrdered { get; set; }
 
     /// <summary>
-    /// The order of the message's replica among the replicas of its ordering key, from 1; otherwise 0.
+    /// The message's place in its ordering key, from 1, once it has a replica or a relocation; otherwise 0.
     /// </summary>
     public int Rank { get; set; }
 
@@ -71,6 +80,9 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
 
     public WorkItem? Next { get; set; }
 }
+
+/// <summary>The place of a relocation in this node's log, and the time at which it arrived there.</summary>
+internal sealed record Relocation(long Position, long ReceivedUnixMs);
 
 internal enum WorkItemState
 {
