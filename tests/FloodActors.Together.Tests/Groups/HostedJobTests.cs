@@ -5,6 +5,7 @@ using FloodActors.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Time.Testing;
 
 namespace FloodActors.Together.Tests;
 
@@ -12,7 +13,7 @@ namespace FloodActors.Together.Tests;
 public sealed class HostedJobTests
 {
     private readonly string _topic = $"jobs-{Guid.NewGuid():N}";
-    private readonly ManualClock _clock = new();
+    private readonly FakeTimeProvider _clock = new();
     private readonly ConcurrentQueue<Reminder> _sent = new();
 
     [Theory, InlineData(true), InlineData(false)]
@@ -162,14 +163,5 @@ public sealed class HostedJobTests
         public Task InvokeAsync<T>(MessageContext<T> context, Func<Task> handler) =>
             Seen.TryAdd((context.Message.Id, context.Group, context.HandlerType), true)
                 ? handler() : Task.CompletedTask;
-    }
-
-    private sealed class ManualClock : TimeProvider
-    {
-        private long _ticks;
-
-        public void Advance(TimeSpan time) => Interlocked.Add(ref _ticks, time.Ticks);
-
-        public override DateTimeOffset GetUtcNow() => DateTimeOffset.UnixEpoch.AddTicks(Interlocked.Read(ref _ticks));
     }
 }
