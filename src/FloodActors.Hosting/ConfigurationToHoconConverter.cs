@@ -130,7 +130,8 @@ internal static partial class ConfigurationToHoconConverter
     {
         if (!string.IsNullOrEmpty(instance.Value))
             throw new FloodConfigurationException(
-                $"{instance.Path} = {instance.Value} is wrong: it must be a section with the flood's settings.");
+                UntrustedTextSanitizer.Escape($"{instance.Path} = {instance.Value}")
+                + " is wrong: it must be a section with the flood's settings.");
         text.Append(Quoted(KeyOf(instance.Key))).Append(" {\n");
         WriteChildren(text, instance.GetChildren(), reference);
         text.Append("}\n");

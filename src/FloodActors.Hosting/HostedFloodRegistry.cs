@@ -50,9 +50,12 @@ internal sealed class HostedFloodRegistry : Setup
     public static Flood GetOrStart(ActorSystem system, string name)
     {
         if (Of(system) is not { } registry || !registry._starts.TryGetValue(name, out var start))
+        {
+            var shown = UntrustedTextSanitizer.Escape(name);
             throw new FloodConfigurationException(
-                $"There is no flood '{name}' in system '{system.Name}': add it with WithFlood, WithClusteredFlood "
-                + $"or WithDiscoveredFlood, or add Instances:{name} to the configuration section of AddFloodNode.");
+                $"There is no flood '{shown}' in system '{system.Name}': add it with WithFlood, WithClusteredFlood "
+                + $"or WithDiscoveredFlood, or add Instances:{shown} to the configuration section of AddFloodNode.");
+        }
         if (registry.Hardened && system.Settings.ProviderClass.Contains("Cluster", StringComparison.Ordinal))
             throw new FloodConfigurationException(
                 "A system in a cluster cannot be hardened, because it would not read the cluster's messages: remove "

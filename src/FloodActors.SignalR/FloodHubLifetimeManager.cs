@@ -152,8 +152,9 @@ internal sealed class FloodHubLifetimeManager<THub> : HubLifetimeManager<THub>, 
     private static Flood FloodOf(IServiceProvider services, string name) =>
         (name == Flood.DefaultName ? services.GetService<Flood>() : services.GetKeyedService<Flood>(name))
         ?? throw new FloodConfigurationException(
-            $"AddFloodBackplane needs the flood '{name}', which is not registered. Add the package FloodActors.Hosting "
-            + "and this line:\nbuilder.Services.AddFloodNode(builder.Configuration.GetSection(\"Flood\"));\n"
+            $"AddFloodBackplane needs the flood '{UntrustedTextSanitizer.Escape(name)}', which is not registered. "
+            + "Add the package FloodActors.Hosting and this line:\n"
+            + "builder.Services.AddFloodNode(builder.Configuration.GetSection(\"Flood\"));\n"
             + "If the application already calls WithFlood, add this line instead:\n"
             + $"builder.Services.AddFlood(\"{name}\");");
 

@@ -35,7 +35,8 @@ internal sealed class HubMessageSerializer(IHubProtocolResolver resolver, IList<
             && found.TryParseMessage(ref input, new ResultTypeBinder(resultType), out var message)
             && message is CompletionMessage completion
                 ? completion
-                : throw new InvalidDataException($"The client's result is not valid in '{payload.ProtocolName}'.");
+                : throw new InvalidDataException(
+                    $"The client's result is not valid in '{UntrustedTextSanitizer.Escape(payload.ProtocolName)}'.");
     }
 
     private sealed class ResultTypeBinder(Type resultType) : IInvocationBinder

@@ -139,7 +139,7 @@ internal sealed class PendingRemoteRequests(Flood flood, string queryName)
         var nodes = await flood.NodesAsync().ConfigureAwait(false);
         // The start time distinguishes a process that restarted at the same address.
         if (!nodes.Any(node => node.Address == server.Address && node.Since == server.Since))
-            request.Fail($"its server {server.Name} is unreachable");
+            request.Fail($"its server {UntrustedTextSanitizer.Escape(server.Name)} is unreachable");
     }
 
     private sealed class PendingRequest(string connectionId)

@@ -9,7 +9,9 @@ public sealed class FloodStreamException : Exception
     /// <param name="reason">The human-readable reason.</param>
     /// <param name="inner">The underlying exception, if any.</param>
     public FloodStreamException(string peer, LinkEnd cause, string reason, Exception? inner = null)
-        : base(peer.Length > 0 ? $"Stream to peer '{peer}': {reason}" : reason, inner)
+        : base(
+            UntrustedTextSanitizer.Escape(peer.Length > 0 ? $"Stream to peer '{peer}': {reason}" : reason, 4_000),
+            inner)
     {
         Peer = peer;
         Cause = cause;

@@ -40,7 +40,7 @@ internal static partial class ConsumerGroupStarter
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            LogJoinFailed(logger, e, group);
+            LogJoinFailed(logger, e, UntrustedTextSanitizer.Escape(group));
             return null;
         }
     }

@@ -115,12 +115,13 @@ public static partial class FloodTogether
         var result = await QueryAsync(flood, name, node.Address, question, timeout, questions, answers, cancellation)
             .ConfigureAwait(false);
         if (result.Answers.Count > 0) return result.Answers.Values.Single();
+        var (nodeName, query) = (UntrustedTextSanitizer.Escape(node.Name), UntrustedTextSanitizer.Escape(name));
         if (result.Silent.Count > 0)
-            throw new TimeoutException($"The node {node.Name} did not answer '{name}' within {timeout}.");
+            throw new TimeoutException($"The node {nodeName} did not answer '{query}' within {timeout}.");
         throw new InvalidOperationException(result.Failed.Count > 0
-            ? $"The node {node.Name} failed to answer '{name}': "
+            ? $"The node {nodeName} failed to answer '{query}': "
                 + UntrustedTextSanitizer.Escape(result.Failed.Values.Single(), maxLength: 4_000)
-            : $"The node {node.Name} is unreachable, or has not registered a responder for '{name}' with AnswerAsync.");
+            : $"The node {nodeName} is unreachable, or has not registered a responder for '{query}' with AnswerAsync.");
     }
 
     private static async Task<IAsyncDisposable> RegisterResponderAsync<TQuestion, TAnswer>(

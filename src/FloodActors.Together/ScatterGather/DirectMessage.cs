@@ -54,7 +54,8 @@ internal sealed record DirectMessage(
         }
         catch (JsonException e)
         {
-            throw new InvalidOperationException($"The value for '{Name}' cannot be sent: {e.Message}", e);
+            throw new InvalidOperationException(
+                $"The value for '{UntrustedTextSanitizer.Escape(Name)}' cannot be sent: {e.Message}", e);
         }
     }
 

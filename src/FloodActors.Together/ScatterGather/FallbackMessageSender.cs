@@ -106,7 +106,8 @@ internal sealed class FallbackMessageSender
     {
         if (IsTooLargeToRelay(message))
             throw new InvalidOperationException(
-                $"The value for '{message.Name}' is too large. The limit is {AddressedRecord.MaxBodyBytes} bytes, and "
+                $"The value for '{UntrustedTextSanitizer.Escape(message.Name)}' is too large. "
+                + $"The limit is {AddressedRecord.MaxBodyBytes} bytes, and "
                 + $"{MaxRelayedBytes} bytes for a path through a node of an earlier release. Use a topic for large "
                 + "values.");
         var ttlMs = message.LifetimeMs + 1_000;

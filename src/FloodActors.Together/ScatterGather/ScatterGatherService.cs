@@ -53,7 +53,8 @@ internal sealed class ScatterGatherService
         {
             if (!_responders.TryAdd(name, responder))
                 throw new InvalidOperationException(
-                    $"This node already answers '{name}'. Dispose the existing responder first.");
+                    $"This node already answers '{UntrustedTextSanitizer.Escape(name)}'. Dispose the existing "
+                    + "responder first.");
         }
         await _presence.PublishAsync(WithCurrentResponders).ConfigureAwait(false);
         using var timeout = new CancellationTokenSource(_flood.Settings.PeerTimeout);

@@ -78,7 +78,8 @@ public sealed partial class Flood
             // The abandoned task fails when the node ends. Observe that, so that it raises no UnobservedTaskException.
             _ = wait.ContinueWith(abandoned => abandoned.Exception, TaskScheduler.Default);
             throw new OperationCanceledException(
-                $"Flood '{Name}': {waiter} no longer waits for peers, because the application is stopping.");
+                $"Flood '{Name}': {UntrustedTextSanitizer.Escape(waiter)} no longer waits for peers, because the "
+                + "application is stopping.");
         }
         await wait.ConfigureAwait(false);
     }

@@ -92,9 +92,10 @@ internal static class NodeAddressSettings
         FloodConfigurationException Wrong(string key, string problem)
         {
             var (value, setting) = (Value(key)!, $"{Section}.{key}");
+            var shown = UntrustedTextSanitizer.Escape(value);
             return new FloodConfigurationException(sourceOf?.Invoke(value) is { } source
-                ? $"{source} = {value}, for {setting}, {problem}"
-                : $"{setting} = {value} {problem}");
+                ? $"{source} = {shown}, for {setting}, {problem}"
+                : $"{setting} = {shown} {problem}");
         }
     }
 

@@ -20,7 +20,7 @@ internal static class TopicRuleListSplitter
                 .Where(rule => rule.Length > 0),
         ];
         return Array.Find(rules, HasSeveralRules) is { } rule
-            ? throw new FormatException($"'{rule}' contains several rules.") : rules;
+            ? throw new FormatException($"'{UntrustedTextSanitizer.Escape(rule)}' contains several rules.") : rules;
     }
 
     /// <summary>

@@ -200,8 +200,8 @@ internal sealed class HoconSection
         return true;
     }
 
-    private static string OnOneLine(HoconValue value) =>
-        string.Join(' ', value.ToString().Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+    private static string OnOneLine(HoconValue value) => UntrustedTextSanitizer.Escape(
+        string.Join(' ', value.ToString().Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)));
 
     private static string[] List(HoconValue value) =>
         // Reject objects instead of testing IsArray, because Akka reports false for IsArray on an empty list.

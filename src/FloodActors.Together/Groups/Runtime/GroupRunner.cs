@@ -360,10 +360,11 @@ internal sealed partial class GroupRunner
     {
         if (_finalStatus is not null) return;
         _log.Error(error, "This member has stopped because of an internal error; the other members take over its work");
+        var cause = UntrustedTextSanitizer.Escape(error.Message, maxLength: 4_000);
         _finalStatus = new GroupStatus(_definition.Name, _definition.Topic)
         {
             IsLocal = true, State = GroupState.Stopped,
-            Problems = [$"This member has stopped because of an internal error: {error.Message} Restart the process."],
+            Problems = [$"This member has stopped because of an internal error: {cause} Restart the process."],
         };
         _outbox.Clear();
         _drained.TrySetResult();

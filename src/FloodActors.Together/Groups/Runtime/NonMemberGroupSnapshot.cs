@@ -90,7 +90,11 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
             Members = members,
             Quorum = latest is { Voters: { Count: > 0 } voters }
                 ? new QuorumStatus(voters, [.. voters.Except(members.Select(one => one.Node))]) : null,
-            Problems = [.. live.SelectMany(one => one.Problems.Select(problem => $"{one.Node}: {problem}"))],
+            Problems =
+            [
+                .. live.SelectMany(one => one.Problems.Select(
+                    problem => UntrustedTextSanitizer.Escape($"{one.Node}: {problem}", maxLength: 4_000))),
+            ],
         };
     }
 
