@@ -19,14 +19,18 @@ internal sealed class RunResult : OrderedDictionary<string, double>
 internal static class ComparisonRun
 {
     private const double ColdSeconds = 12;
-    private const double PhaseSeconds = 3;
+    private const double SteadySeconds = 3;
+    private const double BurstSeconds = 2;
 
-    private static readonly WorkerCommand s_steady = new(WorkerCommandKind.PublishSteadily, PhaseSeconds);
+    /// <summary>A run's rate is the median of this many bursts, because a single one varies by a fifth.</summary>
+    private const int BurstsPerSize = 3;
+
+    private static readonly WorkerCommand s_steady = new(WorkerCommandKind.PublishSteadily, SteadySeconds);
 
     private static readonly WorkerCommand[] s_bursts =
     [
         .. new[] { Order.MinBytes, 2_000, 16_000, 200_000 }
-            .Select(bytes => new WorkerCommand(WorkerCommandKind.Saturate, PhaseSeconds, bytes)),
+            .Select(bytes => new WorkerCommand(WorkerCommandKind.Saturate, BurstSeconds, bytes)),
     ];
 
     public static async Task<RunResult[]> MeasureAsync(IEnumerable<SystemUnderTest> systems, bool isColdOnly)
@@ -65,11 +69,14 @@ internal static class ComparisonRun
         foreach (var (row, burst) in s_bursts.Index())
         {
             var size = burst.Bytes < 1000 ? $"{burst.Bytes} B" : $"{burst.Bytes / 1000} kB";
-            foreach (var (deployment, result) in running)
+            var rates = running.ToDictionary(one => one.Deployment, _ => new List<double>());
+            for (var turn = 0; turn < BurstsPerSize; turn++)
             {
-                var phase = await deployment.RunPhaseAsync(burst);
-                result.Insert(row, $"deliveries/s, {size}", phase.DeliveriesPerSecond);
+                foreach (var (deployment, _) in running)
+                    rates[deployment].Add((await deployment.RunPhaseAsync(burst)).DeliveriesPerSecond);
             }
+            foreach (var (deployment, result) in running)
+                result.Insert(row, $"deliveries/s, {size}", Statistics.Median(rates[deployment]));
         }
         foreach (var (deployment, result) in running)
         {
