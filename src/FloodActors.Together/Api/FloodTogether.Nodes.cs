@@ -65,7 +65,8 @@ public static partial class FloodTogether
         IAsyncDisposable subscription;
         try
         {
-            subscription = await flood.Topic(NodeAdvertisement.Topic, NodeAdvertisement.Codec)
+            // Most nodes never see an advertisement, and building its JSON contract would slow their start.
+            subscription = await flood.Topic(NodeAdvertisement.Topic, new MetadataOnlyCodec("json"))
                 .Listen(_ => asked.TrySetResult(), replay: true).ConfigureAwait(false);
         }
         catch (ObjectDisposedException)
