@@ -30,6 +30,10 @@ public sealed class PostponedJobRelocationTests : InFolder
             await WhenRetentionHasDeletedTheJobsAsync(node);
         }
         await producer.Orders.PublishAsync(new Order(Jobs, ""), OnDisk);
+        await Eventually.HoldsAsync(
+            async () => await producer.Flood.GetGroupsAsync() is [{ Lag: Jobs + 1 }, { Lag: Jobs + 1 }] groups
+                && groups.All(group => group.State == GroupState.NoMembers),
+            "the producer counts the replicated and the relocated jobs");
 
         await using var replacement = Start("two", producer.Address);
         await using var third = await replacement.Orders.ConsumeAsync("keyed", AddTo(keyedRuns), keyed);

@@ -172,6 +172,9 @@ internal sealed record PostponedDto(
     [JsonIgnore]
     public byte[]? Exported => Message ?? RankedMessage;
 
+    [JsonIgnore]
+    public MessageId SequenceId => Sequence is [var origin, var number] ? new MessageId(origin, number) : Attempt.Id;
+
     public static PostponedDto Of(WorkItem item, AttemptRecord attempt) =>
         new(attempt, [item.SequenceId.High, item.SequenceId.Low]) { Rank = item.Rank };
 
@@ -181,7 +184,7 @@ internal sealed record PostponedDto(
     public LogEntry EntryOf(FloodMessage message) =>
         new(message.Position, message.Id, From: null, IsLate: false, message, message.AccountedSize)
         {
-            SequenceId = Sequence is [var origin, var number] ? new MessageId(origin, number) : message.Id,
+            SequenceId = SequenceId,
             ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(), AgeMs = LogEntry.AgeOf(message), Rank = Rank,
         };
 }

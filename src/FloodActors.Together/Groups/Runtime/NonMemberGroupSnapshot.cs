@@ -12,6 +12,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
 {
     private readonly List<CheckpointDto> _checkpoints = [];
     private readonly Dictionary<MessageId, DeadLetterDto> _deadLetters = [];
+    private readonly Dictionary<MessageId, MessageId> _replicas = []; // the sequence ids of postponed messages
     private int _version;
 
     public string Id { get; } = GroupDefinition.IdOf(topic, name);
@@ -45,7 +46,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
             try
             {
                 var value = GroupValueDto.Parse(message.Key!, message.Body.Span);
-                if (value is { Checkpoint: null, DeadLetter: null }) continue;
+                if (value is { Checkpoint: null, DeadLetter: null, Postponed: null }) continue;
                 if (!groups.TryGetValue((value.Topic, value.Group), out var group))
                     groups[(value.Topic, value.Group)] = group = new NonMemberGroupSnapshot(value.Topic, value.Group);
                 group.Add(value, message.Id);
@@ -55,7 +56,8 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
                 // Skip the invalid value without logging it, because the group's members already count and log it.
             }
         }
-        return groups.Values;
+        // Replicas outlive the deletion of their group.
+        return [.. groups.Values.Where(group => group._checkpoints.Count + group._deadLetters.Count > 0)];
     }
 
     public async Task<GroupStatus> ToStatusAsync(
@@ -102,6 +104,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
     {
         _version ^= version.GetHashCode();
         if (value.DeadLetter is { } dead) _deadLetters[dead.Id] = dead;
+        if (value.Postponed is { } replica) _replicas[replica.Attempt.Id] = replica.SequenceId;
         if (value.Checkpoint is not { } checkpoint) return;
         Finished.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
         _checkpoints.Add(checkpoint);
@@ -121,11 +124,15 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
         var scanner = new UnfinishedMessageScanner(flood, topic, name, next);
         while (scanner.Oldest < logEnd)
         {
-            await scanner.AdvanceAsync(IsDone, StartFrom, logEnd, cancellation).ConfigureAwait(false);
+            await scanner.AdvanceAsync(IsDoneOrReplicated, StartFrom, logEnd, cancellation).ConfigureAwait(false);
             lag += scanner.SkipBatch();
         }
         counts[Id] = new CachedGroupLag(_version, logEnd, lag);
-        return lag;
+        // Replicas are counted separately, because retention may have deleted their messages from the log.
+        return lag + _replicas.Count(replica => !IsDone(replica.Key, replica.Value));
+
+        bool IsDoneOrReplicated(MessageId id, MessageId sequenceId) =>
+            IsDone(id, sequenceId) || _replicas.ContainsKey(id);
 
         bool IsDone(MessageId id, MessageId sequenceId) =>
             Finished.Contains(id, sequenceId) || _deadLetters.ContainsKey(id);
