@@ -52,6 +52,19 @@ public sealed class LargeHeadersTests
     }
 
     [Fact]
+    public void Refused_setting_is_shortened_and_escaped()
+    {
+        var config = Akka.Configuration.ConfigurationFactory.ParseString(
+            $"flood.capacity = \"a\e[2J{new string('x', 5000)}\"");
+        using var system = Akka.Actor.ActorSystem.Create("other", config);
+
+        var message = Assert.Throws<FloodConfigurationException>(() => Flood.Start(system)).Message;
+
+        Assert.Contains(@"a\u001B[2J", message);
+        Assert.InRange(message.Length, 1, 1000);
+    }
+
+    [Fact]
     public async Task Node_name_is_sanitized_in_the_log()
     {
         await using var a = TestNode.Start("a");

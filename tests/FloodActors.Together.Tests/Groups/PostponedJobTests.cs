@@ -315,6 +315,18 @@ public sealed class PostponedJobTests : InFolder
     }
 
     [Fact]
+    public async Task Failure_reason_is_escaped_in_the_problems()
+    {
+        await using var node = Start("one");
+        await using var consumer = await node.Orders.ConsumeAsync("send", _ => throw new IOException("a\r\n\e[2J"));
+
+        for (var number = 0; number < 200; number++) await node.Orders.PublishAsync(new Order(number, ""));
+
+        await Eventually.Holds(() => !consumer.Status.IsHealthy, "the member reports the failures");
+        Assert.Contains(@"a\u000D\u000A\u001B[2J", string.Concat(consumer.Status.Problems));
+    }
+
+    [Fact]
     public async Task Logged_exception_with_several_lines_keeps_its_type()
     {
         await using var node = Start("one");
