@@ -1,3 +1,5 @@
+using FloodActors.Subscriptions;
+
 namespace FloodActors.Store.Tests;
 
 /// <summary>Tests what retention does to a durable subscription that waits for a postponed message.</summary>
@@ -57,8 +59,11 @@ public sealed class PostponedRetentionTests : StoreTestBase
             copies.Select(copy => MessageHeader.HeadersOf(copy.Header)["token"]));
     }
 
-    [Theory, InlineData("$group:send", Row, 9), InlineData("send", Row, 9), InlineData("other", 2 * Row, 0)]
-    public void Relocations_are_kept_until_keep_unhandled_only_for_their_own_group(string name, long first, long missed)
+    [Theory]
+    [InlineData("$group:send", 0, Row, 9), InlineData("send", DurableSubscriptions.GroupKeyChange, Row, 9)]
+    [InlineData("$group:other", 0, 2 * Row, 0), InlineData("send", 0, 2 * Row, 0)]
+    public void Relocations_are_kept_until_keep_unhandled_only_for_their_own_group(
+        string name, long keyChange, long first, long missed)
     {
         var headers = new Dictionary<string, string> { ["group"] = ConsumerGroupKeyFormat.Hash("jobs", "send") };
         using var store = SqliteStore.Open(
@@ -71,7 +76,7 @@ public sealed class PostponedRetentionTests : StoreTestBase
             store.Write(new WriteBatch
             {
                 At = _clock.Now, From = from, Messages = [.. messages],
-                Subscribers = [new(name, "jobs", Row + 1, 0, 1)],
+                Subscribers = [new(name, "jobs", Row + 1, keyChange, 1)],
             });
         }
 

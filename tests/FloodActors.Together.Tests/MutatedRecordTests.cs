@@ -72,8 +72,14 @@ public sealed class MutatedRecordTests : InFolder
         var (values, hash) = (GoldenRecords("shared-values"), ConsumerGroupKeyFormat.Hash("orders", "billing"));
         string[] keys =
             [ConsumerGroupKeyFormat.Checkpoint(hash, 11), ConsumerGroupKeyFormat.DeadLetter(hash, new(21, 3))];
+        var relocations = node.Flood.Topic("$flood.postponed", new RawJsonCodec());
+        var ofGroup = new AppendOptions { Headers = new Dictionary<string, string> { ["group"] = hash } };
+        // A mutator of its own leaves the seed's other records unchanged.
+        var relocationMutator = new RecordMutator(seed);
         for (var i = 0; i < Records; i++)
         {
+            var relocation = relocationMutator.Mutate(values.Last(value => value.Contains("\"rank\"")));
+            Assert.IsType<Appended>(await relocations.AppendAsync(relocation, ofGroup));
             await AppendAsync(node, "$flood.shared", null, mutator.Mutate(records[i % records.Length]));
             await AppendAsync(node, "$flood.shared", keys[i % 2], mutator.Mutate(values[i % 2]));
             await AppendAsync(node, "$flood.votes", $"{i}", mutator.Mutate(votes[i % votes.Length]));

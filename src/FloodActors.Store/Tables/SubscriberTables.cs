@@ -19,7 +19,7 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
 
     private readonly DeadLetterTable _deadLetters = new(connection);
     private readonly PreparedSqliteStatement _behind =
-        connection.Prepare("SELECT name, topic, position FROM subscribers WHERE position < ?");
+        connection.Prepare("SELECT name, topic, position, key_change FROM subscribers WHERE position < ?");
     private readonly PreparedSqliteStatement _offsetOf =
         connection.Prepare("SELECT position FROM subscribers WHERE name = ? AND topic = ?");
     private readonly List<SubscriptionMissedMessageCount> _missed = [];
@@ -211,9 +211,9 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
     /// </summary>
     private IEnumerable<(string Name, string Topic, long Count, long Last)> WaitingFor(long first, long end)
     {
-        var behind = new List<(string Name, string Topic, long Position)>();
+        var behind = new List<(string Name, string Topic, long Position, long KeyChange)>();
         _behind.Set(1, end);
-        while (_behind.Step()) behind.Add((_behind.Text(0), _behind.Text(1), _behind.Number(2)));
+        while (_behind.Step()) behind.Add((_behind.Text(0), _behind.Text(1), _behind.Number(2), _behind.Number(3)));
         if (behind.Count == 0) return [];
         var topics = behind.Exists(one => one.Topic.Length > 0) ? TopicsIn(first) : [];
         return behind.Select(one =>
@@ -221,9 +221,10 @@ internal sealed class SubscriberTables(SqliteStoreConnection connection)
             if (one.Topic.Length == 0) return (one.Name, one.Topic, end - Math.Max(first, one.Position), end - 1);
             var positions = topics.GetValueOrDefault(one.Topic, []);
             // A consumer group also waits for the records that repeat its postponed messages.
-            var group = ConsumerGroupKeyFormat.Hash(one.Topic, ConsumerGroupKeyFormat.GroupOfOffset(one.Name));
-            if (topics.TryGetValue(RelocationsOf(group), out var relocations))
-                positions = [.. positions.Concat(relocations).Order()];
+            var group = ConsumerGroupKeyFormat.GroupOfOffset(one.Name);
+            if ((group != one.Name || one.KeyChange == DurableSubscriptions.GroupKeyChange)
+                && topics.TryGetValue(RelocationsOf(ConsumerGroupKeyFormat.Hash(one.Topic, group)), out var own))
+                positions = [.. positions.Concat(own).Order()];
             var count = positions.Count(position => position >= one.Position);
             return (one.Name, one.Topic, count, count > 0 ? positions[^1] : -1);
         }).Where(one => one.Item3 > 0);

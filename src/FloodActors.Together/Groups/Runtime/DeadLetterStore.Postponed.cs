@@ -25,12 +25,11 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         flood.Topic(ConsumerGroupKeyFormat.RelocationTopic, GroupMessageJsonContext.Default.GroupValueDto).MayRepeat();
     private readonly HashSet<MessageId> _tooLargeToRelocate = [];
     private long _postponedBytes;
+    private bool _hasReportedSmallLog;
 
     public long LogStart { get; private set; }
 
     bool IPostponedMessageStore.IsFull => !HasRoomForCopy;
-
-    bool IPostponedMessageStore.MayRelocate => Volatile.Read(ref _postponedBytes) <= flood.Settings.StoreKeepBytes / 3;
 
     /// <summary>Whether this member has had a copy of a postponed message at any time.</summary>
     public bool HasCopiedPostponed { get; private set; }
@@ -150,9 +149,24 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         }
     }
 
+    /// <summary>
+    /// Whether the group's relocations would take at most about a third of the log. They are larger than the copies,
+    /// and a round overlaps with the previous one.
+    /// </summary>
+    private bool HasRoomForRelocations()
+    {
+        if (_postponedBytes <= flood.Settings.StoreKeepBytes / 8) return true;
+        if (_hasReportedSmallLog) return false;
+        _hasReportedSmallLog = true;
+        log.Warning(
+            "The group's postponed messages take {Bytes} bytes, and hold back retention for up to "
+                + "flood.store.keep-unhandled. Raise flood.store.keep-bytes to eight times that size", _postponedBytes);
+        return false;
+    }
+
     private async Task<bool> TryRelocateAsync(WorkItem item, AttemptRecord attempt)
     {
-        if (_tooLargeToRelocate.Contains(item.Id)
+        if (!HasRoomForRelocations() || _tooLargeToRelocate.Contains(item.Id)
             || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return false;
         var headers = new Dictionary<string, string> { [ConsumerGroupKeyFormat.RelocationHeader] = _keyHash };
         var result = await _relocations.AppendAsync(

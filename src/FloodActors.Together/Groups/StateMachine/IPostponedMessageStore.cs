@@ -9,9 +9,6 @@ internal interface IPostponedMessageStore
     /// <summary>Whether the copies have used up their space, so that no further message gets one.</summary>
     bool IsFull => false;
 
-    /// <summary>Whether the log is large enough to take all copies without evicting most other messages.</summary>
-    bool MayRelocate => true;
-
     /// <summary>
     /// Copies a message in the node's store, and then calls <see cref="PostponedMessageKeeper.OnSaved"/>.
     /// </summary>

@@ -82,17 +82,18 @@ internal sealed class PendingWorkQueues
     {
         item.Rank = rank;
         // Ranks usually arrive in order, so start behind the previous one instead of at the end of a long list.
-        var next = _lastRanked is { Next: { State: not WorkItemState.InFlight } following } last
-            && last.ListKey == item.ListKey && last.Rank == rank - 1 && item.Previous is not null ? following : item;
+        var next = item.Previous is not null && _lastRanked is { Next: { } following } last
+            && last.ListKey == item.ListKey && last.Rank == rank - 1 && MayPass(following) ? following : item;
         _lastRanked = item;
-        while (next.Previous is { State: not WorkItemState.InFlight } ahead && (ahead.Rank == 0 || ahead.Rank > rank))
-            next = ahead;
+        while (next.Previous is { } ahead && MayPass(ahead)) next = ahead;
         if (next == item) return;
         Unblock(item);
         (item.IsOrdered, item.Previous, item.Next) = (true, next.Previous, next);
         item.Previous?.Next = item;
         next.Previous = item;
         Offer(item);
+
+        bool MayPass(WorkItem other) => other.State != WorkItemState.InFlight && (other.Rank == 0 || other.Rank > rank);
     }
 
     public void KeepPayload(WorkItem item, in LogEntry entry)

@@ -35,7 +35,7 @@ internal sealed partial class PostponedMessageKeeper
 
     private void Relocate(View view)
     {
-        if (_relocating.Count > 0 || Store is not { MayRelocate: true }) return;
+        if (_relocating.Count > 0) return;
         foreach (var id in _copies.Keys)
         {
             if (context.Queues.Find(id) is not { Previous: null or { IsClosed: true }, IsDeadLetterRetry: false } first
@@ -56,7 +56,7 @@ internal sealed partial class PostponedMessageKeeper
                 }
             }
         }
-        if (_relocating.Count > 0) Store.Relocate([.. _relocating]);
+        if (_relocating.Count > 0) Store!.Relocate([.. _relocating]);
     }
 
     /// <summary>
