@@ -67,6 +67,15 @@ internal sealed class CongestionDetector
         SuppressedUntil = Math.Clamp(at + Math.Min(DelayFactor * (at - since), maxDelayMs), SuppressedUntil, _endsAt);
     }
 
+    /// <summary>
+    /// Counts a timely <c>Gone</c> record as a response. Otherwise a node would work through a long run of evicted ids
+    /// at <see cref="InitialRequestBytes"/> for each round trip, while the newer messages behind them are evicted too.
+    /// </summary>
+    public static void OnGone(in AnnouncedMessageFetchState announced, OutstandingMessageRequests wants, long now)
+    {
+        if (now - announced.RequestedAt <= announced.ExpectedTransitMs) wants.UncongestedUntil = now + UncongestedForMs;
+    }
+
     /// <summary>Records a response from the peer that was most recently asked for the message.</summary>
     /// <param name="announced">The announcement.</param>
     /// <param name="wants">That peer's outstanding requests, before this response is recorded.</param>

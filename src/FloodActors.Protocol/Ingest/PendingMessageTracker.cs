@@ -268,7 +268,10 @@ internal sealed partial class PendingMessageTracker(
         for (; ids.Length >= MessageId.Size; ids = ids[MessageId.Size..])
         {
             var id = MessageId.Read(ids);
-            if (peer.Inbox.Wants.OnGone(id, now)) OnUnavailable(id);
+            if (!peer.Inbox.Wants.OnGone(id, now)) continue;
+            if (TryFindAnnounced(id, out var message) && message.Announced.LastRequestedFrom == peer)
+                CongestionDetector.OnGone(message.Announced, peer.Inbox.Wants, now);
+            OnUnavailable(id);
         }
     }
 

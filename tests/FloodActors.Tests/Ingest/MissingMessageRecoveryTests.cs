@@ -192,6 +192,27 @@ public sealed class MissingMessageRecoveryTests
     }
 
     [Fact]
+    public void Long_run_of_messages_that_a_distant_peer_has_evicted_is_skipped_in_a_few_round_trips()
+    {
+        var far = _node.Connect("far", 10);
+        for (var i = 0; i < 5; i++) _node.MeasureRtt(far, milliseconds: 80);
+        far.InitialSync.IsDone = true;
+        _node.ReceiveControl(
+            far, NodeStateHarness.Ids(RecordType.Ids, [.. Enumerable.Range(0, 2_000).Select(i => $"gone {i}")]));
+        _node.Receive(far, "x");
+
+        var roundTrips = 0;
+        for (; _node.Data.Count == 0 && roundTrips < 1_000; roundTrips++)
+        {
+            var wants = _node.Pull(far).FindAll(record => record.Type == RecordType.Want);
+            _node.Advance(TimeSpan.FromMilliseconds(80));
+            foreach (var want in wants) _node.ReceiveControl(far, new LinkRecord(RecordType.Gone, null, want.Control));
+        }
+
+        Assert.InRange(roundTrips, 1, 15);
+    }
+
+    [Fact]
     public void New_peer_is_not_assumed_to_have_messages_that_a_removed_peer_announced()
     {
         var (p, q) = (_node.Connect("p", 10), _node.Connect("q", 11));

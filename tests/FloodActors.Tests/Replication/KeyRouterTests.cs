@@ -19,7 +19,7 @@ public sealed class KeyRouterTests
     {
         _far = _node.Connect("far");
         _far.Capabilities = ProtocolCapabilities.Own;
-        for (var i = 0; i < 5; i++) MeasureRtt(_far, milliseconds: 80);
+        for (var i = 0; i < 5; i++) _node.MeasureRtt(_far, milliseconds: 80);
         // Warm up, so that the node classifies the peer as high-latency and has a broadcast tree for its own writes.
         for (var i = 0; i < 2; i++) KeyValueTestHelpers.Set(_node, "first", "goes to everybody");
         Assert.NotEmpty(_node.Send(_far));
@@ -127,15 +127,5 @@ public sealed class KeyRouterTests
         var id = new byte[MessageId.Size];
         _node.State.Keys.EntryOf("t", key)!.Message.Id.WriteTo(id);
         _node.ReceiveControl(_far, new LinkRecord(RecordType.Have, null, id));
-    }
-
-    private void MeasureRtt(Peer peer, int milliseconds)
-    {
-        var probes = new LinkProbeTracker();
-        peer.Rtt.Probe(probes, _node.Time.Now);
-        probes.OnSent(batch: 1);
-        _node.Advance(TimeSpan.FromMilliseconds(milliseconds));
-        probes.OnAcked(batch: 1);
-        peer.Rtt.OnAck(probes, _node.Time.Now);
     }
 }

@@ -167,6 +167,17 @@ internal sealed class NodeStateHarness
         return peer;
     }
 
+    /// <summary>Gives the peer's RTT estimate one sample, and advances the clock by it.</summary>
+    public void MeasureRtt(Peer peer, int milliseconds)
+    {
+        var probes = new LinkProbeTracker();
+        peer.Rtt.Probe(probes, Time.Now);
+        probes.OnSent(batch: 1);
+        Advance(TimeSpan.FromMilliseconds(milliseconds));
+        probes.OnAcked(batch: 1);
+        peer.Rtt.OnAck(probes, Time.Now);
+    }
+
     public List<string> Data =>
         Enumerable.Range(0, State.Log.Count).Select(i => TextOf(State.Log[State.Log.DataStart + i])).ToList();
 
