@@ -28,8 +28,8 @@ public sealed class SingletonTaskTests : InFolder
             async () =>
                 (await first.Flood.NodesAsync()).All(node => node.Shares.Count == 1), "the third node is known");
 
-        await shares[holder].DisposeAsync();
         Assert.Equal(holder, Last());
+        await shares[holder].DisposeAsync();
         await Eventually.Holds(() => Last() != holder, "another node runs the task");
         var next = Last()!;
         await nodes[next].Abort();
