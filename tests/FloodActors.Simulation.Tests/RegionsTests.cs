@@ -1,3 +1,5 @@
+using FloodActors.Peers;
+
 namespace FloodActors.Simulation.Tests;
 
 /// <summary>Tests the cross-region traffic and latency of a network whose nodes are in distant regions.</summary>
@@ -34,6 +36,27 @@ public sealed class RegionsTests
             ],
         };
         Assert.InRange(Simulator.Run(options).Verify().ValueCrossings / (values / 2.0), 2, 2.5);
+    }
+
+    [Fact]
+    public void Nearby_peer_that_stalls_during_an_RTT_probe_stays_nearby()
+    {
+        // Probes are sent about 2.5 and 4.5 s after the start, and the next one 4 s later.
+        var world = new SimWorld(new SimulationOptions
+        {
+            Topology = Topology.Complete(3),
+            Network = new() { Latency = TimeSpan.FromMicroseconds(100) },
+            Appends = [.. Enumerable.Range(0, 140).Select(i => new SimulatedAppend(i * Second / 20, i % 3, 200, i))],
+            Faults = [new FreezeFault(4 * Second, 1.5 * Second, 1)],
+        });
+        List<long> roundTrips = [];
+        world.Later(SimWorld.Micros(6.5 * Second), () => roundTrips.AddRange(
+            world.Alive.SelectMany(node => node.Node.State.Peers).Select(peer => peer.Rtt.RoundTripMs)));
+
+        world.Run().Verify();
+
+        Assert.Equal(6, roundTrips.Count);
+        Assert.All(roundTrips, ms => Assert.InRange(ms, 1, RttEstimator.NearMs - 1));
     }
 
     [Fact]

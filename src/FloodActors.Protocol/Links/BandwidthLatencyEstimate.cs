@@ -8,6 +8,9 @@ internal readonly record struct BandwidthLatencyEstimate(long BytesPerSecond, in
     /// <summary>The bytes that may be in flight.</summary>
     public int Window { get; init; }
 
+    /// <inheritdoc cref="CongestionWindow.RoundTripMs"/>
+    public long RoundTripMs { get; init; }
+
     /// <summary>
     /// Estimates the milliseconds needed to deliver this many bytes. Returns 0 if the bandwidth is unknown.
     /// </summary>

@@ -94,7 +94,10 @@ internal sealed class LinkState : IDisposable
 
     /// <summary>The estimated bandwidth and latency of the network path to the peer.</summary>
     public BandwidthLatencyEstimate OutboundPath =>
-        new(_sending.Congestion.BytesPerSecond, (int)(_sending.Congestion.RoundTripMs / 2)) { Window = Window };
+        new(_sending.Congestion.BytesPerSecond, (int)(_sending.Congestion.RoundTripMs / 2))
+        {
+            Window = Window, RoundTripMs = _sending.Congestion.RoundTripMs,
+        };
 
     /// <summary>The estimated bandwidth and latency of the network path from the peer.</summary>
     public BandwidthLatencyEstimate InboundPath => OutboundPath with { BytesPerSecond = _receiveRate.BytesPerSecond };

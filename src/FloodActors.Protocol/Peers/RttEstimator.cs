@@ -5,7 +5,8 @@ namespace FloodActors.Peers;
 /// </summary>
 /// <remarks>
 /// Busy and starting nodes respond late. A shorter sample therefore applies immediately, while longer samples raise the
-/// estimate gradually. This keeps routing decisions stable.
+/// estimate gradually. This keeps routing decisions stable. Probes are minutes apart, so one that meets a burst or a
+/// garbage collection would misjudge a nearby peer for that long. The link's <see cref="BaseRttMs"/> corrects that.
 /// </remarks>
 internal sealed class RttEstimator
 {
@@ -30,8 +31,11 @@ internal sealed class RttEstimator
     /// <summary>The time of the next probe, in milliseconds of the monotonic clock.</summary>
     public long NextProbeAt { get; private set; }
 
+    /// <summary>The shortest recent round trip of the link's frames, which the path's RTT cannot exceed.</summary>
+    public long BaseRttMs { get; set; } = long.MaxValue;
+
     /// <summary>The estimated RTT in milliseconds, or 0 if it is not known yet.</summary>
-    public long RoundTripMs => _samples < MinSamples ? 0 : _estimateMs;
+    public long RoundTripMs => _samples < MinSamples ? 0 : Math.Min(_estimateMs, BaseRttMs);
 
     /// <summary>True if the RTT is high enough that another peer could be significantly closer.</summary>
     public bool IsFar => RoundTripMs >= NearMs;
