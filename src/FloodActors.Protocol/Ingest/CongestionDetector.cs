@@ -34,12 +34,28 @@ internal sealed class CongestionDetector
     /// <summary>After a message arrives late, requests are suspended for this multiple of its delay.</summary>
     private const int DelayFactor = 4;
 
+    /// <summary>
+    /// A saturated path keeps delivering. If nothing arrives late for this long, while peers announce
+    /// <see cref="BrokenRouteBytes"/>, the route is broken instead.
+    /// </summary>
+    internal const long BrokenRouteMs = 1000;
+
+    /// <inheritdoc cref="BrokenRouteMs"/>
+    internal const int BrokenRouteBytes = 1 << 20;
+
     private long _endsAt; // the latest end of the current suppression
+    private (long At, long BytesAnnouncedSince) _lastLateArrival;
 
     /// <summary>
-    /// Requests to distant peers are suppressed until this time, in milliseconds of the monotonic clock.
+    /// Requests to distant peers are suppressed until this time, in milliseconds of the monotonic clock. A broken route
+    /// ends the suppression early, because a burst would meanwhile evict the missing messages from the peers' logs.
     /// </summary>
-    public long SuppressedUntil { get; private set; }
+    public long SuppressedUntil
+    {
+        get => _lastLateArrival.BytesAnnouncedSince < BrokenRouteBytes
+            ? field : Math.Min(field, _lastLateArrival.At + BrokenRouteMs);
+        private set;
+    }
 
     /// <summary>
     /// The expected transit time from a distant peer over an uncongested path, starting with the initial congestion
@@ -50,6 +66,9 @@ internal sealed class CongestionDetector
 
     /// <summary>True if the peer may be asked for all overdue messages.</summary>
     public static bool IsUncongested(Peer peer, long now) => !peer.Rtt.IsFar || now < peer.Inbox.Wants.UncongestedUntil;
+
+    /// <summary>Records the first announcement of a missing message.</summary>
+    public void OnAnnounced(int size) => _lastLateArrival.BytesAnnouncedSince += size;
 
     /// <summary>Records the arrival of a message that a distant peer had announced.</summary>
     /// <param name="announced">The announcement.</param>
@@ -65,6 +84,7 @@ internal sealed class CongestionDetector
         var maxDelayMs = Math.Max(
             TransitTimeEstimator.MaxRequestTimeoutMs, TransitTimeEstimator.MaxMsFor(announced.Size));
         SuppressedUntil = Math.Clamp(at + Math.Min(DelayFactor * (at - since), maxDelayMs), SuppressedUntil, _endsAt);
+        _lastLateArrival = (at, 0);
     }
 
     /// <summary>

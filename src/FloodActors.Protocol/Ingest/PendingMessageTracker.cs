@@ -152,6 +152,7 @@ internal sealed partial class PendingMessageTracker(
                 ? 0 : TransitTimeEstimator.MsFor(size, SlowestPath());
             (announced.Since, announced.RequestAt, announced.Size) = (now, now + _requestDelayMs + transit, size);
             AnnouncedCount++;
+            _congestion.OnAnnounced(size);
         }
         if (isOffer && announced.Attempts == 0)
             announced.RequestAt = Math.Min(announced.RequestAt, now + _requestDelayMs - MinRequestDelayMs);

@@ -212,6 +212,29 @@ public sealed class MissingMessageRecoveryTests
         Assert.InRange(roundTrips, 1, 15);
     }
 
+    [Theory]
+    [InlineData(10, false), InlineData(2_000, true)]
+    public void Congestion_does_not_delay_requests_while_a_burst_is_announced_and_nothing_arrives(
+        int announced, bool isRequested)
+    {
+        var (far, relay) = (_node.Connect("far", 10), _node.Connect("relay", 11));
+        for (var i = 0; i < 5; i++) _node.MeasureRtt(far, milliseconds: 80);
+        far.InitialSync.IsDone = true;
+        // A message that is two seconds late suppresses requests for eight.
+        _node.ReceiveControl(far, NodeStateHarness.Ids(RecordType.Ids, "late"));
+        _node.Advance(TimeSpan.FromSeconds(2));
+        _node.Receive(relay, "late");
+        _node.Pull(far);
+
+        _node.ReceiveControl(
+            far, NodeStateHarness.Ids(RecordType.Ids, [.. Enumerable.Range(0, announced).Select(i => $"lost {i}")]));
+        _node.Advance(TimeSpan.FromMilliseconds(CongestionDetector.BrokenRouteMs - 1));
+        Assert.DoesNotContain(_node.Pull(far), record => record.Type == RecordType.Want);
+        _node.Advance(RequestDelay);
+
+        Assert.Equal(isRequested, _node.Pull(far).Exists(record => record.Type == RecordType.Want));
+    }
+
     [Fact]
     public void New_peer_is_not_assumed_to_have_messages_that_a_removed_peer_announced()
     {
