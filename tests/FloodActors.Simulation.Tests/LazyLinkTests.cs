@@ -35,6 +35,7 @@ public sealed class LazyLinkTests
             Network = new() { Latency = TimeSpan.FromMicroseconds(100) },
             Appends = [.. first, .. burst],
             Uses = [new FlushUse(2 * s_start, TimeSpan.Zero, 0)],
+            GoodFrom = TimeSpan.Zero,
         });
         var (hasPaced, backlogBytes) = (false, 0L);
         for (var ms = 0; ms < 1500; ms++)

@@ -350,7 +350,11 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
 
     void INodeDriver.Received(long from) => World.Oracle.Delivery.OnReceived(this, from);
 
-    void INodeDriver.Pause(PublisherKind publishers, long durationMs) => Publisher.Pause(publishers, durationMs);
+    void INodeDriver.Pause(PublisherKind publishers, long durationMs)
+    {
+        World.Oracle.Promptness.CheckPause(this, durationMs);
+        Publisher.Pause(publishers, durationMs);
+    }
 
     void INodeDriver.WakeAt(long time)
     {

@@ -8,10 +8,10 @@ using FloodActors.Wire;
 namespace FloodActors.Simulation;
 
 /// <summary>
-/// Checks that the system is fast and quiet while there are no faults. No node may raise a warning event or retransmit
-/// a frame, and every operation must meet a deadline. Deadlines are multiples of the worst-case time to cross one link.
-/// They are suspended while a node is joining, leaving or down, until the broadcast trees have been repaired. Times are
-/// in microseconds.
+/// Checks that the system is fast and quiet while there are no faults. No node may raise a warning event, retransmit a
+/// frame or pause its publishers, and every operation must meet a deadline. Deadlines are multiples of the worst-case
+/// time to cross one link. They are suspended while a node is joining, leaving or down, until the broadcast trees have
+/// been repaired. Times are in microseconds.
 /// </summary>
 internal sealed class FaultFreeDeadlineChecker : InvariantCheckerBase
 {
@@ -166,6 +166,12 @@ internal sealed class FaultFreeDeadlineChecker : InvariantCheckerBase
             _ => false,
         };
         if (!isExpected) Break(Guarantee.Prompt, $"{node.Name} raised an unexpected event without any fault: {@event}");
+    }
+
+    public void CheckPause(SimNode node, long durationMs)
+    {
+        if (IsFaultFree && durationMs > 0)
+            Break(Guarantee.Prompt, $"{node.Name} paused its publishers, although no reader or link is slow");
     }
 
     public void CheckResends(SimLink link)
