@@ -263,7 +263,7 @@ internal sealed class LinkSender
     private (Frame Frame, long Position) EncodedFrame()
     {
         _writer.WritesProgress = _link.Capabilities.Has(LinkFeatures.Progress);
-        _writer.Begin(FullFrame);
+        _writer.Begin(FullFrame, _link.Envelope);
         long position = 0;
         var size = 0;
         while (_pending.TryPeek(out var pending))
@@ -276,7 +276,7 @@ internal sealed class LinkSender
         // A record that is split across frames stays in the queue and in _pendingBytes until its last part is written.
         _pendingBytes -= size;
         var push = Push(_writer.Length);
-        return (_writer.ToFrame(_link.PeerSession, _window.Next, _link.CaptureAcks(), push, _link.Envelope), position);
+        return (_writer.ToFrame(_link.PeerSession, _window.Next, _link.CaptureAcks(), push), position);
     }
 
     /// <summary>

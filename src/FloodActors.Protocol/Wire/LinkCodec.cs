@@ -47,11 +47,7 @@ internal static class LinkCodec
         TransportEnvelopeOverhead envelope = default)
     {
         Span<byte> header = stackalloc byte[FrameHeader];
-        var at = Start(header, session);
-        header[at++] = (byte)((push ? PushFlag : 0) | (opens > 0 ? OpensFlag : 0));
-        at += Varint.Write(header[at..], (ulong)seq);
-        at += WriteAcks(header[at..], acks);
-        if (opens > 0) at += Varint.Write(header[at..], (ulong)opens);
+        var at = WriteFrameHeader(header, session, seq, acks, push, opens);
         var start = envelope.Before + at;
         var size = start + records.Length + envelope.After;
         // If the transport reserves no envelope space, Akka sends the whole array, so it must have the exact size and
@@ -64,6 +60,24 @@ internal static class LinkCodec
             Bytes = bytes,
             Begin = envelope.Before,
             Start = start,
+        };
+    }
+
+    /// <summary>
+    /// Encodes a frame without copying its records. Their array becomes the frame's, and must have space for the header
+    /// and the envelope around them.
+    /// </summary>
+    public static Frame EncodeFrameInPlace(
+        ArraySegment<byte> records, ulong session, long seq, in AckNumbers acks, bool push, int opens)
+    {
+        Span<byte> header = stackalloc byte[FrameHeader];
+        var length = WriteFrameHeader(header, session, seq, acks, push, opens);
+        header[..length].CopyTo(records.Array.AsSpan(records.Offset - length));
+        return new Frame(session, seq, acks, push, opens, records.Count)
+        {
+            Bytes = records.Array,
+            Begin = records.Offset - length,
+            Start = records.Offset,
         };
     }
 
@@ -319,6 +333,16 @@ internal static class LinkCodec
             problem = new MalformedLinkMessage(
                 session, $"a link message of version {bytes[0]}, but this node uses version {LinkMessage.Version}");
         return problem is null;
+    }
+
+    private static int WriteFrameHeader(
+        Span<byte> header, ulong session, long seq, in AckNumbers acks, bool push, int opens)
+    {
+        var at = Start(header, session);
+        header[at++] = (byte)((push ? PushFlag : 0) | (opens > 0 ? OpensFlag : 0));
+        at += Varint.Write(header[at..], (ulong)seq);
+        at += WriteAcks(header[at..], acks);
+        return opens > 0 ? at + Varint.Write(header[at..], (ulong)opens) : at;
     }
 
     private static int WriteAcks(Span<byte> destination, in AckNumbers acks)

@@ -59,6 +59,8 @@ internal sealed class RecordWriter(bool sequenceIds)
 
     private readonly PublisherCompressionTable _origins = new(isWriter: true);
     private byte[] _buffer = [];
+    private TransportEnvelopeOverhead _envelope;
+    private int _start; // the offset of the frame's records in _buffer
     private int _limit;
     private int _extensionBytes; // bytes of the current message's header that were written as a record of their own
     private int _ageMs; // of the previous message
@@ -76,12 +78,13 @@ internal sealed class RecordWriter(bool sequenceIds)
     /// </summary>
     public int Opens { get; private set; }
 
-    /// <summary>Starts a frame. The limit on its size includes its header.</summary>
-    public void Begin(int maxFrame)
+    /// <summary>Starts a frame. The limit on its size includes its header, but not the transport's envelope.</summary>
+    public void Begin(int maxFrame, TransportEnvelopeOverhead envelope = default)
     {
-        if (s_scratch is null || s_scratch.Length < maxFrame) s_scratch = new byte[maxFrame];
+        (_envelope, _start, _limit) = (envelope, envelope.Before + LinkCodec.FrameHeader, envelope.Before + maxFrame);
+        if (s_scratch is null || s_scratch.Length < _limit + envelope.After)
+            s_scratch = FrameBufferPool.Shared.Rent(_limit + envelope.After);
         _buffer = s_scratch;
-        _limit = maxFrame;
         (Length, Opens) = (0, 0);
     }
 
@@ -96,7 +99,7 @@ internal sealed class RecordWriter(bool sequenceIds)
             if (!Write(new LinkRecord(RecordType.HeaderExtension, null, extension))) return false;
             _extensionBytes = extension.Length;
         }
-        var position = LinkCodec.FrameHeader + Length;
+        var position = _start + Length;
         var body = record.Message is { } message ? message.Encoded.Span : record.Control.Span;
         if (_offset < 0)
         {
@@ -109,17 +112,24 @@ internal sealed class RecordWriter(bool sequenceIds)
         var count = Math.Min(body.Length - _offset, _limit - position);
         body.Slice(_offset, count).CopyTo(_buffer.AsSpan(position));
         _offset += count;
-        Length = position + count - LinkCodec.FrameHeader;
+        Length = position + count - _start;
         if (_offset < body.Length) return false;
         (_offset, _extensionBytes) = (-1, 0);
         return true;
     }
 
-    /// <summary>The frame with the records written since <see cref="Begin"/>.</summary>
-    public Frame ToFrame(
-        ulong session, long seq, in AckNumbers acks, bool push, TransportEnvelopeOverhead envelope = default) =>
-        LinkCodec.EncodeFrame(
-            _buffer.AsSpan(LinkCodec.FrameHeader, Length), session, seq, acks, push, Opens, envelope);
+    /// <summary>
+    /// Returns the frame with the records written since <see cref="Begin"/>. A frame that nearly fills the scratch
+    /// buffer takes it over, unless the transport needs an array of the exact size.
+    /// </summary>
+    public Frame ToFrame(ulong session, long seq, in AckNumbers acks, bool push)
+    {
+        var records = new ArraySegment<byte>(_buffer, _start, Length);
+        if (_envelope == default || Length <= _buffer.Length / 4 * 3)
+            return LinkCodec.EncodeFrame(records, session, seq, acks, push, Opens, _envelope);
+        s_scratch = null;
+        return LinkCodec.EncodeFrameInPlace(records, session, seq, acks, push, Opens);
+    }
 
     private bool Fits(in LinkRecord record, int body, int available)
     {

@@ -52,6 +52,34 @@ public sealed class AkkaRemoteEnvelopeTests : IAsyncLifetime
         Assert.Equal(envelope.Wrap(frame), envelope.Wrap(frame)); // as for a retransmission
     }
 
+    [Theory]
+    [InlineData(100), InlineData(30_000), InlineData(59_000), InlineData(200_000)]
+    public void Written_frames_keep_their_records_and_waste_at_most_a_third_of_their_size(int size)
+    {
+        var envelope = new AkkaRemoteEnvelopeCodec(Other, Own);
+        byte[] body = [.. Enumerable.Range(0, size).Select(i => (byte)i)];
+
+        // All frames are written first, so that one which shared its buffer with a later frame would differ.
+        var (frames, expected) = (WriteFrames(envelope.Overhead), WriteFrames(default));
+
+        Assert.Equal(
+            expected.Select(frame => WrittenByAkka(frame)), frames.Select(frame => envelope.Wrap(frame).ToByteArray()));
+        var overhead = envelope.Overhead.Before + envelope.Overhead.After;
+        Assert.All(frames, frame => Assert.InRange(frame.Bytes!.Length, 0, (frame.Length + overhead) * 4 / 3));
+
+        List<Frame> WriteFrames(TransportEnvelopeOverhead space)
+        {
+            var (writer, written) = (new RecordWriter(sequenceIds: false), new List<Frame>());
+            for (var complete = 0; complete < 2;)
+            {
+                writer.Begin(60_000, space);
+                if (writer.Write(new LinkRecord(RecordType.Addressed, null, body))) complete++;
+                written.Add(writer.ToFrame(5, written.Count + 1, default, push: true));
+            }
+            return written;
+        }
+    }
+
     [Fact]
     public void Wrapped_message_round_trips()
     {
