@@ -34,6 +34,12 @@ internal sealed class LogIngest(
     /// </summary>
     private const int SlabSize = 4096;
 
+    /// <summary>
+    /// Longer payloads share an array with this many of their own size. The runtime clears short arrays even if they
+    /// are requested uninitialized, which costs more than the copy.
+    /// </summary>
+    private const int PayloadsPerSlab = 16;
+
     private readonly List<int> _new = []; // batch indexes of the new messages, in order
     private readonly List<AcceptedMessageRange> _runs = []; // the batches that those indexes refer to
     private readonly SharedMessageMetadataCache _sources = new(decoder);
@@ -370,16 +376,18 @@ internal sealed class LogIngest(
 
     /// <summary>
     /// Returns the size of a shared payload array that holds exactly the first message and as many following messages
-    /// as fit within <c>SlabSize</c>.
+    /// as fit within <see cref="SlabSize"/> or <see cref="PayloadsPerSlab"/> times the shortest one.
     /// </summary>
     private static int SlabSizeFor(ReceivedRecord[] entries, ReadOnlySpan<int> indexes)
     {
         var size = entries[indexes[0]].Body.Length;
+        var shortest = size;
         foreach (var index in indexes[1..])
         {
             ref var next = ref entries[index];
             if (next.OwnsBody) continue;
-            if (size + next.Body.Length > SlabSize) break;
+            shortest = Math.Min(shortest, next.Body.Length);
+            if (size + next.Body.Length > Math.Max(SlabSize, PayloadsPerSlab * shortest)) break;
             size += next.Body.Length;
         }
         return size;
