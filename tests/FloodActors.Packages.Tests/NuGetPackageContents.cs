@@ -32,11 +32,11 @@ internal sealed class NuGetPackageContents
     /// <summary>The <c>metadata</c> of the nuspec.</summary>
     public XElement Nuspec { get; }
 
-    /// <summary>The paths of the FloodActors assemblies in the package.</summary>
+    /// <summary>The paths of the FloodActors assemblies in the package, without their precompiled copies.</summary>
     public IEnumerable<string> Assemblies =>
-        Files.Keys.Where(name =>
-            Path.GetFileName(name).StartsWith("FloodActors", StringComparison.Ordinal)
-                && name.EndsWith(".dll", StringComparison.Ordinal));
+        Files.Keys.Where(name => !name.StartsWith("runtimes/", StringComparison.Ordinal)
+            && Path.GetFileName(name).StartsWith("FloodActors", StringComparison.Ordinal)
+            && name.EndsWith(".dll", StringComparison.Ordinal));
 
     /// <summary>The dependencies by package id, with the version range as written in the nuspec.</summary>
     public IReadOnlyDictionary<string, string> Dependencies =>

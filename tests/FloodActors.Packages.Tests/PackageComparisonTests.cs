@@ -63,7 +63,7 @@ public sealed class PackageComparisonTests(NuGetFeedFixture packages)
     private static async Task ExtractAssemblies(string package, string folder)
     {
         using var zip = await ZipFile.OpenReadAsync(package);
-        foreach (var entry in zip.Entries.Where(entry => entry.Name.EndsWith(".dll", StringComparison.Ordinal)))
+        foreach (var entry in LibrariesIn(package).Select(path => zip.GetEntry(path)!))
             await entry.ExtractToFileAsync(Path.Combine(folder, entry.Name));
     }
 }
