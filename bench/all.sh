@@ -18,7 +18,7 @@ cd "$(dirname "$script")/.." || exit
 
 page=docs/benchmarks.md
 # Only the first section is on the page.
-all_sections=(documented-path cold throughput latency start-up ready-to-run groups backlog transport store scaling
+all_sections=(documented-path cold large throughput latency start-up ready-to-run groups backlog transport store scaling
   signalr fusioncache mediator steady store-cost burst growth)
 
 # Prints a section's command: the project in bench/, followed by its arguments.
@@ -29,6 +29,7 @@ command_of() {
   case $1 in
     documented-path) echo "DocumentedPath --runs $runs" ;;
     cold) echo "DocumentedPath --runs $runs --cold FloodActors NATS.Net" ;;
+    large) echo "DocumentedPath --runs $runs --large" ;;
     throughput) echo "FloodActors.Benchmarks processes --systems flood-star flood-complete $peers $saturated" ;;
     start-up) echo "FloodActors.Benchmarks startup --systems flood flood-dotnet-sockets bare-actor-system" \
       "empty-process zenoh nats pubsub $fleet" ;;
@@ -86,7 +87,11 @@ measure() {
   : >"$work/section"
   read -r project arguments < <(command_of "$section")
   folder=bench/$project/bin/Release/net10.0
-  if [[ $section == ready-to-run ]]; then
+  if [[ $project == DocumentedPath ]]; then
+    # Publishing adds the packages' precompiled assemblies.
+    folder=$work/documented-path
+    dotnet publish "bench/$project" -c Release -v q --disable-build-servers --no-build -o "$folder" >&2 || return
+  elif [[ $section == ready-to-run ]]; then
     folder=$work/ready-to-run
     dotnet publish "bench/$project" -c Release -v q --disable-build-servers -o "$folder" \
       -p:PublishReadyToRun=true -p:BuildProjectReferences=false -p:RunAnalyzers=false >&2 || return

@@ -33,14 +33,15 @@ internal static class ComparisonRun
             .Select(bytes => new WorkerCommand(WorkerCommandKind.Saturate, BurstSeconds, bytes)),
     ];
 
-    public static async Task<RunResult[]> MeasureAsync(IEnumerable<SystemUnderTest> systems, bool isColdOnly)
+    public static async Task<RunResult[]> MeasureAsync(
+        IEnumerable<SystemUnderTest> systems, DeploymentSize size, bool isColdOnly)
     {
         var running = new List<(Deployment Deployment, RunResult Result)>();
         try
         {
             foreach (var system in systems)
             {
-                var deployment = new Deployment(system.Name, await system.StartBrokerAsync());
+                var deployment = new Deployment(system.Name, size, await system.StartBrokerAsync());
                 running.Add((deployment, []));
                 await MeasureColdAsync(deployment, running[^1].Result);
                 if (isColdOnly) continue;

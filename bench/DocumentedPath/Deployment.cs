@@ -9,11 +9,19 @@ namespace DocumentedPath;
 /// <param name="LatenciesUs">The sorted latencies of messages with a timestamp.</param>
 internal sealed record PhaseResult(double DeliveriesPerSecond, double[] LatenciesUs);
 
-/// <summary>One system's publisher, subscribers and broker. Disposing kills them.</summary>
+/// <summary>The numbers of processes in a <see cref="Deployment"/>, and the time limit of their warm-up.</summary>
+internal sealed record DeploymentSize(int Publishers, int Subscribers, double MaxWarmUpSeconds)
+{
+    public static DeploymentSize Default { get; } = new(1, Deployment.SubscriberCount, 75);
+
+    public static DeploymentSize Large { get; } = new(3, 9, 240);
+}
+
+/// <summary>One system's publishers, subscribers and broker. Disposing kills them.</summary>
 internal sealed class Deployment : IAsyncDisposable
 {
+    /// <summary>The number of subscribers in <see cref="DeploymentSize.Default"/>.</summary>
     public const int SubscriberCount = 3;
-    public const double MaxWarmUpSeconds = 75;
 
     /// <summary>The compiler counts as idle if it runs for less than this part of the average process's time.</summary>
     private const double IdleCompilerShare = 0.03;
@@ -24,25 +32,28 @@ internal sealed class Deployment : IAsyncDisposable
     private static readonly TimeSpan DrainTimeout = TimeSpan.FromSeconds(3);
 
     private readonly IBroker? _broker;
-    private readonly WorkerProcess _publisher;
+    private readonly DeploymentSize _size;
+    private readonly WorkerProcess[] _publishers;
     private readonly WorkerProcess[] _subscribers;
 
-    public Deployment(string system, IBroker? broker)
+    public Deployment(string system, DeploymentSize size, IBroker? broker)
     {
         var address = broker?.Url ?? $"127.0.0.1:{FreePortFinder.Free(1)[0]}";
-        _broker = broker;
-        _publisher = new WorkerProcess(system, "publisher", address);
-        _subscribers =
-            [.. Enumerable.Range(0, SubscriberCount).Select(_ => new WorkerProcess(system, "subscriber", address))];
+        (_broker, _size) = (broker, size);
+        _publishers = [.. Start("publisher", 1), .. Start("further-publisher", size.Publishers - 1)];
+        _subscribers = [.. Start("subscriber", size.Subscribers)];
+
+        IEnumerable<WorkerProcess> Start(string role, int count) =>
+            Enumerable.Range(0, count).Select(_ => new WorkerProcess(system, role, address));
     }
 
     /// <summary>The highest share of the expected deliveries that did not happen in any phase.</summary>
     public double LostPercent { get; private set; }
 
-    /// <summary>The largest working set that the publisher or a subscriber has had.</summary>
+    /// <summary>The largest working set that a publisher or a subscriber has had.</summary>
     public double PeakMiB => Workers.Max(worker => worker.Process.PeakWorkingSet64) / (1024.0 * 1024);
 
-    private IEnumerable<WorkerProcess> Workers => _subscribers.Append(_publisher);
+    private IEnumerable<WorkerProcess> Workers => _subscribers.Concat(_publishers);
 
     /// <summary>Publishes until every subscriber has a message, and returns their mean CPU time in seconds.</summary>
     public async Task<double> ConnectAsync()
@@ -52,10 +63,10 @@ internal sealed class Deployment : IAsyncDisposable
         while ((await AskSubscribersAsync(WorkerCommandKind.Count)).Any(reply => reply.Messages == 0))
         {
             if (watch.Elapsed > ConnectTimeout) throw new TimeoutException("A subscriber receives no messages.");
-            await _publisher.ExecuteAsync(new(WorkerCommandKind.Saturate));
+            await AskPublishersAsync(new(WorkerCommandKind.Saturate));
             await Task.Delay(200);
         }
-        var cpuSeconds = CpuMicroseconds(_subscribers.Select(worker => worker.Process)) / 1e6 / SubscriberCount;
+        var cpuSeconds = CpuMicroseconds(_subscribers.Select(worker => worker.Process)) / 1e6 / _size.Subscribers;
         // Messages that are still in flight must not count for the first phase.
         do await Task.Delay(300);
         while ((await AskSubscribersAsync(WorkerCommandKind.Reset)).Any(reply => reply.Messages > 0));
@@ -66,7 +77,7 @@ internal sealed class Deployment : IAsyncDisposable
     public async Task<bool> WarmUpAsync(WorkerCommand[] workloads)
     {
         var idleRounds = 0;
-        for (var total = Stopwatch.StartNew(); total.Elapsed.TotalSeconds < MaxWarmUpSeconds;)
+        for (var total = Stopwatch.StartNew(); total.Elapsed.TotalSeconds < _size.MaxWarmUpSeconds;)
         {
             var (before, round) = (await CompilationSecondsAsync(), Stopwatch.StartNew());
             foreach (var workload in workloads) await RunPhaseAsync(workload with { Seconds = 1 });
@@ -92,8 +103,8 @@ internal sealed class Deployment : IAsyncDisposable
 
     public async Task<PhaseResult> RunPhaseAsync(WorkerCommand command)
     {
-        var published = await _publisher.ExecuteAsync(command);
-        var expected = published.Messages * SubscriberCount;
+        var published = await AskPublishersAsync(command);
+        var expected = published.Sum(reply => reply.Messages) * _size.Subscribers;
         var (delivered, sinceProgress) = (0L, Stopwatch.StartNew());
         while (delivered < expected && sinceProgress.Elapsed < DrainTimeout)
         {
@@ -103,7 +114,8 @@ internal sealed class Deployment : IAsyncDisposable
             delivered = count;
         }
         var replies = await AskSubscribersAsync(WorkerCommandKind.Reset);
-        var elapsed = Stopwatch.GetElapsedTime(published.Timestamp, replies.Max(reply => reply.Timestamp));
+        var elapsed = Stopwatch.GetElapsedTime(
+            published.Min(reply => reply.Timestamp), replies.Max(reply => reply.Timestamp));
         if (delivered < expected) BenchmarkOutput.Progress($"  lost {expected - delivered} of {expected}: {command}");
         LostPercent = Math.Max(LostPercent, 100.0 * (expected - delivered) / expected);
         return new PhaseResult(
@@ -130,6 +142,9 @@ internal sealed class Deployment : IAsyncDisposable
     private async Task<double> CompilationSecondsAsync() =>
         (await Task.WhenAll(Workers.Select(worker => worker.ExecuteAsync(new(WorkerCommandKind.Count)))))
             .Average(reply => reply.CompilationSeconds);
+
+    private Task<WorkerReply[]> AskPublishersAsync(WorkerCommand command) =>
+        Task.WhenAll(_publishers.Select(publisher => publisher.ExecuteAsync(command)));
 
     private Task<WorkerReply[]> AskSubscribersAsync(WorkerCommandKind kind) =>
         Task.WhenAll(_subscribers.Select(subscriber => subscriber.ExecuteAsync(new WorkerCommand(kind))));

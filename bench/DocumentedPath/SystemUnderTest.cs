@@ -5,7 +5,7 @@ namespace DocumentedPath;
 
 /// <summary>A messaging system in the comparison.</summary>
 /// <param name="Name">The name on the command line and in the table.</param>
-/// <param name="CreateClient">Creates a client for an address; the second argument is true for the publisher.</param>
+/// <param name="CreateClient">Creates a client for an address. The flag is true for the first publisher.</param>
 internal sealed record SystemUnderTest(string Name, Func<string, bool, IOrderClient> CreateClient)
 {
     public static IReadOnlyList<SystemUnderTest> All { get; } =

@@ -3,14 +3,14 @@ using FloodActors.Hosting;
 
 namespace DocumentedPath.Clients;
 
-/// <summary>A FloodActors node. The publisher is the seed, from which the nodes form a mesh.</summary>
-internal sealed class FloodOrderClient(string address, bool isPublisher) : IOrderClient
+/// <summary>A FloodActors node. The first publisher is the seed, from which the nodes form a mesh.</summary>
+internal sealed class FloodOrderClient(string address, bool isSeed) : IOrderClient
 {
     private FloodTopic<Order> _orders = null!;
 
     public void Configure(WebApplicationBuilder builder)
     {
-        builder.Configuration["Flood:Port"] = isPublisher ? address.Split(':')[1] : "0";
+        builder.Configuration["Flood:Port"] = isSeed ? address.Split(':')[1] : "0";
         builder.Configuration["Flood:Seeds"] = address;
         builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood"));
     }
