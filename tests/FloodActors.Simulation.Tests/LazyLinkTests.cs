@@ -74,4 +74,31 @@ public sealed class LazyLinkTests
 
         Assert.Equal(world.Options.Appends.Count, world.Nodes[1]!.Node.State.Log.Next);
     }
+
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public void Node_whose_requests_find_only_evicted_messages_recovers_while_the_traffic_continues(int frozen)
+    {
+        // Node 3 falls more than max-lag behind, and one of its two relays stays frozen. At this RTT, messages are
+        // evicted faster than the node can request them, so it needs the other relay to push them.
+        var second = TimeSpan.FromSeconds(1);
+        var first = Enumerable.Range(0, 20).Select(i => new SimulatedAppend((1 + (i / 10.0)) * second, 0, 100, i));
+        var load = Enumerable.Range(20, 6000).Select(
+            i => new SimulatedAppend((4 + (i / 400.0)) * second, 0, 10_000, i));
+        var world = new SimWorld(new SimulationOptions
+        {
+            Topology = Topology.Custom(4, (0, 1), (0, 2), (1, 3), (2, 3)),
+            Settings = new() { Capacity = 4, MaxLag = 8 << 20, PeerTimeout = 30 * second },
+            Network = new() { Latency = second / 10 },
+            Appends = [.. first, .. load],
+            Faults = [new FreezeFault(7 * second, 14 * second, frozen), new FreezeFault(7 * second, 3 * second, 3)],
+        });
+        List<long> received = [];
+        foreach (var at in new[] { 12 * second, 19 * second })
+            world.Later(SimWorld.Micros(at), () => received.Add(world.Nodes[3]!.Node.State.Log.Next));
+
+        world.Run().Verify();
+
+        Assert.InRange(received[1] - received[0], 1000, 6000);
+    }
 }

@@ -63,6 +63,22 @@ internal sealed partial class PendingMessageTracker
         if (inbox.Length > 0 && inbox.Wants.Any) NextRequestAt = Math.Min(NextRequestAt, now + GoneAfterMs);
     }
 
+    /// <summary>
+    /// Requests the newest missing message from a peer that has evicted an older one. Only a request for a message that
+    /// the peer still has grafts the link. A node that asked for the oldest messages alone could lose every race with
+    /// their eviction, and receive nothing until the traffic ends.
+    /// </summary>
+    private void RequestNewest(Peer peer, long now)
+    {
+        var (inbox, id) = (peer.Inbox, peer.Inbox.Wants.NewestAnnounced);
+        if (!TryFindAnnounced(id, out var message) || message.State != PendingMessageState.Announced) return;
+        var weight = OutOfOrderWeight(message.Announced.Size);
+        // The response stays buffered until the queue reaches it, and must leave space for the requests before it.
+        if (inbox.OutOfOrderBytes <= maxOutOfOrderBytes / 2
+            && inbox.Wants.PendingBytes + inbox.OutOfOrderBytes + weight <= maxOutOfOrderBytes)
+            SendRequest(ref message.Announced, id, weight, peer, now);
+    }
+
     private bool IsDue(ref AnnouncedMessageFetchState announced, long now)
     {
         // Extend the timeout while the peer is still serving earlier requests, because it responds in order.

@@ -158,6 +158,7 @@ internal sealed partial class PendingMessageTracker(
             announced.RequestAt = Math.Min(announced.RequestAt, now + _requestDelayMs - MinRequestDelayMs);
         if (size > 0 && peer.Rtt.IsFar) announced.ExpectedTransitMs = Math.Max(
             announced.ExpectedTransitMs, CongestionDetector.ExpectedTransitMs(peer, size));
+        if (size > 0) peer.Inbox.Wants.NewestAnnounced = id;
         announced.Holders.Add(peer.Slot);
         NextRequestAt = Math.Min(NextRequestAt, announced.RequestAt);
     }
@@ -274,6 +275,7 @@ internal sealed partial class PendingMessageTracker(
                 CongestionDetector.OnGone(message.Announced, peer.Inbox.Wants, now);
             OnUnavailable(id);
         }
+        RequestNewest(peer, now);
     }
 
     /// <summary>Increases the request delay, because a requested message arrived over another link first.</summary>

@@ -37,6 +37,9 @@ internal sealed class OutstandingMessageRequests
     /// </summary>
     public long UncongestedUntil { get; set; }
 
+    /// <summary>The last id that the peer announced after the initial sync, for a message that was missing.</summary>
+    public MessageId NewestAnnounced { get; set; }
+
     /// <summary>
     /// True if the message may be requested from this peer: it has not been requested yet, or it arrived but was lost
     /// again. A received message is lost if its id expires from the deduplication cache, or if the link that supplied
