@@ -35,8 +35,8 @@ internal sealed class CongestionDetector
     private const int DelayFactor = 4;
 
     /// <summary>
-    /// A saturated path keeps delivering. If nothing arrives late for this long, while peers announce
-    /// <see cref="BrokenRouteBytes"/>, the route is broken instead.
+    /// A saturated path still delivers messages, only late. If none arrives for this long, while peers announce
+    /// <see cref="BrokenRouteBytes"/> of small messages, the eager parent is assumed to have stopped forwarding.
     /// </summary>
     internal const long BrokenRouteMs = 1000;
 
@@ -47,8 +47,8 @@ internal sealed class CongestionDetector
     private (long At, long BytesAnnouncedSince) _lastLateArrival;
 
     /// <summary>
-    /// Requests to distant peers are suppressed until this time, in milliseconds of the monotonic clock. A broken route
-    /// ends the suppression early, because a burst would meanwhile evict the missing messages from the peers' logs.
+    /// Requests to distant peers are suppressed until this time, in milliseconds of the monotonic clock. Suppression
+    /// ends early if the eager parent stops forwarding, because peers could otherwise evict the missing messages.
     /// </summary>
     public long SuppressedUntil
     {
@@ -68,7 +68,11 @@ internal sealed class CongestionDetector
     public static bool IsUncongested(Peer peer, long now) => !peer.Rtt.IsFar || now < peer.Inbox.Wants.UncongestedUntil;
 
     /// <summary>Records the first announcement of a missing message.</summary>
-    public void OnAnnounced(int size) => _lastLateArrival.BytesAnnouncedSince += size;
+    public void OnAnnounced(int size)
+    {
+        // On a slow path, larger messages can arrive more than a second apart.
+        if (size <= TransitTimeEstimator.SmallMessageBytes) _lastLateArrival.BytesAnnouncedSince += size;
+    }
 
     /// <summary>Records the arrival of a message that a distant peer had announced.</summary>
     /// <param name="announced">The announcement.</param>
@@ -84,7 +88,7 @@ internal sealed class CongestionDetector
         var maxDelayMs = Math.Max(
             TransitTimeEstimator.MaxRequestTimeoutMs, TransitTimeEstimator.MaxMsFor(announced.Size));
         SuppressedUntil = Math.Clamp(at + Math.Min(DelayFactor * (at - since), maxDelayMs), SuppressedUntil, _endsAt);
-        _lastLateArrival = (at, 0);
+        _lastLateArrival = (Math.Max(at, _lastLateArrival.At), 0);
     }
 
     /// <summary>

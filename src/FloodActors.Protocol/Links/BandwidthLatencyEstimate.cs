@@ -8,8 +8,8 @@ internal readonly record struct BandwidthLatencyEstimate(long BytesPerSecond, in
     /// <summary>The bytes that may be in flight.</summary>
     public int Window { get; init; }
 
-    /// <inheritdoc cref="CongestionWindow.RoundTripMs"/>
-    public long RoundTripMs { get; init; }
+    /// <summary>The link's <see cref="CongestionWindow.RecentMinRttMs"/>; 0 in the default value.</summary>
+    public long RecentMinRttMs { get; init; }
 
     /// <summary>
     /// Estimates the milliseconds needed to deliver this many bytes. Returns 0 if the bandwidth is unknown.

@@ -61,6 +61,10 @@ internal sealed class CongestionWindow
     /// </summary>
     private const long RatePeriodMs = 2000;
 
+    /// <summary>The minimum length of each of the two periods that <see cref="RecentMinRttMs"/> covers.</summary>
+    private const long RttPeriodMs = 2000;
+
+    private (long Current, long Previous, long PeriodEndsAt) _recentMinRtt = (long.MaxValue, long.MaxValue, 0);
     private long _maxRate; // highest rate of the current period
     private long _previousMaxRate;
     private long _periodStart;
@@ -77,6 +81,12 @@ internal sealed class CongestionWindow
 
     /// <summary>The base RTT without queueing, or 0 if unknown.</summary>
     public long RoundTripMs { get; private set; }
+
+    /// <summary>
+    /// The shortest RTT of recent frames, or <see cref="long.MaxValue"/> if unknown. Unlike the base RTT, it includes
+    /// lasting queueing delay.
+    /// </summary>
+    public long RecentMinRttMs => Math.Min(_recentMinRtt.Current, _recentMinRtt.Previous);
 
     /// <summary>Bytes that may be in flight.</summary>
     public long Window { get; private set; } = InitialBytes;
@@ -112,6 +122,10 @@ internal sealed class CongestionWindow
         var rate = Math.Max(1, frame.InFlight * 1000L / Math.Max(1, now - frame.FreedAt));
         OnRttSample(rttMs, frame.RequestsAck && frame.InFlight <= MinBytes && frame.InFlight == frame.Size, now);
         if (wasFull) OnRateSample(rate, now);
+        // The peer may delay other acknowledgements on purpose, so only a requested one begins a new period.
+        if (frame.RequestsAck && now >= _recentMinRtt.PeriodEndsAt)
+            _recentMinRtt = (rttMs, _recentMinRtt.Current, now + RttPeriodMs);
+        _recentMinRtt.Current = Math.Min(_recentMinRtt.Current, rttMs);
 
         var burstBytes = Math.Max(rate * BurstMs / 1000, frame.Size * BurstMs / rttMs);
         // Frames are not split to fit, so even a full window has some unused bytes.

@@ -96,7 +96,7 @@ internal sealed class LinkState : IDisposable
     public BandwidthLatencyEstimate OutboundPath =>
         new(_sending.Congestion.BytesPerSecond, (int)(_sending.Congestion.RoundTripMs / 2))
         {
-            Window = Window, RoundTripMs = _sending.Congestion.RoundTripMs,
+            Window = Window, RecentMinRttMs = _sending.Congestion.RecentMinRttMs,
         };
 
     /// <summary>The estimated bandwidth and latency of the network path from the peer.</summary>

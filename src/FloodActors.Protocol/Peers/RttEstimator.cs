@@ -5,8 +5,9 @@ namespace FloodActors.Peers;
 /// </summary>
 /// <remarks>
 /// Busy and starting nodes respond late. A shorter sample therefore applies immediately, while longer samples raise the
-/// estimate gradually. This keeps routing decisions stable. Probes are minutes apart, so one that meets a burst or a
-/// garbage collection would misjudge a nearby peer for that long. The link's <see cref="BaseRttMs"/> corrects that.
+/// estimate gradually. This keeps routing decisions stable. The probe interval grows to ten minutes, so one probe that
+/// a burst or a GC pause delays could mark a nearby peer as distant for that long. The estimate is therefore capped at
+/// <see cref="LimitMs"/>.
 /// </remarks>
 internal sealed class RttEstimator
 {
@@ -31,11 +32,11 @@ internal sealed class RttEstimator
     /// <summary>The time of the next probe, in milliseconds of the monotonic clock.</summary>
     public long NextProbeAt { get; private set; }
 
-    /// <summary>The shortest recent round trip of the link's frames, which the path's RTT cannot exceed.</summary>
-    public long BaseRttMs { get; set; } = long.MaxValue;
+    /// <summary>The shortest RTT of the link's recent frames, which give a sample far more often than probes.</summary>
+    public long LimitMs { get; set; } = long.MaxValue;
 
     /// <summary>The estimated RTT in milliseconds, or 0 if it is not known yet.</summary>
-    public long RoundTripMs => _samples < MinSamples ? 0 : Math.Min(_estimateMs, BaseRttMs);
+    public long RoundTripMs => _samples < MinSamples ? 0 : Math.Min(_estimateMs, LimitMs);
 
     /// <summary>True if the RTT is high enough that another peer could be significantly closer.</summary>
     public bool IsFar => RoundTripMs >= NearMs;

@@ -214,8 +214,7 @@ public sealed class MissingMessageRecoveryTests
 
     [Theory]
     [InlineData(10, false), InlineData(2_000, true)]
-    public void Congestion_does_not_delay_requests_while_a_burst_is_announced_and_nothing_arrives(
-        int announced, bool isRequested)
+    public void Suppression_ends_early_only_if_a_burst_is_announced_and_nothing_arrives(int count, bool isRequested)
     {
         var (far, relay) = (_node.Connect("far", 10), _node.Connect("relay", 11));
         for (var i = 0; i < 5; i++) _node.MeasureRtt(far, milliseconds: 80);
@@ -227,7 +226,7 @@ public sealed class MissingMessageRecoveryTests
         _node.Pull(far);
 
         _node.ReceiveControl(
-            far, NodeStateHarness.Ids(RecordType.Ids, [.. Enumerable.Range(0, announced).Select(i => $"lost {i}")]));
+            far, NodeStateHarness.Ids(RecordType.Ids, [.. Enumerable.Range(0, count).Select(i => $"lost {i}")]));
         _node.Advance(TimeSpan.FromMilliseconds(CongestionDetector.BrokenRouteMs - 1));
         Assert.DoesNotContain(_node.Pull(far), record => record.Type == RecordType.Want);
         _node.Advance(RequestDelay);
