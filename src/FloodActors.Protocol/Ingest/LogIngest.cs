@@ -29,14 +29,14 @@ internal sealed class LogIngest(
     PendingMessageTracker pending, Subscribers subscribers, GapDetector gaps, IPayloadDecoder? decoder)
 {
     /// <summary>
-    /// New payloads of one batch are packed into arrays of at most this many bytes. This needs few allocations, and a
-    /// retained message keeps little other memory alive.
+    /// Small payloads of one batch share arrays of up to this many bytes. This needs few allocations, and a retained
+    /// message keeps little other memory alive.
     /// </summary>
     private const int SlabSize = 4096;
 
     /// <summary>
-    /// Longer payloads share an array with this many of their own size. The runtime clears short arrays even if they
-    /// are requested uninitialized, which costs more than the copy.
+    /// A shared array may exceed <see cref="SlabSize"/>, up to this multiple of its shortest payload. The runtime
+    /// zeroes small arrays even in <c>AllocateUninitializedArray</c>, which costs more than copying the payloads.
     /// </summary>
     private const int PayloadsPerSlab = 16;
 

@@ -67,7 +67,8 @@ internal sealed partial class Subscribers
             return;
         }
         // With topic buffers, the topics of a pattern are not evicted in log order.
-        (subscriber.Overflow ??= new PriorityQueue<FloodMessage, long>()).Enqueue(message, message.Position);
+        (subscriber.Overflow ??= new PriorityQueue<FloodMessage, long>())
+            .Enqueue(message.WithOwnPayload(), message.Position);
         subscriber.OverflowBytes += message.AccountedSize;
         OverflowBytes += message.AccountedSize;
         while (subscriber.BacklogBytes > _call.MaxLag && subscriber.OverflowBytes > 0) SkipOldestOverflow(subscriber);

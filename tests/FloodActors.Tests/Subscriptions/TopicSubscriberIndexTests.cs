@@ -1,6 +1,8 @@
+using System.Runtime.InteropServices;
 using System.Text;
 using FloodActors.Subscriptions;
 using FloodActors.Topics;
+using FloodActors.Wire;
 
 namespace FloodActors.Tests.Subscriptions;
 
@@ -52,6 +54,24 @@ public sealed class TopicSubscriberIndexTests
         foreach (var notices in subscribers[..10].Select(one => node.Notices(one)))
             Assert.Equal(50, Assert.IsType<SubscriberLagged>(notices[0].Event).Skipped + notices.Count - 1);
         Assert.Empty(node.State.Subscribers.Awake);
+    }
+
+    [Fact]
+    public void Message_in_an_overflow_queue_does_not_keep_the_payloads_of_its_batch_alive()
+    {
+        var node = new NodeStateHarness(s => s with { Capacity = 2 });
+        var subscriber = node.State.Subscribers.Add(wantsDrops: false, replay: false, "rare");
+        var records = Enumerable.Range(0, 40).Select(i => new ReceivedRecord(
+            RecordType.Message, NodeStateHarness.IdOf($"{i}"), PayloadKind.Text, 1, Encoding.UTF8.GetBytes($"{i,1000}"))
+        {
+            Header = MessageHeader.Create(default, TopicCodecAndKey.Of(i == 1 ? "rare" : "busy", "text")),
+        });
+
+        node.State.Receive(node.Connect("p"), NodeStateHarness.Batch([.. records]), node.Time);
+        node.State.Trim();
+
+        Assert.True(MemoryMarshal.TryGetArray(subscriber.Overflow!.Peek().Encoded, out var payload));
+        Assert.Equal($"{1,1000}", Encoding.UTF8.GetString(payload.Array!));
     }
 
     private static void Append(NodeStateHarness node, string topic, int number)

@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 
 namespace FloodActors;
@@ -243,6 +244,15 @@ public sealed class FloodMessage
             ? WithSource(_source with { Decoder = decoder.DecodeObject(Body) }) : this;
 
     internal FloodMessage AsLate() => WithSource(_source with { IsLate = true });
+
+    /// <summary>Returns a message whose payload keeps no other payloads alive.</summary>
+    internal FloodMessage WithOwnPayload() =>
+        MemoryMarshal.TryGetArray(Encoded, out var bytes) && bytes.Count < bytes.Array!.Length
+            ? new(Id, bytes.ToArray(), _source, Position, ReceivedTicks)
+            {
+                Header = Header, Number = Number, PublishedAtMs = PublishedAtMs,
+            }
+            : this;
 
     internal FloodMessage WithHeader(byte[]? header) => new(Id, Encoded, _source, Position, ReceivedTicks)
     {
