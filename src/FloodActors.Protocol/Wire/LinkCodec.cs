@@ -64,8 +64,8 @@ internal static class LinkCodec
     }
 
     /// <summary>
-    /// Encodes a frame without copying its records. Their array becomes the frame's, and must have space for the header
-    /// and the envelope around them.
+    /// Encodes a frame without copying its records. The frame takes ownership of their array, which needs
+    /// <see cref="FrameHeader"/> free bytes before the records, and space for the transport's envelope on both sides.
     /// </summary>
     public static Frame EncodeFrameInPlace(
         ArraySegment<byte> records, ulong session, long seq, in AckNumbers acks, bool push, int opens)

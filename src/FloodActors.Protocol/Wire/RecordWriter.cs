@@ -119,15 +119,16 @@ internal sealed class RecordWriter(bool sequenceIds)
     }
 
     /// <summary>
-    /// Returns the frame with the records written since <see cref="Begin"/>. A frame that nearly fills the scratch
-    /// buffer takes it over, unless the transport needs an array of the exact size.
+    /// Returns the frame with the records written since <see cref="Begin"/>. If they fill over three quarters of the
+    /// scratch buffer, the frame takes ownership of it instead of copying. Without envelope space, the frame is always
+    /// copied, because Akka sends the whole array.
     /// </summary>
     public Frame ToFrame(ulong session, long seq, in AckNumbers acks, bool push)
     {
         var records = new ArraySegment<byte>(_buffer, _start, Length);
         if (_envelope == default || Length <= _buffer.Length / 4 * 3)
             return LinkCodec.EncodeFrame(records, session, seq, acks, push, Opens, _envelope);
-        s_scratch = null;
+        (s_scratch, _buffer) = (null, []);
         return LinkCodec.EncodeFrameInPlace(records, session, seq, acks, push, Opens);
     }
 

@@ -64,6 +64,8 @@ public sealed class AkkaRemoteEnvelopeTests : IAsyncLifetime
 
         Assert.Equal(
             expected.Select(frame => WrittenByAkka(frame)), frames.Select(frame => envelope.Wrap(frame).ToByteArray()));
+        Assert.Equal(
+            expected.Select(frame => frame.WithPush().ToBytes()), frames.Select(frame => frame.WithPush().ToBytes()));
         var overhead = envelope.Overhead.Before + envelope.Overhead.After;
         Assert.All(frames, frame => Assert.InRange(frame.Bytes!.Length, 0, (frame.Length + overhead) * 4 / 3));
 
@@ -74,7 +76,7 @@ public sealed class AkkaRemoteEnvelopeTests : IAsyncLifetime
             {
                 writer.Begin(60_000, space);
                 if (writer.Write(new LinkRecord(RecordType.Addressed, null, body))) complete++;
-                written.Add(writer.ToFrame(5, written.Count + 1, default, push: true));
+                written.Add(writer.ToFrame(5, written.Count + 1, default, push: false));
             }
             return written;
         }
