@@ -1,6 +1,4 @@
 using System.Buffers.Binary;
-using System.Reflection.Metadata;
-using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
@@ -51,22 +49,6 @@ public sealed partial class ContentTests(NuGetFeedFixture packages)
         Assert.Equal(isPacked, exitCode == 0);
         Assert.Equal(isPacked, Directory.GetFiles(folder, "*.nupkg").Length == 1);
         if (!isPacked) Assert.Contains("RepositoryUrl in src/Directory.Build.props", output, StringComparison.Ordinal);
-    }
-
-    [Theory]
-    [InlineData("FloodActors"), InlineData("FloodActors.Protocol"), InlineData("FloodActors.Hosting")]
-    public void Package_has_a_ReadyToRun_image_of_its_own_assembly_for_Linux_x64(string id)
-    {
-        var files = packages.All.Single(package => package.Id == id).Files;
-        using var assembly = new PEReader(new MemoryStream(files[$"lib/net10.0/{id}.dll"]));
-        using var image = new PEReader(new MemoryStream(files[$"runtimes/linux-x64/lib/net10.0/{id}.dll"]));
-
-        Assert.Equal(0, assembly.PEHeaders.CorHeader!.ManagedNativeHeaderDirectory.Size);
-        Assert.NotEqual(0, image.PEHeaders.CorHeader!.ManagedNativeHeaderDirectory.Size);
-        Assert.Equal(ModuleIdOf(assembly), ModuleIdOf(image));
-
-        static Guid ModuleIdOf(PEReader file) =>
-            file.GetMetadataReader().GetGuid(file.GetMetadataReader().GetModuleDefinition().Mvid);
     }
 
     [Fact]

@@ -97,7 +97,7 @@ internal sealed class Release
             $"-p:PackageOutputPath={packages}", $"-p:Version={Version}", "-p:IsPackable=true", "-p:TrialPack=true",
             "-p:IncludeSymbols=false", "-p:RunAnalyzers=false", "-p:TreatWarningsAsErrors=false",
             "-p:NuGetAudit=false", "-p:Nullable=annotations", "-p:DebugType=none", "-p:EmbedAllSources=false",
-            "-p:GenerateDocumentationFile=false", "-p:EnforceCodeStyleInBuild=false");
+            "-p:GenerateDocumentationFile=false", "-p:EnforceCodeStyleInBuild=false", "-p:PackPrecompiled=false");
         File.Delete(all);
         foreach (var project in Directory.GetDirectories(Path.Combine(source, "src")))
         {

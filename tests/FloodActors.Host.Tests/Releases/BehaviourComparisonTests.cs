@@ -69,7 +69,7 @@ public sealed class BehaviourComparisonTests : IDisposable
     {
         var folder = Path.Combine(_folder, "current");
         Copy(Path.GetDirectoryName(program)!, folder);
-        foreach (var library in Directory.GetFiles(folder, "FloodActors*.dll"))
+        foreach (var library in Directory.GetFiles(folder, "FloodActors*.dll", SearchOption.AllDirectories))
             File.Copy(Path.Combine(AppContext.BaseDirectory, Path.GetFileName(library)), library, overwrite: true);
         return Path.Combine(folder, Path.GetFileName(program));
     }
