@@ -8,7 +8,7 @@
 #   SECTION          the sections to measure, all by default
 #   --write          also replace the summary (documented-path) in docs/benchmarks.md
 #   --no-build       use the existing Release build
-#   --timeout S      the time limit for each section in seconds, 600 for each run by default
+#   --timeout S      the time limit for each section in seconds, 900 for each run by default
 #   --list           print the names of the sections
 #
 # Set ZENOH to the installation prefix of zenoh-c. A peer that is not installed is skipped.
@@ -137,7 +137,7 @@ while [[ ${1:-} == -* ]]; do
 done
 runs=${1:-3}
 [[ $runs =~ ^[1-9][0-9]*$ ]] || usage "RUNS must be a positive number, not '$runs'."
-limit=${limit:-$((600 * runs))}
+limit=${limit:-$((900 * runs))}
 [[ $limit =~ ^[1-9][0-9]*$ ]] || usage "--timeout needs a positive number of seconds."
 sections=("${@:2}")
 ((${#sections[@]} > 0)) || sections=("${all_sections[@]}")

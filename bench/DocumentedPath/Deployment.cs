@@ -40,7 +40,7 @@ internal sealed class Deployment : IAsyncDisposable
     {
         var address = broker?.Url ?? $"127.0.0.1:{FreePortFinder.Free(1)[0]}";
         (_broker, _size) = (broker, size);
-        _publishers = [.. Start("publisher", 1), .. Start("further-publisher", size.Publishers - 1)];
+        _publishers = [.. Start("publisher", 1), .. Start("extra-publisher", size.Publishers - 1)];
         _subscribers = [.. Start("subscriber", size.Subscribers)];
 
         IEnumerable<WorkerProcess> Start(string role, int count) =>

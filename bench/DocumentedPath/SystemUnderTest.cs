@@ -10,7 +10,7 @@ internal sealed record SystemUnderTest(string Name, Func<string, bool, IOrderCli
 {
     public static IReadOnlyList<SystemUnderTest> All { get; } =
     [
-        new("FloodActors", (address, isPublisher) => new FloodOrderClient(address, isPublisher)),
+        new("FloodActors", (address, isSeed) => new FloodOrderClient(address, isSeed)),
         new("NATS.Net", (address, _) => new NatsOrderClient(address))
         {
             DescribeBroker = NatsServer.Describe,
