@@ -6,8 +6,8 @@ namespace FloodActors.Peers;
 /// <remarks>
 /// Busy and starting nodes respond late. A shorter sample therefore applies immediately, while longer samples raise the
 /// estimate gradually. This keeps routing decisions stable. The probe interval grows to ten minutes, so one probe that
-/// a burst or a GC pause delays could mark a nearby peer as distant for that long. The estimate is therefore capped at
-/// <see cref="LimitMs"/>.
+/// a burst or a GC pause delays could mark a nearby peer as distant for that long. A <see cref="FrameRttMs"/> that
+/// shows the peer to be nearby therefore caps the estimate.
 /// </remarks>
 internal sealed class RttEstimator
 {
@@ -33,10 +33,11 @@ internal sealed class RttEstimator
     public long NextProbeAt { get; private set; }
 
     /// <summary>The shortest RTT of the link's recent frames, which give a sample far more often than probes.</summary>
-    public long LimitMs { get; set; } = long.MaxValue;
+    public long FrameRttMs { get; set; } = long.MaxValue;
 
     /// <summary>The estimated RTT in milliseconds, or 0 if it is not known yet.</summary>
-    public long RoundTripMs => _samples < MinSamples ? 0 : Math.Min(_estimateMs, LimitMs);
+    public long RoundTripMs =>
+        _samples < MinSamples ? 0 : FrameRttMs < NearMs ? Math.Min(_estimateMs, FrameRttMs) : _estimateMs;
 
     /// <summary>True if the RTT is high enough that another peer could be significantly closer.</summary>
     public bool IsFar => RoundTripMs >= NearMs;
