@@ -49,7 +49,7 @@ internal sealed partial class PendingMessageTracker
             if (isMissing && inbox.Wants.MayRequest(id) && IsDue(ref message.Announced, now)
                 && !IsDeferredByCongestion(message.Announced, peer, missing, now))
             {
-                if (!isFirst && inbox.Wants.PendingBytes + inbox.OutOfOrderBytes + weight > maxOutOfOrderBytes)
+                if (!isFirst && !HasSpaceForResponse(inbox, weight))
                 {
                     _waitsForSpace = true;
                     return;
@@ -74,10 +74,12 @@ internal sealed partial class PendingMessageTracker
         if (!TryFindAnnounced(id, out var message) || message.State != PendingMessageState.Announced) return;
         var weight = OutOfOrderWeight(message.Announced.Size);
         // The response stays buffered until the queue reaches it, and must leave space for the requests before it.
-        if (inbox.OutOfOrderBytes <= maxOutOfOrderBytes / 2
-            && inbox.Wants.PendingBytes + inbox.OutOfOrderBytes + weight <= maxOutOfOrderBytes)
+        if (inbox.OutOfOrderBytes <= maxOutOfOrderBytes / 2 && HasSpaceForResponse(inbox, weight))
             SendRequest(ref message.Announced, id, weight, peer, now);
     }
+
+    private bool HasSpaceForResponse(PeerHoldBackQueue inbox, long weight) =>
+        inbox.Wants.PendingBytes + inbox.OutOfOrderBytes + weight <= maxOutOfOrderBytes;
 
     private bool IsDue(ref AnnouncedMessageFetchState announced, long now)
     {

@@ -248,21 +248,17 @@ public sealed class FloodMessage
     /// <summary>Returns a message whose payload keeps no other payloads alive.</summary>
     internal FloodMessage WithOwnPayload() =>
         MemoryMarshal.TryGetArray(Encoded, out var bytes) && bytes.Count < bytes.Array!.Length
-            ? new(Id, bytes.ToArray(), _source, Position, ReceivedTicks)
-            {
-                Header = Header, Number = Number, PublishedAtMs = PublishedAtMs,
-            }
-            : this;
+            ? Copy(bytes.ToArray(), _source, Header) : this;
 
-    internal FloodMessage WithHeader(byte[]? header) => new(Id, Encoded, _source, Position, ReceivedTicks)
-    {
-        Header = header, Number = Number, PublishedAtMs = PublishedAtMs,
-    };
+    internal FloodMessage WithHeader(byte[]? header) => Copy(Encoded, _source, header);
 
-    private FloodMessage WithSource(SharedMessageMetadata source) => new(Id, Encoded, source, Position, ReceivedTicks)
-    {
-        Header = Header, Number = Number, PublishedAtMs = PublishedAtMs,
-    };
+    private FloodMessage WithSource(SharedMessageMetadata source) => Copy(Encoded, source, Header);
+
+    private FloodMessage Copy(ReadOnlyMemory<byte> encoded, SharedMessageMetadata source, byte[]? header) =>
+        new(Id, encoded, source, Position, ReceivedTicks)
+        {
+            Header = header, Number = Number, PublishedAtMs = PublishedAtMs,
+        };
 
     /// <summary>Returns a copy of a keyed value with another author, and the id that follows from it.</summary>
     internal FloodMessage WithAuthor(Origin author, byte[]? header) =>
