@@ -162,6 +162,12 @@ internal sealed class PeerMessageGapState
     /// </summary>
     public void OnSkipped() => (_hasSkipped, UnsentUpToMs) = (true, long.MaxValue);
 
+    /// <summary>
+    /// Records that a message is too old to be offered. It may follow the peer's replication checkpoint, so the peer
+    /// must be warned of a gap even if it resumes from there.
+    /// </summary>
+    public void OnHistoryWithheld() => _hasSkipped = true;
+
     /// <summary>Records that this node told the peer that some messages it requested are no longer available.</summary>
     public void OnGoneSent(int count)
     {

@@ -74,8 +74,10 @@ internal sealed class CatchUpNegotiator(
         {
             // A peer with a store is offered the whole stored log, but no more history of unstored topics than others.
             var message = log[position];
-            if (request.Has(message) || (position < from && topics.IsUnstored(message.Header)
-                && log.TopicBuffers?.Has(message) != true)) log.MarkKnown(position, peer.Slot);
+            var isWithheld = !request.Has(message) && position < from && topics.IsUnstored(message.Header)
+                && log.TopicBuffers?.Has(message) != true;
+            if (isWithheld) peer.Gaps.OnHistoryWithheld();
+            if (isWithheld || request.Has(message)) log.MarkKnown(position, peer.Slot);
         }
     }
 

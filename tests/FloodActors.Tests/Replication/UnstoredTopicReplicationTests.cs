@@ -1,4 +1,5 @@
 using FloodActors.Storage;
+using FloodActors.Wire;
 
 namespace FloodActors.Tests.Replication;
 
@@ -25,6 +26,35 @@ public sealed class UnstoredTopicReplicationTests
 
         static IEnumerable<PeerLagged> Lagged(NodeStateHarness node) =>
             Enumerable.Range(0, (int)node.State.Events.Next).Select(i => node.State.Events[i]).OfType<PeerLagged>();
+    }
+
+    [Theory, InlineData("prices", true), InlineData("orders", false)]
+    public void Restarted_peer_is_warned_of_memory_only_messages_after_its_checkpoint(string topic, bool isWithheld)
+    {
+        var node = new NodeStateHarness(
+            s => s with { Capacity = 2, Topics = ["prices: store = off"] },
+            stored: new RecoveredState(Log: 9, new StoreExtentAndSize(), Next: 0));
+        node.Connect("slow"); // keeps every message in memory
+        string[] topics = ["orders", topic, "orders", "orders"];
+        foreach (var (i, name) in topics.Index()) Append(node, name, $"{i}");
+        node.State.StoredLog.Durable = node.State.Log.Next;
+        node.Advance(TimeSpan.FromSeconds(5));
+
+        var peer = node.Connect("restarted", incarnation: 20);
+        peer.Capabilities = ProtocolCapabilities.Own;
+        node.Durability.Begin(peer, 10, reportedDeleted: 0);
+        node.ReceiveControl(
+            peer, new LinkRecord(RecordType.CatchUpRequest, null, new CatchUpRequest(UptimeMs: 1, []).ToBytes()));
+        var checkpoint = new WireReplicationCheckpoint(1, node.State.StoredLog.EpochAt(1), long.MaxValue);
+        node.ReceiveControl(
+            peer, new LinkRecord(RecordType.Place, null, checkpoint.ToBytes(WireReplicationCheckpoint.Size)));
+        var records = node.Pull(peer);
+
+        // Without the warning, the peer would pass the gap on to nodes that needed the message, and none would notice.
+        var offeredBytes = records.Where(record => record.Type == RecordType.Offer).Sum(offer => offer.Control.Length);
+        var isWarned = records.Exists(record => record.Type == RecordType.Progress
+            && VersionVectorProgressRecord.Read(record.Control.Span)!.Flags.HasFlag(ProgressRecordFlags.GapsFollow));
+        Assert.Equal((isWithheld ? 2 : 3, isWithheld), (offeredBytes / LinkRecord.AnnouncementSize, isWarned));
     }
 
     private static void Append(NodeStateHarness node, string topic, string text)
