@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using FloodActors.Peers;
 using FloodActors.Scheduling;
 
@@ -6,10 +7,16 @@ namespace FloodActors.Ingest;
 /// <content>Decides when to request a missing message, and from which peer.</content>
 internal sealed partial class PendingMessageTracker
 {
-    /// <summary>The number of ids in a peer's queue that a scan for overdue messages always covers.</summary>
-    internal const int MinScannedIds = 2_048;
+    /// <summary>
+    /// How many ids a scan examines after the first one that must wait. Without any, a few missing messages could be
+    /// requested one round trip apart.
+    /// </summary>
+    private const int LookAheadIds = 16;
 
     private readonly InboundBacklogDetector _backlog = new();
+
+    /// <summary>For tests: the number of ids that the scans for overdue messages have examined.</summary>
+    public long ScannedIdCount { get; private set; }
 
     /// <inheritdoc cref="InboundBacklogDetector.OnPushed"/>
     public void OnPushed(long frameBytes, long logBytes, long maxLag, long now)
@@ -24,44 +31,52 @@ internal sealed partial class PendingMessageTracker
     public void RequestOverdue(List<Peer> peers, long now)
     {
         if (now < RequestDeadline.At) return;
-        (NextRequestAt, _waitsForSpace) = (long.MaxValue, false);
-        foreach (var peer in peers) RequestOverdue(peer, now);
+        (NextRequestAt, _isScanUnfinished) = (long.MaxValue, false);
+        foreach (var peer in peers)
+        {
+            _isScanUnfinished |= !RequestOverdue(peer, now);
+            // Schedule another check, so that the queue eventually skips a message that no peer can supply any more.
+            if (peer.Inbox is { Length: > 0, Wants.Any: true })
+                NextRequestAt = Math.Min(NextRequestAt, now + GoneAfterMs);
+        }
     }
 
-    private void RequestOverdue(Peer peer, long now)
+    /// <summary>
+    /// Requests the overdue messages in a peer's queue, in order. A node that is behind has the same long queue from
+    /// every peer and scans after every batch. A scan therefore begins at the first id that had to wait last time, and
+    /// ends soon after the first one that must wait now.
+    /// </summary>
+    /// <returns>False if the scan ended before the end of the queue.</returns>
+    private bool RequestOverdue(Peer peer, long now)
     {
         var inbox = peer.Inbox;
-        var (isFirst, missing, scanned) = (true, 0L, 0);
-        foreach (var (id, size) in inbox.PendingIds())
+        var head = inbox.PendingIds().FirstOrDefault().Id;
+        // An earlier scan may have passed this message because of a buffered copy that has since been discarded.
+        if (IsRequestable(head, inbox, out _)) inbox.ScanStart = default;
+        // One buffer of requests does not fill a long path, so distant peers supply different parts of the history.
+        var lookAhead = peer.Rtt.IsFar && !peer.InitialSync.IsDone ? int.MaxValue : LookAheadIds;
+        var isLookingAhead = false;
+        foreach (var (id, size, position) in inbox.PendingIds(inbox.ScanStart))
         {
-            // A node that catches up has the same long queue of ids from every peer, and scans after every batch. One
-            // buffer of requests keeps a nearby link busy, so look no further until the queue has moved.
-            if (++scanned > MinScannedIds && missing > maxOutOfOrderBytes && !peer.Rtt.IsFar)
-            {
-                _waitsForSpace = true;
-                break;
-            }
-            if (!TryFindAnnounced(id, out var message)) continue;
-            var isMissing = message.State is PendingMessageState.Announced or PendingMessageState.Requested;
-            // The later ids wait behind this one. Scanning them after every batch would slow a node that is behind.
-            if (isMissing && IsQueuedInBacklog(message.Announced, now)) break;
+            if (!isLookingAhead) inbox.ScanStart = position;
+            else if (lookAhead-- == 0) return false;
+            ScannedIdCount++;
+            if (!IsRequestable(id, inbox, out var message)) continue;
+            ref var announced = ref message.Announced;
             var weight = OutOfOrderWeight(size);
-            if (isMissing && inbox.Wants.MayRequest(id) && IsDue(ref message.Announced, now)
-                && !IsDeferredByCongestion(message.Announced, peer, missing, now))
-            {
-                if (!isFirst && !HasSpaceForResponse(inbox, weight))
-                {
-                    _waitsForSpace = true;
-                    return;
-                }
-                SendRequest(ref message.Announced, id, weight, peer, now);
-            }
-            (isFirst, missing) = (false, isMissing ? missing + weight : missing);
+            if (!IsDue(ref announced, now) || IsDeferredByCongestion(announced, peer, now)) isLookingAhead = true;
+            else if (id != head && !HasSpaceForResponse(inbox, weight)) return false;
+            else SendRequest(ref announced, id, weight, peer, now);
         }
-        // Schedule another check, so that the queue eventually skips a missing message that no peer can supply any
-        // more.
-        if (inbox.Length > 0 && inbox.Wants.Any) NextRequestAt = Math.Min(NextRequestAt, now + GoneAfterMs);
+        return true;
     }
+
+    /// <summary>True if the message is missing, and the peer has not been asked for it yet.</summary>
+    private bool IsRequestable(
+        in MessageId id, PeerHoldBackQueue inbox, [MaybeNullWhen(false)] out PendingMessage message) =>
+        TryFindAnnounced(id, out message)
+            && message.State is PendingMessageState.Announced or PendingMessageState.Requested
+            && inbox.Wants.MayRequest(id);
 
     /// <summary>
     /// Requests the newest missing message from a peer that has evicted an older one. Only a request for a message that
@@ -106,25 +121,13 @@ internal sealed partial class PendingMessageTracker
         announced is { RequestAt: > 0, Size: > 0, Attempts: 0 }
             ? _backlog.RequestTimeOf(announced, now) : announced.RequestAt;
 
-    /// <summary>True if the <see cref="InboundBacklogDetector"/> defers the request.</summary>
-    private bool IsQueuedInBacklog(in AnnouncedMessageFetchState announced, long now)
-    {
-        var dueAt = RequestTimeOf(announced, now);
-        if (dueAt <= Math.Max(announced.RequestAt, now)) return false;
-        NextRequestAt = Math.Min(NextRequestAt, dueAt);
-        return true;
-    }
-
     /// <summary>True if congestion control defers the request. See <see cref="CongestionDetector"/>.</summary>
-    /// <param name="announced">The announced message.</param>
-    /// <param name="peer">The peer that would be asked.</param>
-    /// <param name="before">The total size of the missing messages ahead of this one in the peer's queue.</param>
-    /// <param name="now">Milliseconds of the monotonic clock.</param>
-    private bool IsDeferredByCongestion(in AnnouncedMessageFetchState announced, Peer peer, long before, long now)
+    private bool IsDeferredByCongestion(in AnnouncedMessageFetchState announced, Peer peer, long now)
     {
         if (announced.ExpectedTransitMs == 0 || announced.RequestAt == 0 || CongestionDetector.IsUncongested(peer, now))
             return false;
-        if (now >= _congestion.SuppressedUntil && before < CongestionDetector.InitialRequestBytes) return false;
+        if (now >= _congestion.SuppressedUntil
+            && peer.Inbox.Wants.PendingBytes < CongestionDetector.InitialRequestBytes) return false;
         NextRequestAt = Math.Min(NextRequestAt, Math.Max(_congestion.SuppressedUntil, now + MinRequestDelayMs));
         return true;
     }

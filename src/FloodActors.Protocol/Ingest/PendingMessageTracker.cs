@@ -64,7 +64,7 @@ internal sealed partial class PendingMessageTracker(
     private MessageId[] _recent = [];
     private int _held; // the number of buffered copies
     private long _requestDelayMs = MinRequestDelayMs;
-    private bool _waitsForSpace; // an overdue request was deferred for lack of space for the response
+    private bool _isScanUnfinished; // the last scan for overdue messages ended before the end of a queue
 
     /// <summary>
     /// The limit, for each peer, on the bytes of messages that are buffered outside the peer's inbox. Responses that
@@ -281,12 +281,10 @@ internal sealed partial class PendingMessageTracker(
     /// <summary>Increases the request delay, because a requested message arrived over another link first.</summary>
     public void OnUnnecessaryRequest() => _requestDelayMs = Math.Min(MaxRequestDelayMs, (_requestDelayMs * 5 / 4) + 1);
 
-    /// <summary>
-    /// Retries the message requests that were deferred for lack of buffer space, after some was freed.
-    /// </summary>
+    /// <summary>Continues the scans for overdue messages, after a queue has moved or buffer space was freed.</summary>
     public void Resume()
     {
-        if (_waitsForSpace) NextRequestAt = 0;
+        if (_isScanUnfinished) NextRequestAt = 0;
     }
 
     /// <summary>
@@ -315,7 +313,7 @@ internal sealed partial class PendingMessageTracker(
             message.Copy.HaveEarly.Remove(peer.Slot);
             if (message.Copy.Carrier == peer) RemoveCopy(id, message);
         }
-        foreach (var (id, _) in peer.Inbox.PendingIds())
+        foreach (var (id, _, _) in peer.Inbox.PendingIds())
         {
             if (!TryFindAnnounced(id, out var message)) continue;
             // Request the message from another announcer immediately.

@@ -37,21 +37,27 @@ internal sealed class PeerHoldBackQueue
     /// <summary>The local log position of the last message that the peer announced, if it was in the log.</summary>
     public long LastAnnouncedPosition { get; set; }
 
+    /// <summary>Where the next scan for overdue messages begins. No earlier id needs a request to this peer.</summary>
+    public QueuedIdPosition ScanStart { get; set; }
+
     /// <summary>
     /// Enumerates the message ids that the peer announced in the queued batches and that have not been processed yet,
-    /// with the announced message sizes.
+    /// with the announced message sizes and their positions.
     /// </summary>
-    public IEnumerable<(MessageId Id, int Size)> PendingIds()
+    public IEnumerable<(MessageId Id, int Size, QueuedIdPosition Position)> PendingIds(QueuedIdPosition start = default)
     {
         foreach (var batch in _batches)
         {
-            for (var i = batch.Next; i < batch.Count; i++)
+            if (start.Batch is not null && batch != start.Batch) continue;
+            // The queue may have moved past the start.
+            var (i, n) = (start.Entry, start.Id).CompareTo((batch.Next, batch.NextId)) > 0
+                ? (start.Entry, start.Id) : (batch.Next, batch.NextId);
+            for (start = default; i < batch.Count; (i, n) = (i + 1, 0))
             {
-                if (!batch.Entries[i].IsAnnouncement) continue;
-                for (var n = i == batch.Next ? batch.NextId : 0; n < batch.Entries[i].IdCount; n++)
+                for (; batch.Entries[i].IsAnnouncement && n < batch.Entries[i].IdCount; n++)
                 {
                     var id = batch.Entries[i].IdAt(n, out var size);
-                    yield return (id, size);
+                    yield return (id, size, new QueuedIdPosition(batch, i, n));
                 }
             }
         }
@@ -77,12 +83,16 @@ internal sealed class PeerHoldBackQueue
 
     public bool TryPeek([MaybeNullWhen(false)] out ReceivedBatch batch) => _batches.TryPeek(out batch);
 
-    public void RemoveFirst() => Count(_batches.Dequeue(), -1);
+    public void RemoveFirst()
+    {
+        if (_batches.Peek() == ScanStart.Batch) ScanStart = default;
+        Count(_batches.Dequeue(), -1);
+    }
 
     public void Clear()
     {
         _batches.Clear();
-        OrderedBytes = 0;
+        (OrderedBytes, ScanStart) = (0, default);
     }
 
     private void Count(ReceivedBatch batch, int sign)
@@ -92,3 +102,9 @@ internal sealed class PeerHoldBackQueue
             if (batch.Entries[i].IsOrdered) OrderedBytes += sign * InFlightBatches.WeightOf(batch.Entries[i]);
     }
 }
+
+/// <summary>The position of an announced id in a <see cref="PeerHoldBackQueue"/>. The default is the head.</summary>
+/// <param name="Batch">The queued batch.</param>
+/// <param name="Entry">The index of the record in the batch.</param>
+/// <param name="Id">The index of the id in the record.</param>
+internal readonly record struct QueuedIdPosition(ReceivedBatch? Batch, int Entry, int Id);
