@@ -78,6 +78,14 @@ public sealed partial class Flood
         }
     }
 
+    /// <summary>
+    /// Queues a new message if it needs neither tracing, pacing nor the node's result, which saves the state machine of
+    /// <see cref="SubmitAsync"/>. Returns false if the caller must use that method.
+    /// </summary>
+    internal bool TrySubmit(in PreparedAppend append) =>
+        !FloodDiagnostics.IsTraced && !Settings.Trace && PacedGate.Opened.IsCompleted && append.Rejection is null
+            && TryAccept(append.Request);
+
     /// <summary>Traces an append and queues it, without waiting. Returns the rejection, or null.</summary>
     internal FloodRejection? Submit(in PreparedAppend append)
     {

@@ -37,6 +37,7 @@ public sealed partial class FloodTopic<T>
         var append = Prepare(
             value, _subject, new() { MayRepeat = true, Headers = options?.Headers, Until = options?.Durability });
         var id = append.Request.ContentId;
+        if (Flood.TrySubmit(append)) return id;
         var result = await Flood.SubmitAsync(append, mayAccept: true, cancellation).ConfigureAwait(false);
         if (result is null) return id;
         var appended = result as Appended ?? throw new FloodRejectedException(((Rejected)result).Rejection);
