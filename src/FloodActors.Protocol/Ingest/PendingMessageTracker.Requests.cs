@@ -8,12 +8,14 @@ namespace FloodActors.Ingest;
 internal sealed partial class PendingMessageTracker
 {
     /// <summary>
-    /// How many ids a scan examines after the first one that must wait. Without any, a few missing messages could be
-    /// requested one round trip apart.
+    /// How many ids a scan examines after the first one that must wait. Without this look-ahead, consecutive
+    /// missing messages could be requested one round trip apart.
     /// </summary>
     private const int LookAheadIds = 16;
 
     private readonly InboundBacklogDetector _backlog = new();
+    private bool _isScanUnfinished; // the last scan ended before the end of a queue
+    private bool _mustRestartScans;
 
     /// <summary>For tests: the number of ids that the scans for overdue messages have examined.</summary>
     public long ScannedIdCount { get; private set; }
@@ -34,11 +36,13 @@ internal sealed partial class PendingMessageTracker
         (NextRequestAt, _isScanUnfinished) = (long.MaxValue, false);
         foreach (var peer in peers)
         {
+            if (_mustRestartScans) peer.Inbox.ScanStart = default;
             _isScanUnfinished |= !RequestOverdue(peer, now);
             // Schedule another check, so that the queue eventually skips a message that no peer can supply any more.
             if (peer.Inbox is { Length: > 0, Wants.Any: true })
                 NextRequestAt = Math.Min(NextRequestAt, now + GoneAfterMs);
         }
+        _mustRestartScans = false;
     }
 
     /// <summary>
@@ -50,28 +54,32 @@ internal sealed partial class PendingMessageTracker
     private bool RequestOverdue(Peer peer, long now)
     {
         var inbox = peer.Inbox;
-        var head = inbox.PendingIds().FirstOrDefault().Id;
-        // An earlier scan may have passed this message because of a buffered copy that has since been discarded.
-        if (IsRequestable(head, inbox, out _)) inbox.ScanStart = default;
-        // One buffer of requests does not fill a long path, so distant peers supply different parts of the history.
+        // One peer's request buffer cannot saturate a high-RTT path, so distant peers share the initial sync.
         var lookAhead = peer.Rtt.IsFar && !peer.InitialSync.IsDone ? int.MaxValue : LookAheadIds;
-        var isLookingAhead = false;
+        var waitingBytes = 0L; // of the missing messages that this scan has not requested
         foreach (var (id, size, position) in inbox.PendingIds(inbox.ScanStart))
         {
-            if (!isLookingAhead) inbox.ScanStart = position;
+            if (waitingBytes == 0) inbox.ScanStart = position;
             else if (lookAhead-- == 0) return false;
             ScannedIdCount++;
             if (!IsRequestable(id, inbox, out var message)) continue;
             ref var announced = ref message.Announced;
-            var weight = OutOfOrderWeight(size);
-            if (!IsDue(ref announced, now) || IsDeferredByCongestion(announced, peer, now)) isLookingAhead = true;
-            else if (id != head && !HasSpaceForResponse(inbox, weight)) return false;
-            else SendRequest(ref announced, id, weight, peer, now);
+            var (weight, before) = (OutOfOrderWeight(size), inbox.Wants.PendingBytes + waitingBytes);
+            if (!IsDue(ref announced, now) || IsDeferredByCongestion(announced, peer, before, now))
+                waitingBytes += weight;
+            else if (HasSpaceForResponse(inbox, weight) || id == inbox.PendingIds().First().Id)
+                SendRequest(ref announced, id, weight, peer, now);
+            else
+                return false;
         }
+        if (waitingBytes == 0) inbox.ScanStart = inbox.End;
         return true;
     }
 
-    /// <summary>True if the message is missing, and the peer has not been asked for it yet.</summary>
+    /// <summary>Scans every queue from its head, because a message that a scan has passed is missing again.</summary>
+    private void RestartScans() => (_mustRestartScans, NextRequestAt) = (true, 0);
+
+    /// <summary>True if the message is missing, and the peer may be asked for it.</summary>
     private bool IsRequestable(
         in MessageId id, PeerHoldBackQueue inbox, [MaybeNullWhen(false)] out PendingMessage message) =>
         TryFindAnnounced(id, out message)
@@ -122,12 +130,15 @@ internal sealed partial class PendingMessageTracker
             ? _backlog.RequestTimeOf(announced, now) : announced.RequestAt;
 
     /// <summary>True if congestion control defers the request. See <see cref="CongestionDetector"/>.</summary>
-    private bool IsDeferredByCongestion(in AnnouncedMessageFetchState announced, Peer peer, long now)
+    /// <param name="announced">The announced message.</param>
+    /// <param name="peer">The peer that would be asked.</param>
+    /// <param name="before">The total size of the missing messages ahead of this one in the peer's queue.</param>
+    /// <param name="now">Milliseconds of the monotonic clock.</param>
+    private bool IsDeferredByCongestion(in AnnouncedMessageFetchState announced, Peer peer, long before, long now)
     {
         if (announced.ExpectedTransitMs == 0 || announced.RequestAt == 0 || CongestionDetector.IsUncongested(peer, now))
             return false;
-        if (now >= _congestion.SuppressedUntil
-            && peer.Inbox.Wants.PendingBytes < CongestionDetector.InitialRequestBytes) return false;
+        if (now >= _congestion.SuppressedUntil && before < CongestionDetector.InitialRequestBytes) return false;
         NextRequestAt = Math.Min(NextRequestAt, Math.Max(_congestion.SuppressedUntil, now + MinRequestDelayMs));
         return true;
     }

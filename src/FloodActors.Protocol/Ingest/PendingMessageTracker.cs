@@ -64,7 +64,6 @@ internal sealed partial class PendingMessageTracker(
     private MessageId[] _recent = [];
     private int _held; // the number of buffered copies
     private long _requestDelayMs = MinRequestDelayMs;
-    private bool _isScanUnfinished; // the last scan for overdue messages ended before the end of a queue
 
     /// <summary>
     /// The limit, for each peer, on the bytes of messages that are buffered outside the peer's inbox. Responses that
@@ -171,6 +170,7 @@ internal sealed partial class PendingMessageTracker(
         if (TryFindAnnounced(id, out _)) return;
         peer.Inbox.Wants.Remove(id);
         OnAnnounced(id, peer, now, isOffer: false);
+        RestartScans();
     }
 
     /// <summary>
@@ -375,6 +375,7 @@ internal sealed partial class PendingMessageTracker(
         ReleaseAccounting(message.Copy);
         message.Copy = default;
         if (message.Announced.StreamCount == 0) _messages.Remove(id);
+        else if (!message.Announced.IsRefused) RestartScans();
     }
 
     private void ReleaseAccounting(in MessageAwaitingPredecessors copy)

@@ -40,6 +40,9 @@ internal sealed class PeerHoldBackQueue
     /// <summary>Where the next scan for overdue messages begins. No earlier id needs a request to this peer.</summary>
     public QueuedIdPosition ScanStart { get; set; }
 
+    /// <summary>The position after the last queued record.</summary>
+    public QueuedIdPosition End => _batches.Count == 0 ? default : new QueuedIdPosition(_last, _last!.Count, Id: 0);
+
     /// <summary>
     /// Enumerates the message ids that the peer announced in the queued batches and that have not been processed yet,
     /// with the announced message sizes and their positions.

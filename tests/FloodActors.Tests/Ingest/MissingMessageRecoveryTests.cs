@@ -212,37 +212,6 @@ public sealed class MissingMessageRecoveryTests
         Assert.InRange(roundTrips, 1, 15);
     }
 
-    [Theory, InlineData(1), InlineData(80)]
-    public void Node_that_is_behind_many_peers_examines_each_announcement_about_once(int rttMs)
-    {
-        var peers = Enumerable.Range(0, 10).Select(i => _node.Connect($"peer {i}", (ulong)(10 + i))).ToList();
-        string[] texts = [.. Enumerable.Range(0, 2_500).Select(i => $"message {i}")];
-        var textsById = texts.ToDictionary(NodeStateHarness.IdOf);
-        foreach (var peer in peers)
-        {
-            for (var i = 0; i < 5; i++) _node.MeasureRtt(peer, rttMs);
-            peer.InitialSync.IsDone = true;
-        }
-        foreach (var peer in peers) _node.ReceiveControl(peer, NodeStateHarness.Ids(RecordType.Ids, texts));
-
-        var responses = 0;
-        for (var round = 0; round < 100 && _node.State.Log.Next < texts.Length; round++)
-        {
-            _node.Advance(RequestDelay);
-            foreach (var peer in peers)
-            {
-                var ids = _node.Pull(peer).Where(record => record.Type == RecordType.Want)
-                    .SelectMany(want => want.Control.ToArray().Chunk(MessageId.Size)).ToList();
-                foreach (var batch in ids.Select(id => textsById[MessageId.Read(id)]).Chunk(50))
-                    _node.Receive(RecordType.Answer, peer, batch);
-                responses += ids.Count;
-            }
-        }
-
-        Assert.Equal((texts.Length, texts.Length), (_node.State.Log.Next, responses));
-        Assert.InRange(_node.State.Pending.ScannedIdCount, texts.Length, 2 * texts.Length * peers.Count);
-    }
-
     [Theory]
     [InlineData(10, false), InlineData(2_000, true)]
     public void Suppression_ends_early_only_if_a_burst_is_announced_and_nothing_arrives(int count, bool isRequested)

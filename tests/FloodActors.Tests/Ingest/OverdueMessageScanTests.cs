@@ -1,0 +1,84 @@
+using FloodActors.Ingest;
+using FloodActors.Peers;
+using FloodActors.Wire;
+
+namespace FloodActors.Tests.Ingest;
+
+/// <summary>Tests how a node scans its peers' hold-back queues for messages to request.</summary>
+public sealed class OverdueMessageScanTests
+{
+    private static readonly TimeSpan RequestDelay = TimeSpan.FromMilliseconds(PendingMessageTracker.MinRequestDelayMs);
+    private readonly NodeStateHarness _node = new(s => s with { Capacity = 1000 });
+
+    [Theory, InlineData(1), InlineData(80)]
+    public void Node_that_is_behind_many_peers_examines_each_announcement_about_once(int rttMs)
+    {
+        var peers = Connect(count: 10, rttMs);
+        string[] texts = [.. Enumerable.Range(0, 2_500).Select(i => $"message {i}")];
+        var textsById = texts.ToDictionary(NodeStateHarness.IdOf);
+        foreach (var peer in peers) _node.ReceiveControl(peer, NodeStateHarness.Ids(RecordType.Ids, texts));
+
+        var responses = 0;
+        for (var round = 0; round < 100 && _node.State.Log.Next < texts.Length; round++)
+        {
+            _node.Advance(RequestDelay);
+            foreach (var peer in peers)
+            {
+                var ids = RequestsTo(peer);
+                foreach (var batch in ids.Select(id => textsById[id]).Chunk(50))
+                    _node.Receive(RecordType.Answer, peer, batch);
+                responses += ids.Count;
+            }
+        }
+
+        Assert.Equal((texts.Length, texts.Length), (_node.State.Log.Next, responses));
+        Assert.InRange(_node.State.Pending.ScannedIdCount, texts.Length, 2 * texts.Length * peers.Count);
+    }
+
+    [Fact]
+    public void Message_is_requested_when_its_buffered_copy_is_lost_after_a_scan_has_passed_it()
+    {
+        var (announcer, carrier) = (_node.Connect("announcer", 10), _node.Connect("carrier", 11));
+        _node.Receive(RecordType.Early, carrier, "buffered");
+        _node.ReceiveControl(announcer, NodeStateHarness.Ids(RecordType.Ids, "first", "buffered", "last"));
+        _node.Advance(RequestDelay);
+        Assert.Equal([NodeStateHarness.IdOf("first"), NodeStateHarness.IdOf("last")], RequestsTo(announcer));
+
+        _node.State.Disconnect(carrier, keep: true, _node.Time.Now);
+        _node.Advance(TimeSpan.Zero);
+
+        Assert.Equal([NodeStateHarness.IdOf("buffered")], RequestsTo(announcer));
+    }
+
+    [Fact]
+    public void Distant_peers_share_one_budget_for_the_first_requests()
+    {
+        var peers = Connect(count: 6, rttMs: 80);
+        var announcements = NodeStateHarness.Ids(RecordType.Ids, "a", "b", "c", "d", "e", "f").Control.ToArray();
+        // The byte after an id is the binary logarithm of the message's size.
+        for (var at = MessageId.Size; at < announcements.Length; at += LinkRecord.AnnouncementSize)
+            announcements[at] = 14;
+        foreach (var peer in peers) _node.ReceiveControl(peer, new LinkRecord(RecordType.Ids, null, announcements));
+
+        _node.Advance(RequestDelay);
+
+        Assert.Equal([NodeStateHarness.IdOf("a")], peers.SelectMany(RequestsTo));
+    }
+
+    private List<Peer> Connect(int count, int rttMs)
+    {
+        var peers = Enumerable.Range(0, count).Select(i => _node.Connect($"peer {i}", (ulong)(10 + i))).ToList();
+        foreach (var peer in peers)
+        {
+            for (var i = 0; i < 5; i++) _node.MeasureRtt(peer, rttMs);
+            peer.InitialSync.IsDone = true;
+        }
+        return peers;
+    }
+
+    private List<MessageId> RequestsTo(Peer peer) =>
+    [
+        .. _node.Pull(peer).Where(record => record.Type == RecordType.Want)
+            .SelectMany(want => want.Control.ToArray().Chunk(MessageId.Size)).Select(id => MessageId.Read(id)),
+    ];
+}
