@@ -10,7 +10,7 @@ internal sealed class PeerMessageGapState
 {
     private bool _hasSkipped;
     private bool _lacksHistory;
-    private long _lastGapAt; // the log position of this node's last gap when the peer first connected
+    private long _lastGapAt; // the log position of the last gap in the history that the peer is offered
     private long _closedAt = -1; // the send position when the last gap warning to the peer ended
 
     /// <summary>
@@ -140,6 +140,13 @@ internal sealed class PeerMessageGapState
     public void OnFirstLink(long gapCount, long lastGapAt, bool hasEvicted) =>
         (GapCount, _lastGapAt, _lacksHistory) = (gapCount, lastGapAt, hasEvicted || lastGapAt >= 0);
 
+    /// <summary>
+    /// Records that the message at a log position is too old to be offered. The peer is warned of a gap, unless it
+    /// resumes from a later replication checkpoint.
+    /// </summary>
+    public void OnHistoryWithheld(long position) =>
+        (_lastGapAt, _lacksHistory) = (Math.Max(_lastGapAt, position), true);
+
     /// <summary>Records that the peer has the log up to a replication checkpoint.</summary>
     public void OnCheckpoint(long position) => _lacksHistory = position <= _lastGapAt;
 
@@ -161,12 +168,6 @@ internal sealed class PeerMessageGapState
     /// Records that at least one message will never be sent to the peer, so the peer must be warned of a gap.
     /// </summary>
     public void OnSkipped() => (_hasSkipped, UnsentUpToMs) = (true, long.MaxValue);
-
-    /// <summary>
-    /// Records that a message is too old to be offered. It may follow the peer's replication checkpoint, so the peer
-    /// must be warned of a gap even if it resumes from there.
-    /// </summary>
-    public void OnHistoryWithheld() => _hasSkipped = true;
 
     /// <summary>Records that this node told the peer that some messages it requested are no longer available.</summary>
     public void OnGoneSent(int count)

@@ -76,7 +76,7 @@ internal sealed class CatchUpNegotiator(
             var message = log[position];
             var isWithheld = !request.Has(message) && position < from && topics.IsUnstored(message.Header)
                 && log.TopicBuffers?.Has(message) != true;
-            if (isWithheld) peer.Gaps.OnHistoryWithheld();
+            if (isWithheld) peer.Gaps.OnHistoryWithheld(position);
             if (isWithheld || request.Has(message)) log.MarkKnown(position, peer.Slot);
         }
     }

@@ -28,8 +28,10 @@ public sealed class UnstoredTopicReplicationTests
             Enumerable.Range(0, (int)node.State.Events.Next).Select(i => node.State.Events[i]).OfType<PeerLagged>();
     }
 
-    [Theory, InlineData("prices", true), InlineData("orders", false)]
-    public void Restarted_peer_is_warned_of_memory_only_messages_after_its_checkpoint(string topic, bool isWithheld)
+    [Theory]
+    [InlineData("prices", 1, 2, true), InlineData("prices", 2, 2, false), InlineData("orders", 1, 3, false)]
+    public void Restarted_peer_is_warned_of_memory_only_messages_after_its_checkpoint(
+        string topic, long resumeAt, int offeredCount, bool expectsWarning)
     {
         var node = new NodeStateHarness(
             s => s with { Capacity = 2, Topics = ["prices: store = off"] },
@@ -45,7 +47,7 @@ public sealed class UnstoredTopicReplicationTests
         node.Durability.Begin(peer, 10, reportedDeleted: 0);
         node.ReceiveControl(
             peer, new LinkRecord(RecordType.CatchUpRequest, null, new CatchUpRequest(UptimeMs: 1, []).ToBytes()));
-        var checkpoint = new WireReplicationCheckpoint(1, node.State.StoredLog.EpochAt(1), long.MaxValue);
+        var checkpoint = new WireReplicationCheckpoint(resumeAt, node.State.StoredLog.EpochAt(resumeAt), long.MaxValue);
         node.ReceiveControl(
             peer, new LinkRecord(RecordType.Place, null, checkpoint.ToBytes(WireReplicationCheckpoint.Size)));
         var records = node.Pull(peer);
@@ -54,7 +56,7 @@ public sealed class UnstoredTopicReplicationTests
         var offeredBytes = records.Where(record => record.Type == RecordType.Offer).Sum(offer => offer.Control.Length);
         var isWarned = records.Exists(record => record.Type == RecordType.Progress
             && VersionVectorProgressRecord.Read(record.Control.Span)!.Flags.HasFlag(ProgressRecordFlags.GapsFollow));
-        Assert.Equal((isWithheld ? 2 : 3, isWithheld), (offeredBytes / LinkRecord.AnnouncementSize, isWarned));
+        Assert.Equal((offeredCount, expectsWarning), (offeredBytes / LinkRecord.AnnouncementSize, isWarned));
     }
 
     private static void Append(NodeStateHarness node, string topic, string text)
