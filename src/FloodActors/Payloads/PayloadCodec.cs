@@ -184,7 +184,7 @@ internal sealed class PayloadCodec : IPayloadDecoder
     /// <summary>Returns space for a body. Small bodies share a slab, like those of received messages.</summary>
     private Memory<byte> Allocate(int size)
     {
-        if (size > SlabSize / 16 || !_options.UsesSlabs) return new byte[size];
+        if (size > SlabSize / 16 || !_options.UsesSlabs) return GC.AllocateUninitializedArray<byte>(size);
         var slab = s_slab.Length >= size ? s_slab : new byte[SlabSize];
         s_slab = slab[size..];
         return slab[..size];
