@@ -135,7 +135,7 @@ internal static class FloodHealthChecks
             if (subscriber.SinceDue().Running > StallThreshold)
                 return $"the durable subscription '{subscriber.Name}' has been processing one message for "
                     + $"{subscriber.Running.TotalMinutes:F0} minutes"
-                    + (subscriber.Trouble is { } why ? $": {UntrustedTextSanitizer.Escape(why, 4_000)}" : "");
+                    + (subscriber.Trouble is { } why ? $": {UntrustedTextSanitizer.EscapeMessage(why)}" : "");
         }
         return null;
     }

@@ -10,7 +10,7 @@ public sealed class FloodStreamException : Exception
     /// <param name="inner">The underlying exception, if any.</param>
     public FloodStreamException(string peer, LinkEnd cause, string reason, Exception? inner = null)
         : base(
-            UntrustedTextSanitizer.Escape(peer.Length > 0 ? $"Stream to peer '{peer}': {reason}" : reason, 4_000),
+            UntrustedTextSanitizer.EscapeMessage(peer.Length > 0 ? $"Stream to peer '{peer}': {reason}" : reason),
             inner)
     {
         Peer = peer;

@@ -10,8 +10,6 @@ namespace FloodActors;
 /// </summary>
 internal sealed class EscapingLogger(ILoggingAdapter inner) : LoggingAdapterBase(inner.Formatter)
 {
-    private const int MaxLength = 4_000;
-
     public override bool IsDebugEnabled => inner.IsDebugEnabled;
 
     public override bool IsInfoEnabled => inner.IsInfoEnabled;
@@ -38,7 +36,7 @@ internal sealed class EscapingLogger(ILoggingAdapter inner) : LoggingAdapterBase
         else inner.Log(logLevel, cause, entry.Format, entry.Parameters().Select(EscapeArgument).ToArray());
     }
 
-    private static string Escape(string text) => UntrustedTextSanitizer.Escape(text, MaxLength);
+    private static string Escape(string text) => UntrustedTextSanitizer.EscapeMessage(text);
 
     private static bool HasOtherControlsThanLineBreaks(string text) =>
         text.Any(character => char.IsControl(character) && character is not ('\r' or '\n' or '\t'));

@@ -37,6 +37,9 @@ internal static class UntrustedTextSanitizer
         return escaped.Append(text.IsEmpty ? "" : "...").ToString();
     }
 
+    /// <summary>Escapes longer text, such as an exception's message. The limit keeps one log entry readable.</summary>
+    public static string EscapeMessage(ReadOnlySpan<char> text) => Escape(text, maxLength: 4_000);
+
     private static bool IsPrintable(char character) => char.GetUnicodeCategory(character) is not (
         UnicodeCategory.Control or UnicodeCategory.Format or UnicodeCategory.LineSeparator
         or UnicodeCategory.ParagraphSeparator or UnicodeCategory.Surrogate

@@ -238,7 +238,7 @@ internal sealed class Dialer(NodeContext node)
 
     private void Refuse(string text, LinkEnd cause, string reason, ICompletion<ConnectResult>? answer)
     {
-        reason = UntrustedTextSanitizer.Escape(reason, maxLength: 4_000);
+        reason = UntrustedTextSanitizer.EscapeMessage(reason);
         node.Raise(new PeerRefused(text, reason, cause));
         answer?.Complete(new ConnectRefused(cause, reason));
     }

@@ -120,7 +120,7 @@ public static partial class FloodTogether
             throw new TimeoutException($"The node {nodeName} did not answer '{query}' within {timeout}.");
         throw new InvalidOperationException(result.Failed.Count > 0
             ? $"The node {nodeName} failed to answer '{query}': "
-                + UntrustedTextSanitizer.Escape(result.Failed.Values.Single(), maxLength: 4_000)
+                + UntrustedTextSanitizer.EscapeMessage(result.Failed.Values.Single())
             : $"The node {nodeName} is unreachable, or has not registered a responder for '{query}' with AnswerAsync.");
     }
 

@@ -96,6 +96,6 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         || message.Codec == codec.Name;
 
     private UnreadableMessageException Unreadable(string why, Exception? inner = null) =>
-        new($"The codec '{codec.Name}' cannot read it as {typeof(T)}: {UntrustedTextSanitizer.Escape(why, 4_000)}",
+        new($"The codec '{codec.Name}' cannot read it as {typeof(T)}: {UntrustedTextSanitizer.EscapeMessage(why)}",
             inner);
 }

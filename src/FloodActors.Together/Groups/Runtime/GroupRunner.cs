@@ -360,7 +360,7 @@ internal sealed partial class GroupRunner
     {
         if (_finalStatus is not null) return;
         _log.Error(error, "This member has stopped because of an internal error; the other members take over its work");
-        var cause = UntrustedTextSanitizer.Escape(error.Message, maxLength: 4_000);
+        var cause = UntrustedTextSanitizer.EscapeMessage(error.Message);
         _finalStatus = new GroupStatus(_definition.Name, _definition.Topic)
         {
             IsLocal = true, State = GroupState.Stopped,

@@ -95,7 +95,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
             Problems =
             [
                 .. live.SelectMany(one => one.Problems.Select(
-                    problem => UntrustedTextSanitizer.Escape($"{one.Node}: {problem}", maxLength: 4_000))),
+                    problem => UntrustedTextSanitizer.EscapeMessage($"{one.Node}: {problem}"))),
             ],
         };
     }

@@ -200,7 +200,7 @@ internal sealed class GroupStatusReporter(
             var before = Reported;
             _since = holds() ? _since ?? context.Now : null;
             Reported = context.Now - _since >= afterMs
-                ? UntrustedTextSanitizer.Escape(explain(), maxLength: 4_000) : null;
+                ? UntrustedTextSanitizer.EscapeMessage(explain()) : null;
             if (before is null && Reported is not null)
                 context.Report(GroupDiagnosticEventKind.ProblemStarted, Reported);
             if (before is not null && Reported is null) context.Report(GroupDiagnosticEventKind.ProblemEnded, before);
