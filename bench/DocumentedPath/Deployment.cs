@@ -12,7 +12,7 @@ internal sealed record PhaseResult(double DeliveriesPerSecond, double[] Latencie
 /// <summary>The numbers of processes in a <see cref="Deployment"/>, and the time limit of their warm-up.</summary>
 internal sealed record DeploymentSize(int Publishers, int Subscribers, double MaxWarmUpSeconds)
 {
-    public static DeploymentSize Default { get; } = new(1, Deployment.SubscriberCount, 75);
+    public static DeploymentSize Default { get; } = new(1, Deployment.SubscriberCount, 120);
 
     public static DeploymentSize Large { get; } = new(3, 9, 240);
 }
@@ -23,8 +23,11 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>The number of subscribers in <see cref="DeploymentSize.Default"/>.</summary>
     public const int SubscriberCount = 3;
 
-    /// <summary>The compiler counts as idle if it runs for less than this part of the average process's time.</summary>
-    private const double IdleCompilerShare = 0.03;
+    /// <summary>
+    /// The compiler counts as idle if it runs for less than this part of the average process's time. Four processes on
+    /// two cores then lose less than 2% of the machine to it.
+    /// </summary>
+    private const double IdleCompilerShare = 0.01;
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(60);
 
@@ -82,7 +85,7 @@ internal sealed class Deployment : IAsyncDisposable
             var (before, round) = (await CompilationSecondsAsync(), Stopwatch.StartNew());
             foreach (var workload in workloads) await RunPhaseAsync(workload with { Seconds = 1 });
             var share = (await CompilationSecondsAsync() - before) / round.Elapsed.TotalSeconds;
-            BenchmarkOutput.Progress($"  warm-up: compiling {share:P0} of the time");
+            BenchmarkOutput.Progress($"  warm-up: compiling {share:P1} of the time");
             // One idle round proves nothing, because the runtime postpones optimization while new code starts to run.
             idleRounds = share < IdleCompilerShare ? idleRounds + 1 : 0;
             if (idleRounds == 2) return true;
