@@ -139,7 +139,11 @@ internal sealed partial class PendingMessageTracker
         if (announced.ExpectedTransitMs == 0 || announced.RequestAt == 0 || CongestionDetector.IsUncongested(peer, now))
             return false;
         if (now >= _congestion.SuppressedUntil && before < CongestionDetector.InitialRequestBytes) return false;
-        NextRequestAt = Math.Min(NextRequestAt, Math.Max(_congestion.SuppressedUntil, now + MinRequestDelayMs));
+        // If nothing arrives, the peer may only seem distant, because a busy process delayed its last RTT probe.
+        var isSilent = now >= _congestion.SilentFrom;
+        if (isSilent) peer.Rtt.ProbeSoon();
+        var checkAt = Math.Min(_congestion.SuppressedUntil, isSilent ? now + RequestRetryMs : _congestion.SilentFrom);
+        NextRequestAt = Math.Min(NextRequestAt, Math.Max(checkAt, now + MinRequestDelayMs));
         return true;
     }
 

@@ -21,6 +21,7 @@ internal sealed class RttEstimator
 
     private const long InitialIntervalMs = 250;
     private const long MaxIntervalMs = 640_000;
+    private const long MinExtraProbeIntervalMs = 1000;
 
     private long _intervalMs;
     private long _probedAt;
@@ -42,6 +43,9 @@ internal sealed class RttEstimator
     /// <summary>True if the RTT is high enough that another peer could be significantly closer.</summary>
     public bool IsFar => RoundTripMs >= NearMs;
 
+    /// <summary>True if the RTT is known, and the peer is not distant.</summary>
+    public bool IsNear => RoundTripMs is > 0 and < NearMs;
+
     /// <summary>True if the other RTT is at least four times this one, plus a margin.</summary>
     public bool IsMuchCloserThan(RttEstimator other) =>
         RoundTripMs > 0 && other.RoundTripMs >= (4 * RoundTripMs) + NearMs;
@@ -56,6 +60,9 @@ internal sealed class RttEstimator
         NextProbeAt = now + _intervalMs;
         if (probes is not null && _probeNumber == 0) (_probeNumber, _probedAt) = (probes.Request(), now);
     }
+
+    /// <summary>Brings the next probe forward, because a decision depends on the current RTT.</summary>
+    public void ProbeSoon() => NextProbeAt = Math.Min(NextProbeAt, _probedAt + MinExtraProbeIntervalMs);
 
     /// <summary>Updates the RTT estimate if the peer has acknowledged the record that was sent to measure it.</summary>
     public void OnAck(LinkProbeTracker probes, long now)

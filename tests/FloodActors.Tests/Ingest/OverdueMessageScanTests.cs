@@ -1,4 +1,5 @@
 using FloodActors.Ingest;
+using FloodActors.Links;
 using FloodActors.Peers;
 using FloodActors.Wire;
 
@@ -63,6 +64,45 @@ public sealed class OverdueMessageScanTests
         _node.Advance(RequestDelay);
 
         Assert.Equal([NodeStateHarness.IdOf("a")], peers.SelectMany(RequestsTo));
+    }
+
+    [Theory, InlineData(1, true), InlineData(80, false)]
+    public void Suppression_without_arrivals_ends_if_a_new_probe_shows_that_the_peer_is_nearby(int rttMs, bool isEnded)
+    {
+        var (peer, relay) = (Connect(count: 1, rttMs: 80)[0], _node.Connect("relay", 20));
+        // The interval between regular probes grows to minutes.
+        for (var i = 0; i < 10; i++) _node.MeasureRtt(peer, milliseconds: 80);
+        // A message that is two seconds late suppresses requests for eight.
+        _node.ReceiveControl(peer, NodeStateHarness.Ids(RecordType.Ids, "late"));
+        _node.Advance(TimeSpan.FromSeconds(2));
+        _node.Receive(relay, "late");
+        _node.Pull(peer);
+        _node.ReceiveControl(peer, NodeStateHarness.Ids(RecordType.Ids, "lost"));
+
+        for (var ms = 0; ms < 3000; ms += rttMs)
+        {
+            var probes = peer.Link!.Probes;
+            var isProbing = probes.IsDue;
+            if (isProbing) probes.OnSent(batch: 0);
+            _node.Advance(TimeSpan.FromMilliseconds(rttMs));
+            if (isProbing && probes.OnAcked(batch: 0)) peer.Rtt.OnAck(probes, _node.Time.Now);
+        }
+
+        Assert.Equal(isEnded, RequestsTo(peer).Count > 0);
+    }
+
+    [Theory, InlineData(1, true), InlineData(80, false)]
+    public void Slow_bandwidth_estimate_delays_only_a_distant_request_for_a_large_message(int rttMs, bool isRequested)
+    {
+        var peer = Connect(count: 1, rttMs)[0];
+        peer.OnDemand(demandBytes: 0, (default, new BandwidthLatencyEstimate(40_000, 0)));
+        var announcement = NodeStateHarness.Ids(RecordType.Ids, "large").Control.ToArray();
+        announcement[MessageId.Size] = 18;
+
+        _node.ReceiveControl(peer, new LinkRecord(RecordType.Ids, null, announcement));
+        _node.Advance(TimeSpan.FromSeconds(2));
+
+        Assert.Equal(isRequested, RequestsTo(peer).Count > 0);
     }
 
     private List<Peer> Connect(int count, int rttMs)
