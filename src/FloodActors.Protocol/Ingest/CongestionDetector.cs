@@ -52,12 +52,10 @@ internal sealed class CongestionDetector
     /// </summary>
     public long SuppressedUntil
     {
-        get => _lastLateArrival.BytesAnnouncedSince < BrokenRouteBytes ? field : Math.Min(field, SilentFrom);
+        get => _lastLateArrival.BytesAnnouncedSince < BrokenRouteBytes
+            ? field : Math.Min(field, _lastLateArrival.At + BrokenRouteMs);
         private set;
     }
-
-    /// <summary>The time from which no late message has arrived for <see cref="BrokenRouteMs"/>.</summary>
-    public long SilentFrom => _lastLateArrival.At + BrokenRouteMs;
 
     /// <summary>
     /// The expected transit time from a distant peer over an uncongested path, starting with the initial congestion

@@ -16,6 +16,7 @@ internal sealed partial class PendingMessageTracker
     private readonly InboundBacklogDetector _backlog = new();
     private bool _isScanUnfinished; // the last scan ended before the end of a queue
     private bool _mustRestartScans;
+    private long _lastPushedAt; // when a frame from a peer last added messages to the log
 
     /// <summary>For tests: the number of ids that the scans for overdue messages have examined.</summary>
     public long ScannedIdCount { get; private set; }
@@ -23,6 +24,7 @@ internal sealed partial class PendingMessageTracker
     /// <inheritdoc cref="InboundBacklogDetector.OnPushed"/>
     public void OnPushed(long frameBytes, long logBytes, long maxLag, long now)
     {
+        if (frameBytes > 0) _lastPushedAt = now;
         _backlog.OnPushed(frameBytes, now);
         if (_backlog.OnLogGrown(logBytes, maxLag, now)) NextRequestAt = 0;
     }
@@ -66,14 +68,31 @@ internal sealed partial class PendingMessageTracker
             ref var announced = ref message.Announced;
             var (weight, before) = (OutOfOrderWeight(size), inbox.Wants.PendingBytes + waitingBytes);
             if (!IsDue(ref announced, now) || IsDeferredByCongestion(announced, peer, before, now))
+            {
                 waitingBytes += weight;
-            else if (HasSpaceForResponse(inbox, weight) || id == inbox.PendingIds().First().Id)
-                SendRequest(ref announced, id, weight, peer, now);
-            else
-                return false;
+                ReconsiderWait(ref announced, peer, now);
+                continue;
+            }
+            // The first message in the queue is requested even without space, or the queue could never move.
+            if (!HasSpaceForResponse(inbox, weight) && id != inbox.PendingIds().First().Id) return false;
+            SendRequest(ref announced, id, weight, peer, now);
         }
         if (waitingBytes == 0) inbox.ScanStart = inbox.End;
         return true;
+    }
+
+    /// <summary>
+    /// Checks a long wait once no message has arrived for a second. The wait may rest on estimates from a time when a
+    /// process was busy, which look like those of a distant peer or a slow path. A peer that seems distant is therefore
+    /// probed again, and a nearby one is asked without waiting for the transit time.
+    /// </summary>
+    private void ReconsiderWait(ref AnnouncedMessageFetchState announced, Peer peer, long now)
+    {
+        if (announced.Attempts > 0 || IsLargeMessageArriving?.Invoke() == true) return;
+        var checkAt = Math.Max(_lastPushedAt, announced.Since) + CongestionDetector.BrokenRouteMs;
+        if (now >= checkAt && peer.Rtt.IsNear) announced.RequestAt = Math.Min(announced.RequestAt, now);
+        if (now >= checkAt && peer.Rtt.IsFar) peer.Rtt.ProbeSoon(now);
+        NextRequestAt = Math.Min(NextRequestAt, now < checkAt ? checkAt : now + RequestRetryMs);
     }
 
     /// <summary>Scans every queue from its head, because a message that a scan has passed is missing again.</summary>
@@ -132,18 +151,14 @@ internal sealed partial class PendingMessageTracker
     /// <summary>True if congestion control defers the request. See <see cref="CongestionDetector"/>.</summary>
     /// <param name="announced">The announced message.</param>
     /// <param name="peer">The peer that would be asked.</param>
-    /// <param name="before">The total size of the missing messages ahead of this one in the peer's queue.</param>
+    /// <param name="before">The bytes requested from the peer, plus those that wait ahead of this message.</param>
     /// <param name="now">Milliseconds of the monotonic clock.</param>
     private bool IsDeferredByCongestion(in AnnouncedMessageFetchState announced, Peer peer, long before, long now)
     {
         if (announced.ExpectedTransitMs == 0 || announced.RequestAt == 0 || CongestionDetector.IsUncongested(peer, now))
             return false;
         if (now >= _congestion.SuppressedUntil && before < CongestionDetector.InitialRequestBytes) return false;
-        // If nothing arrives, the peer may only seem distant, because a busy process delayed its last RTT probe.
-        var isSilent = now >= _congestion.SilentFrom;
-        if (isSilent) peer.Rtt.ProbeSoon();
-        var checkAt = Math.Min(_congestion.SuppressedUntil, isSilent ? now + RequestRetryMs : _congestion.SilentFrom);
-        NextRequestAt = Math.Min(NextRequestAt, Math.Max(checkAt, now + MinRequestDelayMs));
+        NextRequestAt = Math.Min(NextRequestAt, Math.Max(_congestion.SuppressedUntil, now + MinRequestDelayMs));
         return true;
     }
 

@@ -153,17 +153,14 @@ internal sealed partial class PendingMessageTracker(
             AnnouncedCount++;
             _congestion.OnAnnounced(size);
         }
-        // A busy process looks like a slow path for long afterwards. A short RTT shows that there is no queue now.
-        if (size > TransitTimeEstimator.SmallMessageBytes && announced.Attempts == 0 && peer.Rtt.IsNear)
-            announced.RequestAt = Math.Min(
-                announced.RequestAt, now + _requestDelayMs + TransitTimeEstimator.MsFor(size, path: default));
         if (isOffer && announced.Attempts == 0)
             announced.RequestAt = Math.Min(announced.RequestAt, now + _requestDelayMs - MinRequestDelayMs);
         if (size > 0 && peer.Rtt.IsFar) announced.ExpectedTransitMs = Math.Max(
             announced.ExpectedTransitMs, CongestionDetector.ExpectedTransitMs(peer, size));
         if (size > 0) peer.Inbox.Wants.NewestAnnounced = id;
         announced.Holders.Add(peer.Slot);
-        NextRequestAt = Math.Min(NextRequestAt, announced.RequestAt);
+        // A scan reconsiders a longer wait.
+        NextRequestAt = Math.Min(NextRequestAt, Math.Min(announced.RequestAt, now + CongestionDetector.BrokenRouteMs));
     }
 
     /// <summary>

@@ -29,9 +29,12 @@ internal sealed class RttEstimator
     private int _attempts;
     private int _samples;
     private long _estimateMs;
+    private long _scheduledProbeAt;
+    private bool _isExtraProbeDue;
+    private bool _isExtraProbeOutstanding;
 
     /// <summary>The time of the next probe, in milliseconds of the monotonic clock.</summary>
-    public long NextProbeAt { get; private set; }
+    public long NextProbeAt => _isExtraProbeDue ? 0 : _scheduledProbeAt;
 
     /// <summary>The shortest RTT of the link's recent frames, which give a sample far more often than probes.</summary>
     public long FrameRttMs { get; set; } = long.MaxValue;
@@ -56,13 +59,22 @@ internal sealed class RttEstimator
     /// </summary>
     public void Probe(LinkProbeTracker? probes, long now)
     {
-        _intervalMs = _attempts++ < MinSamples ? InitialIntervalMs : Math.Min(2 * _intervalMs, MaxIntervalMs);
-        NextProbeAt = now + _intervalMs;
-        if (probes is not null && _probeNumber == 0) (_probeNumber, _probedAt) = (probes.Request(), now);
+        if (!_isExtraProbeDue)
+        {
+            _intervalMs = _attempts++ < MinSamples ? InitialIntervalMs : Math.Min(2 * _intervalMs, MaxIntervalMs);
+            _scheduledProbeAt = now + _intervalMs;
+        }
+        if (probes is not null && _probeNumber == 0)
+            (_probeNumber, _probedAt, _isExtraProbeOutstanding) = (probes.Request(), now, _isExtraProbeDue);
+        _isExtraProbeDue = false;
     }
 
-    /// <summary>Brings the next probe forward, because a decision depends on the current RTT.</summary>
-    public void ProbeSoon() => NextProbeAt = Math.Min(NextProbeAt, _probedAt + MinExtraProbeIntervalMs);
+    /// <summary>
+    /// Asks for a probe outside the schedule. Its sample can only lower the estimate, because the caller may be waiting
+    /// for a congested path.
+    /// </summary>
+    public void ProbeSoon(long now) =>
+        _isExtraProbeDue |= _probeNumber == 0 && now - _probedAt >= MinExtraProbeIntervalMs;
 
     /// <summary>Updates the RTT estimate if the peer has acknowledged the record that was sent to measure it.</summary>
     public void OnAck(LinkProbeTracker probes, long now)
@@ -70,6 +82,7 @@ internal sealed class RttEstimator
         if (_probeNumber == 0 || probes.AckedCount < _probeNumber) return;
         _probeNumber = 0;
         var took = Math.Max(1, now - _probedAt);
+        if (_isExtraProbeOutstanding && took >= _estimateMs) return;
         _estimateMs = _samples++ == 0 || took < _estimateMs ? took : _estimateMs + ((took - _estimateMs) / 8);
     }
 }

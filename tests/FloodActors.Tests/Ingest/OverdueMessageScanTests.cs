@@ -66,8 +66,8 @@ public sealed class OverdueMessageScanTests
         Assert.Equal([NodeStateHarness.IdOf("a")], peers.SelectMany(RequestsTo));
     }
 
-    [Theory, InlineData(1, true), InlineData(80, false)]
-    public void Suppression_without_arrivals_ends_if_a_new_probe_shows_that_the_peer_is_nearby(int rttMs, bool isEnded)
+    [Theory, InlineData(1, true), InlineData(80, false), InlineData(500, false)]
+    public void Peer_is_asked_despite_suppression_if_a_new_probe_shows_it_to_be_nearby(int rttMs, bool isAsked)
     {
         var (peer, relay) = (Connect(count: 1, rttMs: 80)[0], _node.Connect("relay", 20));
         // The interval between regular probes grows to minutes.
@@ -88,11 +88,11 @@ public sealed class OverdueMessageScanTests
             if (isProbing && probes.OnAcked(batch: 0)) peer.Rtt.OnAck(probes, _node.Time.Now);
         }
 
-        Assert.Equal(isEnded, RequestsTo(peer).Count > 0);
+        Assert.Equal((isAsked, Math.Min(rttMs, 80)), (RequestsTo(peer).Count > 0, peer.Rtt.RoundTripMs));
     }
 
     [Theory, InlineData(1, true), InlineData(80, false)]
-    public void Slow_bandwidth_estimate_delays_only_a_distant_request_for_a_large_message(int rttMs, bool isRequested)
+    public void Only_a_nearby_peer_is_asked_for_a_large_message_before_its_transit_time(int rttMs, bool isRequested)
     {
         var peer = Connect(count: 1, rttMs)[0];
         peer.OnDemand(demandBytes: 0, (default, new BandwidthLatencyEstimate(40_000, 0)));
@@ -100,7 +100,9 @@ public sealed class OverdueMessageScanTests
         announcement[MessageId.Size] = 18;
 
         _node.ReceiveControl(peer, new LinkRecord(RecordType.Ids, null, announcement));
-        _node.Advance(TimeSpan.FromSeconds(2));
+        for (var i = 0; i < 18; i++) _node.Advance(RequestDelay);
+        Assert.Empty(RequestsTo(peer));
+        for (var i = 0; i < 22; i++) _node.Advance(RequestDelay);
 
         Assert.Equal(isRequested, RequestsTo(peer).Count > 0);
     }
