@@ -8,8 +8,8 @@ namespace FloodActors.Ingest;
 internal sealed partial class PendingMessageTracker
 {
     /// <summary>
-    /// How many ids a scan examines after the first one that must wait. Without this look-ahead, consecutive
-    /// missing messages could be requested one round trip apart.
+    /// Once an id must wait, a scan ends after this many further ids without a request. Without this look-ahead, one
+    /// slow response would delay the requests for all later messages.
     /// </summary>
     private const int LookAheadIds = 16;
 
@@ -50,7 +50,7 @@ internal sealed partial class PendingMessageTracker
     /// <summary>
     /// Requests the overdue messages in a peer's queue, in order. A node that is behind has the same long queue from
     /// every peer and scans after every batch. A scan therefore begins at the first id that had to wait last time, and
-    /// ends soon after the first one that must wait now.
+    /// passes a waiting id only as far as <see cref="LookAheadIds"/> allows.
     /// </summary>
     /// <returns>False if the scan ended before the end of the queue.</returns>
     private bool RequestOverdue(Peer peer, long now)
@@ -74,8 +74,9 @@ internal sealed partial class PendingMessageTracker
                 continue;
             }
             // The first message in the queue is requested even without space, or the queue could never move.
-            if (!HasSpaceForResponse(inbox, weight) && id != inbox.PendingIds().First().Id) return false;
+            if (!HasSpaceForResponse(inbox, weight) && id != FirstAnnouncedIn(inbox)) return false;
             SendRequest(ref announced, id, weight, peer, now);
+            lookAhead = Math.Max(lookAhead, LookAheadIds);
         }
         if (waitingBytes == 0) inbox.ScanStart = inbox.End;
         return true;
@@ -97,6 +98,9 @@ internal sealed partial class PendingMessageTracker
 
     /// <summary>Scans every queue from its head, because a message that a scan has passed is missing again.</summary>
     private void RestartScans() => (_mustRestartScans, NextRequestAt) = (true, 0);
+
+    private MessageId FirstAnnouncedIn(PeerHoldBackQueue inbox) =>
+        inbox.PendingIds().First(queued => TryFindAnnounced(queued.Id, out _)).Id;
 
     /// <summary>True if the message is missing, and the peer may be asked for it.</summary>
     private bool IsRequestable(
