@@ -15,13 +15,12 @@ internal sealed class JsonValueReader<T>
     /// <summary>The number of reads after which the skipped fast paths are tried again.</summary>
     private const int RetryIntervalReads = 1024;
 
-    private readonly JsonMemberScanner _scanner;
+    private readonly JsonTypeInfo<T> _type;
+    private readonly bool _keepsCaseRule;
+    private readonly bool _keepsDeclaredCase;
 
-    /// <summary>
-    /// The fast paths, cheapest first: readers that throw for unknown or competing names, so a message that they
-    /// accept needs no scan. A reader that throws is skipped for a while, because exceptions cost more than scans.
-    /// </summary>
-    private readonly JsonBodyReader<T>[] _fastPaths = [];
+    /// <summary>The <see cref="FastPaths"/> for messages whose names are all exact.</summary>
+    private readonly JsonBodyReader<T>[] _exactPaths = [];
 
     // Threads share these without a lock. A lost update changes only which path a read takes, and not its result.
     private int _skippedPaths;
@@ -29,21 +28,28 @@ internal sealed class JsonValueReader<T>
 
     public JsonValueReader(JsonTypeInfo<T> type, bool isCaseSensitive, bool isHandBuilt, bool hasApplicationOptions)
     {
-        var keepsCaseRule = isCaseSensitive || isHandBuilt || type.Options.PropertyNameCaseInsensitive;
-        var keepsDeclaredCase = hasApplicationOptions && !keepsCaseRule;
-        _scanner = new JsonMemberScanner(
-            keepsCaseRule ? type : Derive(type, ignoreCase: true, isStrict: false) ?? type, keepsDeclaredCase);
+        _type = type;
+        _keepsCaseRule = isCaseSensitive || isHandBuilt || type.Options.PropertyNameCaseInsensitive;
+        _keepsDeclaredCase = hasApplicationOptions && !_keepsCaseRule;
         if (isHandBuilt || Derive(type, ignoreCase: false, isStrict: true) is not { } exact) return;
-        List<JsonBodyReader<T>> readers = FlatRecordReader.TryCreate(exact) is { } flat ? [flat] : [];
-        readers.Add(json => JsonSerializer.Deserialize(json, exact)!);
-        if (_scanner.Contract.Options.PropertyNameCaseInsensitive
-            && Derive(type, ignoreCase: true, isStrict: true, keepsDeclaredCase) is { } anyCase)
-            readers.Add(json => JsonSerializer.Deserialize(json, anyCase)!);
-        _fastPaths = [.. readers];
+        _exactPaths = FlatRecordReader.TryCreate(exact) is { } flat ? [flat, ReaderOf(exact)] : [ReaderOf(exact)];
     }
 
+    /// <summary>Created on first use, because a contract is expensive and most messages need no scan.</summary>
+    private JsonMemberScanner Scanner => field ??= new JsonMemberScanner(
+        _keepsCaseRule ? _type : Derive(_type, ignoreCase: true, isStrict: false) ?? _type, _keepsDeclaredCase);
+
+    /// <summary>
+    /// The fast paths, cheapest first: readers that throw for unknown or competing names, so a message that they
+    /// accept needs no scan. A reader that throws is skipped for a while, because exceptions cost more than scans.
+    /// Created by the first read that skips a path.
+    /// </summary>
+    private JsonBodyReader<T>[] FastPaths => field ??= Scanner.Contract.Options.PropertyNameCaseInsensitive
+        && Derive(_type, ignoreCase: true, isStrict: true, _keepsDeclaredCase) is { } anyCase
+            ? [.. _exactPaths, ReaderOf(anyCase)] : _exactPaths;
+
     /// <inheritdoc cref="JsonMemberScanner.Scan"/>
-    public JsonMemberScan Scan(ReadOnlySpan<byte> json) => _scanner.Scan(json);
+    public JsonMemberScan Scan(ReadOnlySpan<byte> json) => Scanner.Scan(json);
 
     /// <summary>Deserializes a value.</summary>
     /// <param name="json">The message's body.</param>
@@ -53,9 +59,10 @@ internal sealed class JsonValueReader<T>
         scan = default;
         if (_skippedPaths > 0 && ++_readsSinceRetry >= RetryIntervalReads) (_skippedPaths, _readsSinceRetry) = (0, 0);
         var path = _skippedPaths;
+        var paths = path == 0 ? _exactPaths : FastPaths;
         try
         {
-            if (path < _fastPaths.Length) return _fastPaths[path](json);
+            if (path < paths.Length) return paths[path](json);
         }
         catch (JsonException)
         {
@@ -63,8 +70,11 @@ internal sealed class JsonValueReader<T>
             _skippedPaths = path + 1;
         }
         scan = Scan(json);
-        return JsonSerializer.Deserialize(scan.Rewritten ?? json, (JsonTypeInfo<T>)_scanner.Contract)!;
+        return JsonSerializer.Deserialize(scan.Rewritten ?? json, (JsonTypeInfo<T>)Scanner.Contract)!;
     }
+
+    private static JsonBodyReader<T> ReaderOf(JsonTypeInfo<T> contract) =>
+        json => JsonSerializer.Deserialize(json, contract)!;
 
     /// <summary>
     /// Recreates a contract for reading. Returns null if a modifier refuses one of its types, or if case cannot be
