@@ -53,6 +53,7 @@ internal sealed record CrossSettingConstraint(string Key, bool IsAtLeast, int Di
 internal sealed record SettingDefinition
 {
     private readonly PropertyInfo _property;
+    private readonly Func<FloodSettings, object?> _read;
 
     public SettingDefinition(string key, SettingKind kind)
     {
@@ -60,6 +61,7 @@ internal sealed record SettingDefinition
         (Key, Kind) = (key, kind);
         _property = typeof(FloodSettings).GetProperty(name)
             ?? throw new ArgumentException($"FloodSettings has no property {name}.", nameof(key));
+        _read = GetterOf(_property);
     }
 
     /// <summary>The setting's HOCON path within the <c>flood</c> section.</summary>
@@ -125,7 +127,7 @@ internal sealed record SettingDefinition
         this with { Relation = new CrossSettingConstraint(key, IsAtLeast: false, part) };
 
     /// <summary>Reads the setting's value.</summary>
-    public object? Value(FloodSettings settings) => _property.GetValue(settings);
+    public object? Value(FloodSettings settings) => _read(settings);
 
     /// <summary>Returns a copy of the settings with this value changed.</summary>
     public FloodSettings Change(FloodSettings settings, object value)
@@ -169,6 +171,26 @@ internal sealed record SettingDefinition
         SettingKind.Duration => PrintDuration(measure),
         _ => measure.ToString(CultureInfo.InvariantCulture),
     };
+
+    /// <summary>
+    /// Binds a property's getter. <see cref="PropertyInfo.GetValue(object)"/> emits and compiles a stub on its second
+    /// call, which slows the start of every node. Only the few switches and enums still use it.
+    /// </summary>
+    private static Func<FloodSettings, object?> GetterOf(PropertyInfo property)
+    {
+        var (type, getter) = (property.PropertyType, property.GetMethod!);
+        if (!type.IsValueType) return getter.CreateDelegate<Func<FloodSettings, object?>>();
+        return type == typeof(int) ? Boxing<int>()
+            : type == typeof(long) ? Boxing<long>()
+            : type == typeof(TimeSpan) ? Boxing<TimeSpan>()
+            : property.GetValue;
+
+        Func<FloodSettings, object?> Boxing<T>()
+        {
+            var read = getter.CreateDelegate<Func<FloodSettings, T>>();
+            return settings => read(settings);
+        }
+    }
 
     private long Measure(object value) => value switch
     {
