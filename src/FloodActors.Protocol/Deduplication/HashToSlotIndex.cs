@@ -8,7 +8,7 @@ namespace FloodActors.Deduplication;
 
 /// <summary>
 /// An open-addressing index from hashes to table slots. Each bucket is a cache line with ten cells, whose 16-bit tags
-/// are compared with one SIMD operation. A full bucket overflows into the next and counts its overflowed entries, so
+/// are compared with SIMD instructions. A full bucket overflows into the next and counts its overflowed entries, so
 /// probing continues only past buckets with a non-zero count. The layout is that of F14 (Bronson and Shi, Facebook,
 /// 2019) with wider tags.
 /// </summary>
@@ -150,8 +150,12 @@ internal sealed class HashToSlotIndex
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static uint MatchingCells(ref byte bucket, ushort tag)
     {
-        var tags = Vector256.LoadUnsafe(ref Unsafe.As<byte, ushort>(ref bucket));
-        return Vector256.Equals(tags, Vector256.Create(tag)).AsByte().ExtractMostSignificantBits() & CellsMask;
+        // Use two 128-bit vectors. ReadyToRun cannot precompile a wider one, nor any method that inlines this one.
+        ref var tags = ref Unsafe.As<byte, ushort>(ref bucket);
+        var wanted = Vector128.Create(tag);
+        var low = Vector128.Equals(Vector128.LoadUnsafe(ref tags), wanted).AsByte().ExtractMostSignificantBits();
+        var high = Vector128.Equals(Vector128.LoadUnsafe(ref tags, 8), wanted).AsByte().ExtractMostSignificantBits();
+        return (low | (high << 16)) & CellsMask;
     }
 
     private static int First(uint cells) => BitOperations.TrailingZeroCount(cells) >> 1;

@@ -29,13 +29,14 @@ internal static class PayloadPadding
     public static void Write(ReadOnlySpan<byte> body, long number, Span<byte> destination)
     {
         body.CopyTo(destination);
+        var padding = MemoryMarshal.Cast<byte, Vector128<byte>>(destination.Slice(body.Length, Count));
         // Each step spreads 16 bits over 16 bytes, lowest bit first, and writes a space for 0 and a tab for 1.
         for (var bit = 0; bit < Count; bit += 16)
         {
             var bytes = Vector128.Create((byte)(number >> bit) * EachByte, (byte)(number >> (bit + 8)) * EachByte);
             var isZero = Vector128.IsZero((bytes & Vector128.Create(OneBitOfEachByte)).AsByte());
-            Vector128.ConditionalSelect(isZero, Vector128.Create((byte)' '), Vector128.Create((byte)'\t'))
-                .CopyTo(destination[(body.Length + bit)..]);
+            padding[bit / 16] =
+                Vector128.ConditionalSelect(isZero, Vector128.Create((byte)' '), Vector128.Create((byte)'\t'));
         }
     }
 
