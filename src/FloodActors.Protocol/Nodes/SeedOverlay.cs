@@ -30,6 +30,10 @@ internal sealed class SeedOverlay
     internal const long DialWindowMs = 3000;
 
     private const long MinCheckIntervalMs = 100;
+
+    /// <summary>How often a busy node checks a settled overlay while its links and keys are unchanged.</summary>
+    private const long SettledCheckIntervalMs = 1000;
+
     private const long ProbeIntervalMs = 15_000;
 
     /// <summary>The defaults of clustering and discovery. All members must use the same values.</summary>
@@ -45,6 +49,7 @@ internal sealed class SeedOverlay
     private readonly Dictionary<string, long> _dialledAt = [];
     private (long EndsAt, int Count) _dialWindow;
     private long _nextCheckAt;
+    private (long Until, ChangeStamp Stamp) _settledCheck;
     private long _nextProbeAt;
     private long _sharedUntil;
     private bool _isSettled;
@@ -89,7 +94,7 @@ internal sealed class SeedOverlay
             ReportSharedAddress();
         }
         _dialer.Expected.OnLookup(names.SelectMany(name => name.Listed).ToHashSet());
-        _nextCheckAt = 0;
+        (_nextCheckAt, _settledCheck) = (0, default);
         Tick();
     }
 
@@ -116,6 +121,8 @@ internal sealed class SeedOverlay
         var now = _node.At.Now;
         _isSettled = false;
         if (now < _nextCheckAt || _node.IsLeaving) return;
+        // _isSettled stays false here, so that the node keeps ticking until the postponed check has run.
+        if (now < _settledCheck.Until && CurrentStamp() == _settledCheck.Stamp) return;
         _nextCheckAt = now + MinCheckIntervalMs;
         var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where).ToHashSet();
         RefreshSeeds(linked);
@@ -138,6 +145,15 @@ internal sealed class SeedOverlay
             .SkipLast(MaxDials))
             Release(target);
         _isSettled = areReplaced && missing.Count <= MaxDials && now >= _dialWindow.EndsAt;
+        _settledCheck = _isSettled && missing.Count == 0 ? (now + SettledCheckIntervalMs, CurrentStamp()) : default;
+    }
+
+    private ChangeStamp CurrentStamp()
+    {
+        var (count, latest) = (0, 0L);
+        foreach (var link in _node.Links.All)
+            if (link.IsUp) (count, latest) = (count + 1, Math.Max(latest, link.UpAt));
+        return new ChangeStamp(count, latest, _node.State.Keys.Changes);
     }
 
     private void RefreshSeeds(HashSet<string> linked)
@@ -217,4 +233,7 @@ internal sealed class SeedOverlay
         _dialer.Remove(other => other == target, ReleaseReason);
         if (target.Current is { } link) LinkTable.End(link, LinkEnd.Disconnected, ReleaseReason);
     }
+
+    /// <summary>Changes when a link comes up or ends, and when a key, such as a member's record, is updated.</summary>
+    private readonly record struct ChangeStamp(int LinksUp, long LatestUpAt, long KeyChanges);
 }

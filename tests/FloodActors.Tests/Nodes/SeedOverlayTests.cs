@@ -91,6 +91,24 @@ public sealed class SeedOverlayTests
         Assert.All(_network.Running.Values, node => Assert.Empty(node.Awaited));
     }
 
+    [Theory]
+    [InlineData(20), InlineData(23), InlineData(26)] // The check once a second can fall into only one of these cases.
+    public void Busy_node_dials_a_new_member_at_its_next_tick(int ticksBefore)
+    {
+        Start(3);
+        for (var tick = 0; tick < ticksBefore; tick++) PublishAndTick();
+        Advertise(InMemoryNodeNetwork.AddressOf(4).Text);
+        PublishAndTick();
+        PublishAndTick();
+        Assert.Contains(4, _network.Running[2].Dials);
+
+        void PublishAndTick()
+        {
+            Publish(1, text: $"{_network.At.Now}");
+            _network.Advance(0.1, tickMs: 100);
+        }
+    }
+
     [Fact]
     public void Last_member_to_leave_reports_no_loss_if_its_messages_were_acknowledged()
     {
@@ -325,10 +343,11 @@ public sealed class SeedOverlayTests
         _network.Advance(10, tickMs: 500);
     }
 
-    private void Publish(int port)
+    private void Publish(int port, string text = "a")
     {
         var node = _network.Running[port].Node;
-        node.State.Append(PayloadKind.Text, "a"u8.ToArray(), NodeStateHarness.IdOf("a"), _network.At, out _, null);
+        var body = Encoding.UTF8.GetBytes(text);
+        node.State.Append(PayloadKind.Text, body, NodeStateHarness.IdOf(text), _network.At, out _, null);
         node.ProcessAppends(_network.At);
     }
 
