@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -54,6 +55,10 @@ public static class FloodNodeHosting
                 + "once, or add the flood to the existing system instead:\n"
                 + "services.AddAkka(\"flood\", akka => akka.WithFlood(configuration.GetSection(\"Flood\")));\n"
                 + "services.AddFlood();");
+        // Akka compiles a large regular expression when it first parses a duration, so trigger that on another thread.
+        // Tiered compilation starts counting calls after 100 ms without a new method. If the main thread waited that
+        // long, the rest of Akka's start-up code would be queued for optimization ahead of the message path.
+        _ = Task.Run(static () => ConfigurationFactory.ParseString("duration = 1s").GetTimeSpan("duration"));
         // The configuration is read when the host starts, so that sources which are added later take effect.
         services.AddSingleton<IOptionsFactory<FloodHostingOptions>>(provider =>
             new NodeOptionsFactory(provider, configuration, options =>
