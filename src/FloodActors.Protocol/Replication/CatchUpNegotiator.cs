@@ -74,10 +74,11 @@ internal sealed class CatchUpNegotiator(
         {
             // A peer with a store is offered the whole stored log, but no more history of unstored topics than others.
             var message = log[position];
-            var isWithheld = !request.Has(message) && position < from && topics.IsUnstored(message.Header)
+            var isKnown = request.Has(message);
+            var isWithheld = !isKnown && position < from && topics.IsUnstored(message.Header)
                 && log.TopicBuffers?.Has(message) != true;
             if (isWithheld) peer.Gaps.OnHistoryWithheld(position);
-            if (isWithheld || request.Has(message)) log.MarkKnown(position, peer.Slot);
+            if (isKnown || isWithheld) log.MarkKnown(position, peer.Slot);
         }
     }
 
