@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Links;
@@ -71,6 +72,7 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     /// <summary>True if the frame is a duplicate.</summary>
     public bool IsRepeated(Frame frame) => frame.Seq < _expected;
 
+    [MethodImpl(Compilation.Untiered)]
     public void OnFrame(Frame frame)
     {
         if (frame.Seq != _expected)
@@ -211,6 +213,7 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     /// Sends an acknowledgement if the sender requested one (<c>push</c>), or if enough has been processed: about two
     /// full frames, or many small ones.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private void AckIfNeeded(bool push)
     {
         if (_frameDeferred && _unprocessedRecords < MaxUnprocessedRecords)
@@ -230,6 +233,7 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     /// Reserves reassembly memory for a message that starts in this frame and continues in the next. Returns false if
     /// the frame must be discarded.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private bool ReserveFor(Frame frame)
     {
         if (frame.Opens == 0) return true;

@@ -100,6 +100,7 @@ internal sealed class LinkSender
     public long FramesResent => _recovery.Resent;
 
     /// <inheritdoc cref="LinkState.OnRecords"/>
+    [MethodImpl(Compilation.Untiered)]
     public void OnRecords(ReadOnlySpan<LinkRecord> records, long upTo, bool confirm)
     {
         _ackWanted |= confirm;
@@ -159,6 +160,7 @@ internal sealed class LinkSender
     }
 
     /// <summary>Checks the retransmission timeout. Returns a reason to end the link, or null.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public string? Tick() => _recovery.Tick(_link.Now, isAckRequested: _pushed > _window.Arrived);
 
     /// <inheritdoc cref="LossRecovery.Probe"/>
@@ -167,6 +169,7 @@ internal sealed class LinkSender
     /// <inheritdoc cref="LossRecovery.OnPeerFullFrame"/>
     public void OnPeerFullFrame(int bytes, bool isRepeated) => _recovery.OnPeerFullFrame(bytes, isRepeated, _link.Now);
 
+    [MethodImpl(Compilation.Untiered)]
     public void OnAck(in AckNumbers acks, AckReason reason)
     {
         // Reject an impossible acknowledgement. The peer cannot have processed more frames than it has released from
@@ -308,6 +311,7 @@ internal sealed class LinkSender
     /// could be sent at once, so that new messages accumulate into a batch.
     /// </para>
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private void SignalDemand()
     {
         if (!_link.IsUp) return;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Peers;
 using FloodActors.Wire;
 
@@ -110,6 +111,7 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
     /// Re-evaluates the initial sync, which is incomplete while the node expects others and has no link. With
     /// <c>alone-after</c>, the node waits only that long, and a node that was ready stays ready without its peers.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public void CheckCaughtUp()
     {
         var isWaiting = ExpectsPeers == true || targets.Exists(target => !target.IsForOverlay && !target.IsLearned)

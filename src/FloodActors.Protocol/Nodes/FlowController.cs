@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using FloodActors.Core;
 using FloodActors.Peers;
@@ -120,6 +121,7 @@ internal sealed class FlowController
     /// after <c>lag-timeout</c>. Call this while appends are blocked, and for each later append.
     /// </summary>
     /// <param name="areHeld">Whether appends are blocked.</param>
+    [MethodImpl(Compilation.Untiered)]
     public void CheckBlockingReaders(bool areHeld)
     {
         if (_node.Settings.OnLag != LagPolicy.Wait || !(areHeld || _mayAnyBlock) || Now < _nextBlockingCheckAt) return;
@@ -166,6 +168,7 @@ internal sealed class FlowController
     };
 
     /// <summary>Examines every connected peer and every subscriber with a backlog.</summary>
+    [MethodImpl(Compilation.Untiered)]
     private void Scan()
     {
         (_readers, _previousReaders) = (_previousReaders, _readers);
@@ -190,6 +193,7 @@ internal sealed class FlowController
         Pause(PublisherKind.LinkBound, ref _linkBoundUntil, linkBoundUntil);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private ReaderProgress Examine(object reader, long position, (long, long) handled)
     {
         var log = _state.Log;

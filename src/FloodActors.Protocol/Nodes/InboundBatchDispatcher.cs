@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Wire;
@@ -12,6 +13,7 @@ internal sealed class InboundBatchDispatcher(NodeContext node, PauseRequests pau
 {
     private readonly List<(Link Link, ReceivedBatch Batch)> _unconfirmed = [];
 
+    [MethodImpl(Compilation.Untiered)]
     public void OnBatch(Link link, ReceivedBatch batch)
     {
         var (state, isProcessed) = (node.State, true);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Core;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -65,6 +66,7 @@ internal sealed partial class Node
     }
 
     /// <summary>Handles the peer's acknowledgement of all batches up to a number.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void OnAcked(Link link, long batch, MonotonicAndWallTime at)
     {
         if (!Begin(at) || link.Peer is not { } peer || !link.IsUp) return;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Replication;
@@ -81,6 +82,7 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
     /// </summary>
     /// <param name="trigger">The cause of the pass, used to keep its cost independent of the number of links.</param>
     /// <param name="by">The link that caused the pass, if any.</param>
+    [MethodImpl(Compilation.Untiered)]
     public void DispatchAll(OutboundDispatchCause trigger = OutboundDispatchCause.Any, Link? by = null)
     {
         var state = node.State;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FloodActors.Core;
 using FloodActors.Peers;
@@ -47,6 +48,7 @@ internal sealed class PauseRequests(FloodState state)
     }
 
     /// <summary>Asks a peer to pause if necessary, after its batch has extended the log from a position.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void OnReceived(Peer from, long position)
     {
         var log = state.Log;
@@ -70,6 +72,7 @@ internal sealed class PauseRequests(FloodState state)
     /// <summary>Forgets the requests that have ended, and withdraws this node's if their cause is gone.</summary>
     /// <param name="isReaderBehind">Whether one of this node's own readers needs pacing.</param>
     /// <returns>True if a withdrawal was queued.</returns>
+    [MethodImpl(Compilation.Untiered)]
     public bool Update(bool isReaderBehind)
     {
         _reach = isReaderBehind ? byte.MaxValue : 0;

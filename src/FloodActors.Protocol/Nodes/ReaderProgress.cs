@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace FloodActors.Nodes;
 
 /// <summary>
@@ -53,6 +55,7 @@ internal sealed class ReaderProgress(long initialLag)
     /// <param name="skipped">A value that changes whenever messages are skipped for a peer.</param>
     /// <param name="maxLag">The value of <c>max-lag</c>.</param>
     /// <param name="now">The current time.</param>
+    [MethodImpl(Compilation.Untiered)]
     public void Update(long lag, (long, long) handled, long frames, long skipped, long maxLag, long now)
     {
         if (handled != _handled) (AdvancedAt, WarnAfterMs) = (now, FirstWarningMs);

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace FloodActors.Peers;
 
 /// <summary>
@@ -179,6 +181,7 @@ internal sealed class PeerCursor
         return lost;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void CheckInvariants()
     {
         var sent = Sent;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Deduplication;
 using FloodActors.Ingest;
 using FloodActors.Log;
@@ -61,6 +62,7 @@ internal sealed class CausalOrderer(
     /// Processes a batch from a peer. Returns false if the batch is held back; it appears in
     /// <see cref="CompletedBatches"/> once it has been processed.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public bool Process(Peer from, ReceivedBatch batch, MonotonicAndWallTime at)
     {
         // Never pause an external stream, whose values must always be added to the log immediately.

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -53,6 +54,7 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
     /// </summary>
     /// <param name="expectsPeers">True if other nodes are expected, so that an isolated node has not caught up.</param>
     /// <param name="needsCaughtUpPeer">True if the linked nodes may not be all that there are.</param>
+    [MethodImpl(Compilation.Untiered)]
     public void Check(bool expectsPeers, bool needsCaughtUpPeer = false)
     {
         call.PendingWork &= ~PendingWork.CheckCaughtUp;

@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -61,6 +62,7 @@ internal sealed class KeyReconciler(
         IsPaused(peer) && (peer.Outbox.Keys!.MustRequestDigest || MustAnswer(peer));
 
     /// <summary>Adds a request, a digest or both to the batch if they are due.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void Send(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Retention;
@@ -59,6 +60,7 @@ internal sealed class LogSender(
     /// Sends the peer the ids of messages that are only in the store, so that it can request those it lacks. Returns
     /// true once the peer's cursor has reached the in-memory log.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private bool OfferStored(OutboundBatchBuilder builder)
     {
         var (peer, cursor, outbox) = (builder.Peer, builder.Peer.Cursor, builder.Peer.Outbox);

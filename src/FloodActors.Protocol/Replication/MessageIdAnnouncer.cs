@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Routing;
@@ -73,6 +74,7 @@ internal sealed class MessageIdAnnouncer(
     /// Flags each peer whose queued message ids are due or nearly due to be sent, and sets the timer for the remaining
     /// peers.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public void Tick()
     {
         var now = call.Now;

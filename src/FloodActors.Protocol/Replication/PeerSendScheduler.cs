@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Ingest;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -21,6 +22,7 @@ internal sealed class PeerSendScheduler(
     /// <see cref="Peer.DemandBytes"/> bytes, but at least one message if any is available. Returns false if there is
     /// nothing to send.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public bool Pull(Peer peer, List<LinkRecord> into)
     {
         if (peer.DemandBytes <= 0 || !peer.Connected || IsUpToDate(peer)) return false;
@@ -114,6 +116,7 @@ internal sealed class PeerSendScheduler(
     /// <summary>
     /// Adds each queued control record once the log entries and keyed values that must precede it have been sent.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private void SendControlRecords(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Log;
 
 namespace FloodActors.Retention;
@@ -91,6 +92,7 @@ internal sealed partial class LogRetention
     private long Lower(long limit, long to) =>
         Math.Min(limit, Math.Max(to, Math.Max(settings.MaxMessageSize, Defaults.MaxMessageSize)));
 
+    [MethodImpl(Compilation.Untiered)]
     private void WarnIfLimited(MemoryBudget budget, bool isHeapFull)
     {
         var isLimited = (_windowBytes < settings.MaxLag && log.RetainedBytes + ReportIntervalBytes > _windowBytes)

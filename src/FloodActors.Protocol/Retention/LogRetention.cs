@@ -103,7 +103,9 @@ internal sealed partial class LogRetention(
             ? Math.Min(log.OldestWithin(retentionBytes), NeededByStore) : log.First;
         if (floor > log.First)
         {
-            unreplicated.OnEvicted(floor, sentUpTo: peers.All.Max(peer => (long?)peer.Cursor.Sent) ?? 0);
+            var sentUpTo = 0L;
+            foreach (var peer in peers.All) sentUpTo = Math.Max(sentUpTo, peer.Cursor.Sent);
+            unreplicated.OnEvicted(floor, sentUpTo);
             SkipTo(floor);
         }
         return Math.Max(floor, Math.Min(log.DataStart, FindNeeded()));
@@ -187,9 +189,15 @@ internal sealed partial class LogRetention(
     public CatchUpWindow Window { get; } = new(settings, log, storedLog, unreplicated, call);
 
     /// <summary>The bytes beyond <c>capacity</c> that the slowest peer, subscriber or store still needs.</summary>
-    public long LagBytes => log.BytesBetween(
-        Math.Max(log.First, peers.All.Select(NeededBy).Append(subscribers.Slowest).Append(NeededByStore).Min()),
-        log.DataStart);
+    public long LagBytes
+    {
+        get
+        {
+            var needed = Math.Min(subscribers.Slowest, NeededByStore);
+            foreach (var peer in peers.All) needed = Math.Min(needed, NeededBy(peer));
+            return log.BytesBetween(Math.Max(log.First, needed), log.DataStart);
+        }
+    }
 
     /// <summary>
     /// True if an append of this size must wait. It waits while the store is behind. With <c>on-lag = wait</c>, it also

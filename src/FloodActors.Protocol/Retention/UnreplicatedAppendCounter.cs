@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -69,6 +70,7 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
     public void Restore() => _end = log.Next;
 
     /// <summary>Records that a peer has acknowledged a range of the log.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void OnAck(Peer peer, long from, long to)
     {
         if (_passed.Count > 0 && from < to) RemoveReceived(peer, from, to);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Storage;
 
@@ -191,9 +192,10 @@ internal sealed class DeadLetterQueues(
     }
 
     /// <summary>Redelivers suspected poison messages that are due, and polls the store for retry requests.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void Tick()
     {
-        foreach (var (subscriber, (at, wait)) in _redeliveries.ToList())
+        foreach (var (subscriber, (at, wait)) in _redeliveries.Count > 0 ? _redeliveries.ToArray() : [])
         {
             if (call.Now < at) continue;
             if (_all.TryGetValue(subscriber, out var aside) && aside.ContainsValue(DeadLetterCause.Doubted))

@@ -82,12 +82,17 @@ internal sealed partial class Subscribers
     /// <summary>
     /// The subscribers that may keep messages from being evicted, each with the oldest log position that it needs.
     /// </summary>
-    public IEnumerable<(Subscriber Subscriber, long Needed)> Needs =>
-        _allTopicSubscribers.Concat(_awake).Select(subscriber =>
+    public IEnumerable<(Subscriber Subscriber, long Needed)> Needs
+    {
+        get
         {
-            SkipOtherTopics(subscriber);
-            return (subscriber, NeededBy(subscriber));
-        });
+            foreach (var subscriber in _allTopicSubscribers.Concat(_awake))
+            {
+                SkipOtherTopics(subscriber);
+                yield return (subscriber, NeededBy(subscriber));
+            }
+        }
+    }
 
     /// <summary>True if any subscriber has skipped messages and has not been told yet.</summary>
     public bool HasUnreportedSkips

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace FloodActors.Wire;
@@ -42,6 +43,7 @@ internal static class LinkCodec
     /// The length of a message that starts in this frame and continues in later frames, or 0.
     /// </param>
     /// <param name="envelope">The space to reserve around the frame for the transport.</param>
+    [MethodImpl(Compilation.Untiered)]
     public static Frame EncodeFrame(
         ReadOnlySpan<byte> records, ulong session, long seq, in AckNumbers acks, bool push, int opens,
         TransportEnvelopeOverhead envelope = default)
@@ -119,6 +121,7 @@ internal static class LinkCodec
     };
 
     /// <summary>Decodes a message. A decoded frame references the input buffer.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public static LinkMessage Decode(char type, ArraySegment<byte> bytes) => type switch
     {
         'F' => DecodeFrame(bytes),
@@ -134,6 +137,7 @@ internal static class LinkCodec
     public static MalformedLinkMessage OfUnknownType(string type) =>
         new(0, $"a link message of the unknown type '{Printable(type.Length > 16 ? type[..16] : type)}'");
 
+    [MethodImpl(Compilation.Untiered)]
     public static LinkMessage DecodeFrame(ArraySegment<byte> segment)
     {
         ReadOnlySpan<byte> bytes = segment;
@@ -161,6 +165,7 @@ internal static class LinkCodec
         return buffer[..at].ToArray();
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public static LinkMessage DecodeAck(ReadOnlySpan<byte> bytes)
     {
         if (!TryStart(bytes, out var session, out var at, out var problem)) return problem;
@@ -324,6 +329,7 @@ internal static class LinkCodec
         return PrefixBytes;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private static bool TryStart(ReadOnlySpan<byte> bytes, out ulong session, out int at, out LinkMessage problem)
     {
         (session, at, problem) = (SessionOf(bytes), PrefixBytes, null!);

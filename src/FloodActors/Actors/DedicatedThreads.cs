@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 
 namespace FloodActors.Actors;
@@ -45,6 +46,7 @@ internal static class DedicatedThreads
         while (TryRunNext()) context.Restore();
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private static bool TryRunNext()
     {
         IRunnable? run;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Actors;
@@ -173,6 +174,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Handle(object message)
     {
         switch (message)
@@ -223,6 +225,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Handle(FloodCommand command)
     {
         // A command can overtake the notification of an earlier append, if another thread sends that notification.

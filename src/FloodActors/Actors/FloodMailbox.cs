@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -61,6 +62,7 @@ public sealed class FloodMailbox(Settings settings, Config config)
         }
 
         /// <inheritdoc/>
+        [MethodImpl(Compilation.Untiered)]
         public bool TryDequeue(out Envelope envelope)
         {
             if (_queue.IsEmpty) return _requests.TryDequeue(out envelope);

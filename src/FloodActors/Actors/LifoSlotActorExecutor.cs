@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -115,6 +116,7 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
         return batch;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public override void Execute(IRunnable run)
     {
         if (s_useDedicatedThread)
@@ -181,6 +183,7 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
 
         public bool IsOpen => _isOpen;
 
+        [MethodImpl(Compilation.Untiered)]
         public void Run(IRunnable first)
         {
             var done = false;

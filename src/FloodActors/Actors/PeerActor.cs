@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
@@ -72,6 +73,7 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         _link.Dispose();
     }
 
+    [MethodImpl(Compilation.Untiered)]
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -96,6 +98,7 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void OnLink(LinkMessage message)
     {
         // Check the sender, because any remote system can send to this actor. Until the peer's handshake reply
@@ -173,6 +176,7 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
 
     void ILinkOutput.Deliver(ReceivedBatch batch) => Context.Parent.Tell(batch);
 
+    [MethodImpl(Compilation.Untiered)]
     void ILinkOutput.RequestRecords(int demandBytes, long acked)
     {
         _demand.Records.Clear();
@@ -184,6 +188,7 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
 
     void ILinkOutput.ReportUnreachable() => Context.Parent.Tell(DialUnanswered.Instance);
 
+    [MethodImpl(Compilation.Untiered)]
     void ILinkOutput.WakeAt(long time) => _timer.Set(time - Now);
 
     ulong ILinkOutput.Random() => RandomId.Next();

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
@@ -128,6 +129,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     /// <summary>The uid of the remote system's incarnation; null before its handshake.</summary>
     public ulong? RemoteUid { get; private set; }
 
+    [MethodImpl(Compilation.Untiered)]
     public override bool Write(ByteString payload)
     {
         if (_hasWritten)
@@ -244,6 +246,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         private byte[] _own = [];
         private AddressOwnershipTracker.AddressOwner? _holder;
 
+        [MethodImpl(Compilation.Untiered)]
         public void Notify(IHandleEvent ev)
         {
             var isForAll = ev is Disassociated;
@@ -321,6 +324,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
             return false;
         }
 
+        [MethodImpl(Compilation.Untiered)]
         private bool AcceptMessage(ReadOnlySpan<byte> pdu)
         {
             if (_holder is { } holder) watch.Claims!.RecordActivity(holder);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 
 namespace FloodActors.Subscriptions;
@@ -35,6 +36,7 @@ internal sealed class SubscriberCallbackRunner(SubscriberDeliverySink sink, Mess
         Schedule();
     }
 
+    [MethodImpl(Compilation.Untiered)]
     void IRunnable.Run()
     {
         var began = CallbackScheduler.Now;

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using System.Text;
 using FloodActors.Wire;
 
@@ -89,6 +90,7 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
         return null;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private int ReadLength(ReadOnlySpan<byte> head)
     {
         var length =
@@ -109,6 +111,7 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
         _ => null,
     };
 
+    [MethodImpl(Compilation.Untiered)]
     private void BeginLong(int length, int available)
     {
         (_length, _filled) = (length, available);

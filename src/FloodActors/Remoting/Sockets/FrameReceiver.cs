@@ -49,6 +49,7 @@ internal sealed class FrameReceiver(Stream stream, FrameReader frames, Action<Re
         else ((IRunnable)this).Run();
     }
 
+    [MethodImpl(Compilation.Untiered)]
     void IRunnable.Run()
     {
         try

@@ -80,6 +80,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
 
     /// <summary>Copies a frame for sending. Thread-safe and non-blocking.</summary>
     /// <returns>False if the connection is closed or the send queue is full.</returns>
+    [MethodImpl(Compilation.Untiered)]
     public bool TrySend(ReadOnlySpan<byte> frame)
     {
         var size = FrameReader.PrefixBytes + frame.Length;
@@ -142,6 +143,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
         else Continue();
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Put(ReadOnlySpan<byte> frame, int size)
     {
         if (_last.Length > 0 && _last.Length + size > MaxBatchBytes)
@@ -171,6 +173,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
         failed(new TimeoutException($"it has read nothing for {settings.MaxUnreadTime.TotalSeconds:0.#} s"));
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Write()
     {
         try

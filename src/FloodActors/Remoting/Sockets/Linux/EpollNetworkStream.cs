@@ -1,5 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Runtime.CompilerServices;
 
 namespace FloodActors.Remoting.Sockets.Linux;
 
@@ -53,6 +54,7 @@ internal sealed class EpollNetworkStream : NetworkStream
             : reading;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var writing = _writing.Begin(buffer);

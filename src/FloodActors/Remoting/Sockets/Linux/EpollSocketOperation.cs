@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
 
 namespace FloodActors.Remoting.Sockets.Linux;
@@ -62,6 +63,7 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
 
     public ValueTaskSourceStatus GetStatus(short token) => _pending.GetStatus(token);
 
+    [MethodImpl(Compilation.Untiered)]
     public void OnCompleted(
         Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _pending.OnCompleted(continuation, state, token, flags);
