@@ -27,6 +27,31 @@ public sealed class FrameReaderTests
             $"seed {seed}");
     }
 
+    [Theory, InlineData(45_000), InlineData(60_000), InlineData(65_532)]
+    public void Frame_that_fills_the_read_buffer_is_neither_copied_nor_overwritten(int length)
+    {
+        var random = new Random(length);
+        // The small frames make the read buffer grow.
+        List<byte[]> frames = [.. Enumerable.Range(0, 340).Select(i => new byte[i < 300 ? 100 : length])];
+        frames.ForEach(random.NextBytes);
+        using var stream = new MemoryStream([.. frames.SelectMany(RawSocketPeer.Frame)]);
+        var reader = new FrameReader(maxFrameBytes: 100_000, isBigEndian: false);
+        List<ReadOnlyMemory<byte>> found = [];
+        var uncopied = 0;
+        while (stream.Position < stream.Length)
+        {
+            var buffer = reader.ReadBuffer;
+            reader.Add(stream.Read(buffer.Span));
+            while (reader.Next() is { } frame)
+            {
+                found.Add(frame);
+                if (frame.Span.Overlaps(buffer.Span)) uncopied++;
+            }
+        }
+        Assert.Equal(frames, found.Select(frame => frame.ToArray()), new ByteArrayContentComparer());
+        Assert.Equal(40, uncopied);
+    }
+
     [Theory, InlineData(100_001u), InlineData(int.MaxValue), InlineData(0x8000_0000u), InlineData(uint.MaxValue)]
     public void A_length_above_the_limit_is_refused_before_anything_is_allocated(uint length)
     {

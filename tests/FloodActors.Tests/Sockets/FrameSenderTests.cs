@@ -1,4 +1,7 @@
+using System.Net;
+using System.Net.Sockets;
 using FloodActors.Remoting.Sockets;
+using FloodActors.Remoting.Sockets.Linux;
 
 namespace FloodActors.Tests.Sockets;
 
@@ -22,6 +25,65 @@ public sealed class FrameSenderTests
         Assert.InRange(written.Writes, 1, Frames - 1);
         var reader = new BinaryReader(new MemoryStream(written.ToArray()));
         for (var i = 0; i < Frames; i++) Assert.Equal((sizeof(int), i), (reader.ReadInt32(), reader.ReadInt32()));
+    }
+
+    /// <summary>The first frame exceeds the socket's buffers, so only a part of it is written in place.</summary>
+    [LinuxTheory, InlineData(false), InlineData(true)]
+    public async Task Caller_may_reuse_a_large_frame_that_the_socket_has_not_accepted(bool isBigEndian)
+    {
+        var (local, remote) = await ConnectAsync();
+        await using var stream = new EpollNetworkStream(local, SocketPoller.Shared);
+        await using var input = new NetworkStream(remote, ownsSocket: true);
+        var settings = new SocketSettings
+        {
+            Hostname = "", PublicHostname = "", MaxUnsentBytes = int.MaxValue, IsBigEndian = isBigEndian,
+        };
+        var emptied = new TaskCompletionSource();
+        var sender = new FrameSender(settings, emptied.SetResult, emptied.SetException);
+        sender.Start(stream);
+        var (random, reused) = (new Random(1), new byte[4_000_000]);
+        List<byte> expected = [];
+        foreach (var length in new[] { reused.Length, 10, 60_000 })
+        {
+            random.NextBytes(reused);
+            Assert.True(sender.TrySend(reused.AsMemory(^length..)));
+            expected.AddRange(BitConverter.GetBytes(isBigEndian ? IPAddress.HostToNetworkOrder(length) : length));
+            expected.AddRange(reused.AsSpan(^length..));
+        }
+        sender.Close();
+        Assert.False(emptied.Task.IsCompleted);
+
+        var received = new byte[expected.Count];
+        await input.ReadExactlyAsync(received).AsTask().WaitAsync(TimeSpan.FromMinutes(2));
+        Assert.True(expected.SequenceEqual(received));
+        await emptied.Task.WaitAsync(TimeSpan.FromMinutes(2));
+    }
+
+    [LinuxFact]
+    public async Task Failed_write_of_a_large_frame_is_reported_and_closes_the_sender()
+    {
+        var (local, remote) = await ConnectAsync();
+        await using var stream = new EpollNetworkStream(local, SocketPoller.Shared);
+        using var peer = remote;
+        List<Exception> failures = [];
+        var settings = new SocketSettings { Hostname = "", PublicHostname = "", MaxUnsentBytes = int.MaxValue };
+        var sender = new FrameSender(settings, () => Assert.Fail("The sender was not closed."), failures.Add);
+        sender.Start(stream);
+        local.Shutdown(SocketShutdown.Send);
+
+        Assert.True(sender.TrySend(new byte[60_000]));
+        Assert.False(sender.TrySend(new byte[60_000]));
+        Assert.IsType<IOException>(Assert.Single(failures));
+    }
+
+    private static async Task<(Socket Local, Socket Remote)> ConnectAsync()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Server.ReceiveBufferSize = 64 << 10;
+        listener.Start();
+        var local = new Socket(SocketType.Stream, ProtocolType.Tcp) { SendBufferSize = 64 << 10 };
+        local.Connect(listener.LocalEndpoint);
+        return (local, await listener.AcceptSocketAsync());
     }
 
     /// <summary>A stream that counts writes and never blocks.</summary>

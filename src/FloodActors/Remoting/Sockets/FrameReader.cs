@@ -25,6 +25,9 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
     /// <summary>A frame above this size is read directly into its final array to avoid a copy.</summary>
     private const int LongFrame = 16 << 10;
 
+    /// <summary>A frame above this size that was read in one piece keeps the read buffer, to avoid a copy.</summary>
+    private const int BufferFillingFrame = LargeBuffer / 3 * 2;
+
     /// <summary>
     /// The buffer for a partly received frame may be at most this many times larger than the bytes received so far.
     /// Otherwise a peer could exhaust memory by announcing large frames that it never sends.
@@ -45,11 +48,9 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
         get
         {
             if (_frame is not null) return _frame.AsMemory(_filled, Math.Min(_frame.Length, _length) - _filled);
-            var isLarger = _wasFull && _buffer.Length < LargeBuffer;
-            var buffer = isLarger ? new byte[4 * _buffer.Length] : _buffer;
-            if (_begin > 0 || isLarger) _buffer.AsSpan(_begin, _end - _begin).CopyTo(buffer);
-            (_buffer, _wasFull) = (buffer, false);
-            (_begin, _end) = (0, _end - _begin);
+            if (_wasFull && _buffer.Length < LargeBuffer) MoveUnreadBytesTo(new byte[4 * _buffer.Length]);
+            else if (_begin > 0) MoveUnreadBytesTo(_buffer);
+            _wasFull = false;
             return _buffer.AsMemory(_end);
         }
     }
@@ -80,14 +81,25 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
                 if (length + PrefixBytes > Math.Min(_buffer.Length, LongFrame)) BeginLong(length, available);
                 return null;
             }
-            var frame = _buffer.AsSpan(_begin + PrefixBytes, length);
+            var frame = _buffer.AsMemory(_begin + PrefixBytes, length);
             _begin += PrefixBytes + length;
             if (length == 0) continue;
+            if (length > BufferFillingFrame)
+            {
+                MoveUnreadBytesTo(FrameBufferPool.Shared.Rent(LargeBuffer));
+                return frame;
+            }
             var memory = FrameBufferPool.Shared.Rent(length);
             frame.CopyTo(memory);
             return memory.AsMemory(0, length);
         }
         return null;
+    }
+
+    private void MoveUnreadBytesTo(byte[] buffer)
+    {
+        _buffer.AsSpan(_begin, _end - _begin).CopyTo(buffer);
+        (_buffer, _begin, _end) = (buffer, 0, _end - _begin);
     }
 
     [MethodImpl(Compilation.Untiered)]

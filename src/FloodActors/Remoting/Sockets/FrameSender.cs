@@ -1,7 +1,9 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using FloodActors.Payloads;
+using FloodActors.Remoting.Sockets.Linux;
 
 namespace FloodActors.Remoting.Sockets;
 
@@ -32,6 +34,9 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
     /// </summary>
     private const int SmallFrameBytes = 4 << 10;
 
+    /// <summary>The size above which a gathering write costs less than copying a frame behind its prefix.</summary>
+    private const int LargeFrameBytes = 16 << 10;
+
     /// <summary>
     /// The number of small frames in quick succession that indicates a burst rather than a request and its reply.
     /// </summary>
@@ -45,6 +50,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
 
     private readonly Lock _gate = new();
     private readonly Queue<PooledBuffer> _full = []; // full batches, which are written before _last
+    private readonly byte[] _prefix = new byte[FrameReader.PrefixBytes]; // of a frame that is written in place
     private PooledBuffer _last;
     private PooledBuffer _inFlight; // the batch that is being written
     private long _unsent; // bytes in all batches
@@ -78,11 +84,12 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
         Continue();
     }
 
-    /// <summary>Copies a frame for sending. Thread-safe and non-blocking.</summary>
+    /// <summary>Writes a frame, or copies it for sending. Thread-safe and non-blocking.</summary>
     /// <returns>False if the connection is closed or the send queue is full.</returns>
     [MethodImpl(Compilation.Untiered)]
-    public bool TrySend(ReadOnlySpan<byte> frame)
+    public bool TrySend(ReadOnlyMemory<byte> frame)
     {
+        if (frame.Length > LargeFrameBytes && TryWriteInPlace(frame)) return true;
         var size = FrameReader.PrefixBytes + frame.Length;
         lock (_gate)
         {
@@ -91,7 +98,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
             // sent.
             if (_unsent == 0 || _unsent + size <= settings.MaxUnsentBytes)
             {
-                Put(frame, size);
+                Put(frame.Span, size);
                 if (_isWriting) return true;
                 _isWriting = true;
                 var isQuick = size <= SmallFrameBytes && Stopwatch.GetElapsedTime(_writtenAt) < s_burstInterval;
@@ -137,10 +144,54 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
     }
 
     /// <summary>Continues writing on a thread pool thread.</summary>
-    void IThreadPoolWorkItem.Execute()
+    void IThreadPoolWorkItem.Execute() => Resume();
+
+    private void Resume()
     {
         if (_inFlight.Length > 0) Write();
         else Continue();
+    }
+
+    /// <summary>
+    /// Writes a frame from the caller's memory, and copies only the bytes that the socket does not accept at once.
+    /// Returns false if the frame must be queued.
+    /// </summary>
+    private bool TryWriteInPlace(ReadOnlyMemory<byte> frame)
+    {
+        if (_stream is not EpollNetworkStream stream || !MemoryMarshal.TryGetArray(frame, out var bytes)) return false;
+        lock (_gate)
+        {
+            if (_isClosed || _isWriting) return false;
+            (_isWriting, _hasAcceptedFrame, _burstCount) = (true, true, 0);
+        }
+        WritePrefix(_prefix, frame.Length);
+        int written;
+        try
+        {
+            written = stream.WriteWithoutWaiting([_prefix, bytes]);
+        }
+        catch (Exception e)
+        {
+            Fail(e);
+            return true;
+        }
+        if (written < _prefix.Length + frame.Length)
+        {
+            lock (_gate)
+            {
+                _inFlight.Add(_prefix.AsSpan(Math.Min(written, _prefix.Length)));
+                _inFlight.Add(frame.Span[Math.Max(written - _prefix.Length, 0)..]);
+                _unsent += _inFlight.Length;
+            }
+        }
+        Resume();
+        return true;
+    }
+
+    private void WritePrefix(Span<byte> destination, int frameLength)
+    {
+        if (settings.IsBigEndian) BinaryPrimitives.WriteInt32BigEndian(destination, frameLength);
+        else BinaryPrimitives.WriteInt32LittleEndian(destination, frameLength);
     }
 
     [MethodImpl(Compilation.Untiered)]
@@ -152,8 +203,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
             _last = default;
         }
         var destination = _last.Extend(size);
-        if (settings.IsBigEndian) BinaryPrimitives.WriteInt32BigEndian(destination, frame.Length);
-        else BinaryPrimitives.WriteInt32LittleEndian(destination, frame.Length);
+        WritePrefix(destination, frame.Length);
         frame.CopyTo(destination[FrameReader.PrefixBytes..]);
         _unsent += size;
         _hasAcceptedFrame = true;

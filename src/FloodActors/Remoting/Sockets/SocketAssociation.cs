@@ -44,7 +44,7 @@ internal sealed class SocketAssociation : AssociationHandle
     public override bool Write(ByteString payload)
     {
         _log.Sends(RemoteAddress, payload.Length);
-        return _sender.TrySend(payload.Span);
+        return _sender.TrySend(payload.Memory);
     }
 
     /// <summary>

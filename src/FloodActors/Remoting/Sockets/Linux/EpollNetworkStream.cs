@@ -63,6 +63,14 @@ internal sealed class EpollNetworkStream : NetworkStream
         return default;
     }
 
+    /// <summary>Writes as many bytes as the socket accepts now, and returns their number.</summary>
+    /// <exception cref="IOException">The connection is broken.</exception>
+    public int WriteWithoutWaiting(ArraySegment<byte>[] buffers)
+    {
+        var sent = Socket.Send(buffers, SocketFlags.None, out var error);
+        return error is SocketError.Success or SocketError.WouldBlock ? sent : throw Failed(error);
+    }
+
     /// <summary>Resets the connection immediately, discarding unsent data.</summary>
     public void Abort()
     {
