@@ -52,8 +52,8 @@ internal interface ILinkOutput
     ReceivedBatch CreateBatch();
 
     /// <summary>
-    /// Releases an encoded frame that has been processed locally or has arrived at the peer. Its buffer can be reused
-    /// if <see cref="Frame.OwnsBuffer"/> is true.
+    /// Releases an encoded frame that the link no longer needs for processing or retransmission. Its buffer can be
+    /// reused if <see cref="Frame.OwnsBuffer"/> is true.
     /// </summary>
     void Reuse(Frame frame)
     {

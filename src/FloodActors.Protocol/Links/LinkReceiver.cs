@@ -30,6 +30,12 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     /// <summary>After this many frames, the receiver sends an acknowledgement even if none was requested.</summary>
     private const int FramesPerAck = 16;
 
+    /// <summary>
+    /// The same limit for full frames. It exceeds the two frames after which a busy sender with the default settings
+    /// requests an acknowledgement, because the two rules would otherwise take turns and acknowledge most frames.
+    /// </summary>
+    private const int FullFramesPerAck = 3;
+
     private readonly FloodSettings _settings = setup.Settings;
     private readonly RecordReader _reader = new(setup.Settings.MaxMessageSize, setup.Hash);
     private readonly ReceivedBatchPool _batchPool = new(output.CreateBatch);
@@ -210,7 +216,7 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     }
 
     /// <summary>
-    /// Sends an acknowledgement if the sender requested one (<c>push</c>), or if enough has been processed: about two
+    /// Sends an acknowledgement if the sender requested one (<c>push</c>), or if enough has been processed: a few
     /// full frames, or many small ones.
     /// </summary>
     [MethodImpl(Compilation.Untiered)]
@@ -222,7 +228,7 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
             SendAck(AckReason.Missing);
             return;
         }
-        if (push || _unackedBytes >= Math.Min(link.FrameLimit, link.Window / 4)
+        if (push || _unackedBytes >= Math.Min(FullFramesPerAck * link.FrameLimit, link.Window / 4)
             || _freedSeq - _acks.Freed >= FramesPerAck || _processedSeq - _acks.Processed >= FramesPerAck)
             SendAck(AckReason.Due);
     }

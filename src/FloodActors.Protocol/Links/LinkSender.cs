@@ -8,8 +8,8 @@ namespace FloodActors.Links;
 /// node for more records only when the window has space, so bursts wait in the shared log and are batched naturally.
 /// </summary>
 /// <remarks>
-/// As in Nagle's algorithm, a partial frame is delayed only if several frames are unacknowledged and the last was just
-/// sent. An idle link therefore sends immediately at any RTT, and a busy link sends full frames.
+/// As in Nagle's algorithm, a partial frame is delayed only if several small frames are unacknowledged and the last
+/// was just sent. An idle link therefore sends immediately at any RTT, and a busy link sends full frames.
 /// </remarks>
 internal sealed class LinkSender
 {
@@ -197,9 +197,13 @@ internal sealed class LinkSender
         Continue();
     }
 
-    /// <summary>True if a partial frame should wait briefly for more records.</summary>
+    /// <summary>
+    /// True if a partial frame should wait briefly for more records. A link whose frames are mostly full would gain
+    /// less from waiting than the timer costs.
+    /// </summary>
     private bool ShouldLinger =>
-        _window.Next - 1 - _window.Arrived >= SmallFrames && _link.Now - _sentAt < LingerMs && IsBursting;
+        _window.Next - 1 - _window.Arrived >= SmallFrames && _link.Now - _sentAt < LingerMs && IsBursting
+        && _window.Bytes < _window.Frames * FullFrame / 2;
 
     private bool IsBursting =>
         _window.Next > SmallFramesPerAck
@@ -237,6 +241,7 @@ internal sealed class LinkSender
         _window.Add(frame, FullFrame, _link.Now);
         _sentAt = _link.Now;
         _link.Send(frame);
+        _window.OnSent(frame);
     }
 
     private (Frame Frame, long Position) RecordsFrame()

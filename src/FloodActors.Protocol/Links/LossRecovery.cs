@@ -212,9 +212,10 @@ internal sealed class LossRecovery(SendWindow window, FloodSettings settings, Ac
     /// </summary>
     private void Retransmit(ref SentFrame sent, long now, bool isLast)
     {
-        if (isLast) sent.Frame = sent.Frame!.WithPush();
+        (sent.Frame, sent.Segments) = (sent.Frame ?? sent.Segments!.ToFrame(), null);
+        if (isLast) sent.Frame = sent.Frame.WithPush();
         (sent.SentAt, sent.IsResent) = (now, true);
         Resent++;
-        send(sent.Frame!);
+        send(sent.Frame);
     }
 }

@@ -10,6 +10,9 @@ internal struct SentFrame
     /// <summary>The frame, kept for retransmission. Null once the peer has received it.</summary>
     public Frame? Frame;
 
+    /// <summary>Replaces <see cref="Frame"/> if the frame's buffer was released before the peer received it.</summary>
+    public SegmentedFrame? Segments;
+
     public int Size;
 
     /// <summary>The time of the latest transmission.</summary>
@@ -40,8 +43,8 @@ internal struct SentFrame
 /// The sliding window of frames that were sent and that the peer has not yet released from its receive buffer, bounded
 /// in bytes and in frames. <see cref="LossRecovery"/> retransmits lost frames.
 /// </summary>
-/// <param name="arrived">Called for each encoded frame that no longer needs retransmission.</param>
-internal sealed class SendWindow(Action<Frame> arrived)
+/// <param name="release">Called for each encoded frame whose buffer is no longer needed for retransmission.</param>
+internal sealed class SendWindow(Action<Frame> release)
 {
     /// <summary>
     /// The maximum number of frames in flight, which bounds the receiver's mailbox. Must be a power of two.
@@ -106,13 +109,23 @@ internal sealed class SendWindow(Action<Frame> arrived)
         };
     }
 
+    /// <summary>Releases the buffer of a frame that the transport has copied, if the frame can do without it.</summary>
+    public void OnSent(Frame frame)
+    {
+        if (frame.OwnsBuffer != true || frame.Seq <= Arrived || SegmentedFrame.TryCreate(frame) is not { } segments)
+            return;
+        ref var sent = ref this[frame.Seq];
+        (sent.Frame, sent.Segments) = (null, segments);
+        release(frame);
+    }
+
     public void MarkArrived(long upTo)
     {
         for (; Arrived < upTo; Arrived++)
         {
             ref var sent = ref this[Arrived + 1];
-            if (sent.Frame is { Bytes: not null } frame) arrived(frame);
-            sent.Frame = null;
+            if (sent.Frame is { Bytes: not null } frame) release(frame);
+            (sent.Frame, sent.Segments) = (null, null);
         }
     }
 

@@ -180,6 +180,9 @@ internal sealed class Frame(ulong session, long seq, in AckNumbers acks, bool pu
     /// <summary>Bytes of the frame, with its header and without any envelope.</summary>
     public int Length => Start - Begin + Size;
 
+    /// <summary>The large payloads in a frame that this node has encoded, in order.</summary>
+    public CopiedPayload[] LargePayloads { get; set; } = [];
+
     /// <summary>The unencoded records, used instead of <see cref="Bytes"/> between nodes in the same process.</summary>
     public LinkRecord[]? Records { get; init; }
 

@@ -58,6 +58,7 @@ internal sealed class RecordWriter(bool sequenceIds)
     [ThreadStatic] private static byte[]? s_scratch;
 
     private readonly PublisherCompressionTable _origins = new(isWriter: true);
+    private readonly List<CopiedPayload> _largePayloads = [];
     private byte[] _buffer = [];
     private TransportEnvelopeOverhead _envelope;
     private int _start; // the offset of the frame's records in _buffer
@@ -111,6 +112,8 @@ internal sealed class RecordWriter(bool sequenceIds)
         }
         var count = Math.Min(body.Length - _offset, _limit - position);
         body.Slice(_offset, count).CopyTo(_buffer.AsSpan(position));
+        if (count >= SegmentedFrame.MinPayloadBytes && record.Message is not null)
+            _largePayloads.Add(new CopiedPayload(position - _start, record.Message.Encoded.Slice(_offset, count)));
         _offset += count;
         Length = position + count - _start;
         if (_offset < body.Length) return false;
@@ -126,10 +129,14 @@ internal sealed class RecordWriter(bool sequenceIds)
     public Frame ToFrame(ulong session, long seq, in AckNumbers acks, bool push)
     {
         var records = new ArraySegment<byte>(_buffer, _start, Length);
-        if (_envelope == default || Length <= _buffer.Length / 4 * 3)
-            return LinkCodec.EncodeFrame(records, session, seq, acks, push, Opens, _envelope);
-        (s_scratch, _buffer) = (null, []);
-        return LinkCodec.EncodeFrameInPlace(records, session, seq, acks, push, Opens);
+        var takesBuffer = _envelope != default && Length > _buffer.Length / 4 * 3;
+        if (takesBuffer) (s_scratch, _buffer) = (null, []);
+        var frame = takesBuffer
+            ? LinkCodec.EncodeFrameInPlace(records, session, seq, acks, push, Opens)
+            : LinkCodec.EncodeFrame(records, session, seq, acks, push, Opens, _envelope);
+        frame.LargePayloads = _largePayloads.ToArray();
+        _largePayloads.Clear();
+        return frame;
     }
 
     private bool Fits(in LinkRecord record, int body, int available)

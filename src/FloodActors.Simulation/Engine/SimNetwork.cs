@@ -114,6 +114,8 @@ internal sealed class SimNetwork
     private void Send(int fromNode, ISimNetworkEndpoint from, ISimNetworkEndpoint? to, int toNode, LinkMessage message)
     {
         Sent++;
+        // A real transport also copies the frames that are lost later, which decides how they are retransmitted.
+        var bytes = _world.Options.EncodedFrames ? Encode(message) : null;
         ref var direction = ref DirectionOf(fromNode, toNode);
         if (direction.Cuts > 0 || _random.Chance(Conditions.Loss) || IsTooLarge(fromNode, toNode, message))
         {
@@ -121,7 +123,6 @@ internal sealed class SimNetwork
             return;
         }
         var size = message is Frame frame ? frame.Size + EnvelopeBytes : EnvelopeBytes;
-        var bytes = _world.Options.EncodedFrames ? Encode(message) : null;
         var packet = new SimPacket(
             to, from, fromNode, bytes is null ? message : null, bytes, LinkCodec.TypeOf(message), message.Session);
 

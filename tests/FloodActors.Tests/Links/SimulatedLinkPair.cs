@@ -61,6 +61,9 @@ internal sealed class SimulatedLinkPair
     /// <summary>True to drop all acks, and pings that acknowledge a frame.</summary>
     public bool DropAcks { get; set; }
 
+    /// <summary>True to copy each encoded frame as a socket does, and to overwrite the released buffers.</summary>
+    public bool CopiesFrames { get; init; }
+
     public SimulatedEndpoint Left { get; }
 
     public SimulatedEndpoint Right { get; }
@@ -167,6 +170,10 @@ internal sealed class SimulatedLinkPair
 
         public int Acks { get; private set; }
 
+        public int ReleasedBuffers { get; private set; }
+
+        public int WakeRequests { get; private set; }
+
         public int DispatchedCount => _next;
 
         public List<MessageId> Sent => _log.Select(m => m.Id).ToList();
@@ -205,8 +212,11 @@ internal sealed class SimulatedLinkPair
             else Link?.On(message, pair.Now);
         }
 
-        void ILinkOutput.WakeAt(long time) =>
+        void ILinkOutput.WakeAt(long time)
+        {
+            WakeRequests++;
             pair._network.Enqueue(() => Link.Wake(pair.Now), (Math.Max(pair.Now + 1, time), pair._order++));
+        }
 
         public void Tick()
         {
@@ -227,7 +237,19 @@ internal sealed class SimulatedLinkPair
         {
             if (message is Frame) Frames++;
             if (message is Ack) Acks++;
+            if (pair.CopiesFrames && message is Frame frame)
+            {
+                frame.OwnsBuffer = true;
+                message = LinkCodec.DecodeFrame(frame.ToBytes().ToArray());
+            }
             pair.Transmit(message, Other);
+        }
+
+        void ILinkOutput.Reuse(Frame frame)
+        {
+            if (frame.OwnsBuffer != true) return;
+            frame.Bytes.AsSpan().Fill(0xAA);
+            ReleasedBuffers++;
         }
 
         void ILinkOutput.Admit(NodeHandshakeInfo peer) =>
