@@ -105,6 +105,13 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
     }
 
     /// <summary>
+    /// Returns the slot of a key that was added after the entry in a given slot. That is usually the next slot, which
+    /// saves a cache miss in the index.
+    /// </summary>
+    public int FindAddedAfter(int slot, in MessageId key) =>
+        slot < _used && IsPinned(slot + 1) && KeyOf(slot + 1) == key ? slot + 1 : Find(key);
+
+    /// <summary>
     /// Loads the key's hash bucket into the CPU cache, so that a later <see cref="Find(in MessageId)"/> does not wait
     /// for memory.
     /// </summary>

@@ -54,7 +54,9 @@ internal static class ContentIdHasher
         return hash(InTopic, whole);
     }
 
-    public static ContentIdHash Of(ContentHash hash) => hash == ContentHash.XxHash128 ? XxHash : Sha256;
+    // Lambdas are faster than method groups, because a delegate to a static method moves its arguments in a thunk.
+    public static ContentIdHash Of(ContentHash hash) => hash == ContentHash.XxHash128
+        ? static (kind, body) => XxHash(kind, body) : static (kind, body) => Sha256(kind, body);
 
     private static MessageId XxHash(PayloadKind kind, ReadOnlySpan<byte> body)
     {
