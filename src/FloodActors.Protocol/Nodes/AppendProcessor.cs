@@ -57,7 +57,7 @@ internal sealed class AppendProcessor(
         var before = state.Log.Next + state.Counters.AppendedAgain;
         var (taken, bytes) = (0, 0L);
         // Check for timed-out slow consumers first, so that appends blocked only by them proceed in this call.
-        flow.CheckBlockingReaders(_areHeld);
+        if (node.Settings.OnLag == LagPolicy.Wait) flow.CheckBlockingReaders(_areHeld);
         // While backpressure blocked appends, newly added requests were not loaded from the queue. Load twice now: once
         // for the blocked requests, and once for those added since.
         var wereHeld = _areHeld;

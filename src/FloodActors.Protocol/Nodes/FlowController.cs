@@ -117,14 +117,13 @@ internal sealed class FlowController
     }
 
     /// <summary>
-    /// With <c>on-lag = wait</c>, warns about the readers that block appends without progress, and gives up on them
-    /// after <c>lag-timeout</c>. Call this while appends are blocked, and for each later append.
+    /// Warns about the readers that block appends without progress, and gives up on them after <c>lag-timeout</c>. With
+    /// <c>on-lag = wait</c>, call this while appends are blocked, and for each later append.
     /// </summary>
     /// <param name="areHeld">Whether appends are blocked.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void CheckBlockingReaders(bool areHeld)
     {
-        if (_node.Settings.OnLag != LagPolicy.Wait || !(areHeld || _mayAnyBlock) || Now < _nextBlockingCheckAt) return;
+        if (!(areHeld || _mayAnyBlock) || Now < _nextBlockingCheckAt) return;
         (_nextBlockingCheckAt, _mayAnyBlock) = (Now + BlockingCheckIntervalMs, false);
         Scan();
         var (log, timedOut) = (_state.Log, _state.Retention.Backpressure.TimedOut);

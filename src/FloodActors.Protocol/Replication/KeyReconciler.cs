@@ -1,5 +1,4 @@
 using System.IO.Hashing;
-using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -61,12 +60,10 @@ internal sealed class KeyReconciler(
     public bool HasRecordFor(Peer peer) =>
         IsPaused(peer) && (peer.Outbox.Keys!.MustRequestDigest || MustAnswer(peer));
 
-    /// <summary>Adds a request, a digest or both to the batch if they are due.</summary>
-    [MethodImpl(Compilation.Untiered)]
+    /// <summary>Adds a request, a digest or both to the batch. Requires <see cref="HasRecordFor"/>.</summary>
     public void Send(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;
-        if (!HasRecordFor(peer)) return;
         var state = peer.Outbox.Keys!;
         ulong[] buckets = [];
         if (MustAnswer(peer))

@@ -133,8 +133,8 @@ internal sealed partial class KeyReplicator
     /// <summary>Adds the route changes and digests that are due to a peer's batch.</summary>
     public void SendControlRecords(OutboundBatchBuilder builder)
     {
-        Router.Sources.Send(builder);
-        Reconciler.Send(builder);
+        if (builder.Peer.Routes.Values is { Changed.Count: > 0 }) Router.Sources.Send(builder);
+        if (Reconciler.HasRecordFor(builder.Peer)) Reconciler.Send(builder);
     }
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Retention;
@@ -30,8 +29,9 @@ internal sealed class LogSender(
     public void Send(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;
-        if (peer.AwaitsStart || !OfferData(builder) || !OfferStored(builder) || !OfferBuffered(builder)) return;
+        if (peer.AwaitsStart || !OfferData(builder)) return;
         var cursor = peer.Cursor;
+        if (cursor.Scanned < log.First && !(OfferStored(builder) && OfferBuffered(builder))) return;
         var position = Math.Max(cursor.Scanned, log.First);
         for (; position < log.Next && builder.HasCapacity && cursor.InFlight.HasCapacity; position++)
         {
@@ -60,11 +60,10 @@ internal sealed class LogSender(
     /// Sends the peer the ids of messages that are only in the store, so that it can request those it lacks. Returns
     /// true once the peer's cursor has reached the in-memory log.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool OfferStored(OutboundBatchBuilder builder)
     {
         var (peer, cursor, outbox) = (builder.Peer, builder.Peer.Cursor, builder.Peer.Outbox);
-        if (cursor.Scanned >= log.First || !storedLog.Serves(cursor.Scanned)) return true;
+        if (!storedLog.Serves(cursor.Scanned)) return true;
         // Per-topic rules may keep messages out of the store. Those messages are not counted as missed by the peer, but
         // the peer must still be warned of the gaps.
         if (retention.HasUnstoredTopics || storedLog.State.Unstored > 0) peer.Gaps.OnSkipped();

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Scheduling;
@@ -78,7 +77,6 @@ internal sealed class ValueSourceSelector(
     }
 
     /// <summary>Adds the route changes that the peer does not know yet to its batch.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Send(OutboundBatchBuilder builder)
     {
         while (builder.Peer.Routes.Values is { Changed.Count: > 0 } state)
