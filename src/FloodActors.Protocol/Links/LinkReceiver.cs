@@ -31,10 +31,10 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     private const int FramesPerAck = 16;
 
     /// <summary>
-    /// The same limit for full frames. It exceeds the two frames after which a busy sender with the default settings
-    /// requests an acknowledgement, because the two rules would otherwise take turns and acknowledge most frames.
+    /// The receiver also sends an acknowledgement after the bytes of this many full frames. A busy sender requests one
+    /// at least that often, so a lower limit would only add acknowledgements between the requested ones.
     /// </summary>
-    private const int FullFramesPerAck = 3;
+    private const int FullFramesPerAck = 4;
 
     private readonly FloodSettings _settings = setup.Settings;
     private readonly RecordReader _reader = new(setup.Settings.MaxMessageSize, setup.Hash);
@@ -228,7 +228,7 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
             SendAck(AckReason.Missing);
             return;
         }
-        if (push || _unackedBytes >= Math.Min(FullFramesPerAck * link.FrameLimit, link.Window / 4)
+        if (push || _unackedBytes >= Math.Min(FullFramesPerAck * link.FrameLimit, link.Window / 2)
             || _freedSeq - _acks.Freed >= FramesPerAck || _processedSeq - _acks.Processed >= FramesPerAck)
             SendAck(AckReason.Due);
     }

@@ -8,8 +8,9 @@ namespace FloodActors.Links;
 /// node for more records only when the window has space, so bursts wait in the shared log and are batched naturally.
 /// </summary>
 /// <remarks>
-/// As in Nagle's algorithm, a partial frame is delayed only if several small frames are unacknowledged and the last
-/// was just sent. An idle link therefore sends immediately at any RTT, and a busy link sends full frames.
+/// As in Nagle's algorithm, a partial frame is delayed only if several frames are unacknowledged, they are on average
+/// less than half full, and the last was just sent. An idle link therefore sends immediately at any RTT, and a busy
+/// link sends large frames.
 /// </remarks>
 internal sealed class LinkSender
 {

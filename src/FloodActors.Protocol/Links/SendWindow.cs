@@ -109,11 +109,12 @@ internal sealed class SendWindow(Action<Frame> release)
         };
     }
 
-    /// <summary>Releases the buffer of a frame that the transport has copied, if the frame can do without it.</summary>
+    /// <summary>Releases a frame's buffer if the transport does not keep it and the frame can be rebuilt.</summary>
     public void OnSent(Frame frame)
     {
-        if (frame.OwnsBuffer != true || frame.Seq <= Arrived || SegmentedFrame.TryCreate(frame) is not { } segments)
-            return;
+        var segments = frame.OwnsBuffer == true && frame.Seq > Arrived ? SegmentedFrame.TryCreate(frame) : null;
+        frame.LargePayloads = []; // a frame that keeps its buffer must not also keep the payloads alive
+        if (segments is null) return;
         ref var sent = ref this[frame.Seq];
         (sent.Frame, sent.Segments) = (null, segments);
         release(frame);

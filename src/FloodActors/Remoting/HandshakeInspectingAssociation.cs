@@ -97,8 +97,8 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     public Task Ended => _tcp is SocketAssociation socket ? socket.Ended : Task.CompletedTask;
 
     /// <summary>
-    /// True if frame buffers can be reused, because the transport copies the data that it writes and keeps no reference
-    /// to the data that it reads.
+    /// True if frame buffers can be reused, because the transport keeps no reference to the data that it writes or
+    /// reads.
     /// </summary>
     public bool Copies => _tcp is SocketAssociation;
 

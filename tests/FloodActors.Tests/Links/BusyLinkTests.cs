@@ -1,3 +1,5 @@
+using FloodActors.Wire;
+
 namespace FloodActors.Tests.Links;
 
 /// <summary>The buffers, acknowledgements and timers of a link that sends full frames.</summary>
@@ -14,7 +16,7 @@ public sealed class BusyLinkTests
     }
 
     /// <summary>The receiver computes the ids from the bytes, so any changed byte changes an id.</summary>
-    [Theory, InlineData(1, 1_500), InlineData(2, 6_000), InlineData(3, 30_000), InlineData(4, 200_000)]
+    [Theory, InlineData(1, 2_500), InlineData(2, 6_000), InlineData(3, 30_000), InlineData(4, 200_000)]
     public void Frames_are_retransmitted_unchanged_after_their_buffers_were_reused(int seed, int maxSize)
     {
         var pair = Connect(seed);
@@ -28,19 +30,15 @@ public sealed class BusyLinkTests
     }
 
     [Fact]
-    public void At_most_every_second_full_frame_is_acknowledged()
+    public void Receiver_adds_no_acknowledgements_between_those_that_a_busy_sender_requests()
     {
         var pair = ConnectAndOpenWindow();
-        var (frames, acks, received) = (pair.Left.Frames, pair.Right.Acks, pair.Right.Received.Count);
-        for (var batch = 0; batch < 200; batch++)
-        {
-            // Three frames, of which the second requests an acknowledgement.
-            pair.Left.Enqueue(87, maxSize: 2_000, minSize: 2_000);
-            pair.Run(TimeSpan.FromMilliseconds(20));
-        }
+        var (requests, acks) = (pair.Left.AckRequests, pair.Right.Acks);
+        pair.Left.Enqueue(10_000, maxSize: 2_000, minSize: 2_000);
+        pair.RunUntil(() => pair.Right.Received.Count == pair.Left.DispatchedCount && pair.Left.Link.InFlight == 0);
 
-        Assert.Equal(200 * 87, pair.Right.Received.Count - received);
-        Assert.InRange(pair.Right.Acks - acks, 1, ((pair.Left.Frames - frames) / 2) + 1);
+        Assert.InRange(pair.Left.AckRequests - requests, 50, 200);
+        Assert.InRange(pair.Right.Acks - acks - (pair.Left.AckRequests - requests), 0, 1);
     }
 
     [Fact]
@@ -66,6 +64,8 @@ public sealed class BusyLinkTests
     {
         var pair = new SimulatedLinkPair(seed, records: false, latency: 1) { CopiesFrames = true };
         pair.Run(TimeSpan.FromSeconds(1));
+        // As on a real connection, full frames are then encoded in place, after the space for the envelope.
+        pair.Left.Link.Envelope = new TransportEnvelopeOverhead(Before: 100, After: 80);
         return pair;
     }
 }

@@ -170,6 +170,8 @@ internal sealed class SimulatedLinkPair
 
         public int Acks { get; private set; }
 
+        public int AckRequests { get; private set; }
+
         public int ReleasedBuffers { get; private set; }
 
         public int WakeRequests { get; private set; }
@@ -236,6 +238,7 @@ internal sealed class SimulatedLinkPair
         void ILinkOutput.Send(LinkMessage message)
         {
             if (message is Frame) Frames++;
+            if (message is Frame { Push: true }) AckRequests++;
             if (message is Ack) Acks++;
             if (pair.CopiesFrames && message is Frame frame)
             {

@@ -59,6 +59,44 @@ public sealed class FrameSenderTests
         await emptied.Task.WaitAsync(TimeSpan.FromMinutes(2));
     }
 
+    /// <summary>Depending on the reader's progress, a frame is written in place wholly, partly or not at all.</summary>
+    [LinuxFact]
+    public async Task Large_and_small_frames_of_concurrent_callers_arrive_whole_and_in_each_callers_order()
+    {
+        const int Callers = 3, FramesPerCaller = 200;
+        var (local, remote) = await ConnectAsync();
+        await using var stream = new EpollNetworkStream(local, SocketPoller.Shared);
+        await using var input = new NetworkStream(remote, ownsSocket: true);
+        var settings = new SocketSettings { Hostname = "", PublicHostname = "", MaxUnsentBytes = int.MaxValue };
+        var emptied = new TaskCompletionSource();
+        var sender = new FrameSender(settings, emptied.SetResult, emptied.SetException);
+        sender.Start(stream);
+        var sending = Task.WhenAll(Enumerable.Range(0, Callers).Select(caller => Task.Run(async () =>
+        {
+            var (random, reused) = (new Random(caller), new byte[300_000]);
+            for (var i = 0; i < FramesPerCaller; i++)
+            {
+                reused.AsSpan().Fill((byte)i);
+                reused[0] = (byte)caller;
+                Assert.True(sender.TrySend(reused.AsMemory(0, random.Next(2, 1 << random.Next(12, 19)))));
+                if (i % 4 == 0) await Task.Delay(1);
+            }
+        })));
+
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(2));
+        var (next, prefix) = (new int[Callers], new byte[sizeof(int)]);
+        for (var i = 0; i < Callers * FramesPerCaller; i++)
+        {
+            await input.ReadExactlyAsync(prefix, timeout.Token);
+            var frame = new byte[BitConverter.ToInt32(prefix)];
+            await input.ReadExactlyAsync(frame, timeout.Token);
+            Assert.False(frame.AsSpan(1).ContainsAnyExcept((byte)next[frame[0]]++));
+        }
+        await sending;
+        sender.Close();
+        await emptied.Task.WaitAsync(timeout.Token);
+    }
+
     [LinuxFact]
     public async Task Failed_write_of_a_large_frame_is_reported_and_closes_the_sender()
     {

@@ -34,7 +34,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
     /// </summary>
     private const int SmallFrameBytes = 4 << 10;
 
-    /// <summary>The size above which a gathering write costs less than copying a frame behind its prefix.</summary>
+    /// <summary>Above this size, a vectored write is cheaper than copying prefix and frame into one buffer.</summary>
     private const int LargeFrameBytes = 16 << 10;
 
     /// <summary>
@@ -84,7 +84,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
         Continue();
     }
 
-    /// <summary>Writes a frame, or copies it for sending. Thread-safe and non-blocking.</summary>
+    /// <summary>Sends a frame, whose memory the caller may reuse afterwards. Thread-safe and non-blocking.</summary>
     /// <returns>False if the connection is closed or the send queue is full.</returns>
     [MethodImpl(Compilation.Untiered)]
     public bool TrySend(ReadOnlyMemory<byte> frame)
@@ -156,6 +156,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
     /// Writes a frame from the caller's memory, and copies only the bytes that the socket does not accept at once.
     /// Returns false if the frame must be queued.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private bool TryWriteInPlace(ReadOnlyMemory<byte> frame)
     {
         if (_stream is not EpollNetworkStream stream || !MemoryMarshal.TryGetArray(frame, out var bytes)) return false;
