@@ -40,7 +40,7 @@ internal sealed class LogSender(
             // For most messages only the id is sent. Get the size from the log's contiguous metadata, so that this
             // common path does not touch the message object.
             var size = announcer.SizeOf(position);
-            if (!AcceptsAll(peer, size) && !builder.CheckSendable(message)) continue;
+            if (!peer.AcceptsAll(size) && !builder.CheckSendable(message)) continue;
             if (IsSentAsId(position, peer))
             {
                 peer.Outbox.MustAnnounce |= HasEarly(position, peer);
@@ -208,10 +208,6 @@ internal sealed class LogSender(
         builder.AddOrdered(new LinkRecord(RecordType.Offer, null, ids), (long)count * InFlightBatches.EntryOverhead);
         call.Counters.IdsTold += count;
     }
-
-    /// <summary>True if the peer accepts every message of this size.</summary>
-    private static bool AcceptsAll(Peer peer, int size) =>
-        !peer.IsStream && peer.Kinds == PayloadKinds.All && size <= peer.MaxMessageSize && !peer.LacksHeaderExtensions;
 
     private bool IsSentAsId(long position, Peer peer) =>
         !peer.IsStream && (position < peer.Cursor.OfferEnd || HasEarly(position, peer)

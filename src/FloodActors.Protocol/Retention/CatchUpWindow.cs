@@ -42,6 +42,9 @@ internal sealed class CatchUpWindow(
 
     public bool IsEnabled => _maxAgeMs > 0;
 
+    /// <summary>True if the window keeps no message beyond <c>capacity</c>, as under saturating traffic.</summary>
+    public bool IsEmpty => _start >= log.DataStart;
+
     /// <summary>Returns whether other nodes are configured or discovered.</summary>
     public Func<bool> ExpectsPeers { get; set; } = static () => false;
 

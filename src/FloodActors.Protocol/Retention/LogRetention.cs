@@ -57,7 +57,8 @@ internal sealed partial class LogRetention(
         // A scanned message is read again only if the peer requests it or reconnects.
         foreach (var peer in peers.All)
             if (peer.Connected) end = Math.Min(end, Math.Max(NeededBy(peer), peer.Cursor.Scanned));
-        log.PackBefore(end);
+        // Do not pack messages that are only in flight, because their acknowledgements are about to evict them.
+        if (!Window.IsEmpty || log.BytesBetween(log.First, end) > 2L * settings.Window) log.PackBefore(end);
     }
 
     /// <summary>Evicts the messages before a position, as far as the readers allow.</summary>

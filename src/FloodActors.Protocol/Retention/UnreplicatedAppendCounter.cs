@@ -142,7 +142,8 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
     /// to the peer.
     /// </summary>
     private bool Has(Peer peer, long position, long from) =>
-        log.IsKnown(position, peer.Slot) || (position >= from && peer.Accepts(log[position]));
+        log.IsKnown(position, peer.Slot) || (position >= from
+            && (peer.AcceptsAll(log.BytesBetween(position, position + 1)) || peer.Accepts(log[position])));
 
     /// <summary>The first in-memory position that is not in the store.</summary>
     private long FirstUnstored => Math.Max(log.First, storedLog.Stored);

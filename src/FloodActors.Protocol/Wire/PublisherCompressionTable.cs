@@ -1,3 +1,5 @@
+using System.Runtime.InteropServices;
+
 namespace FloodActors.Wire;
 
 /// <summary>
@@ -64,9 +66,10 @@ internal sealed class PublisherCompressionTable(bool isWriter)
     /// </summary>
     public long Advance(int index, ulong number)
     {
-        var (origin, last) = _origins[index];
-        _origins[index] = (origin, number);
-        return unchecked((long)(number - last));
+        ref var entry = ref CollectionsMarshal.AsSpan(_origins)[index];
+        var difference = unchecked((long)(number - entry.Last));
+        entry.Last = number;
+        return difference;
     }
 
     /// <summary>
@@ -75,10 +78,9 @@ internal sealed class PublisherCompressionTable(bool isWriter)
     /// </summary>
     public MessageId Resolve(int index, long difference)
     {
-        var (origin, last) = _origins[index];
-        var number = unchecked(last + (ulong)difference);
-        _origins[index] = (origin, number);
-        return new MessageId(origin.Incarnation, number);
+        ref var entry = ref CollectionsMarshal.AsSpan(_origins)[index];
+        entry.Last = unchecked(entry.Last + (ulong)difference);
+        return new MessageId(entry.Origin.Incarnation, entry.Last);
     }
 
     /// <summary>

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace FloodActors.Wire;
 
 /// <summary>
@@ -9,6 +11,7 @@ internal static class Varint
 {
     public const int MaxLength = 10;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static int Write(Span<byte> destination, ulong value)
     {
         if (value < 0x80)
