@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Runtime.InteropServices;
 using FloodActors.Core;
 using FloodActors.Peers;
 using FloodActors.Wire;
@@ -26,8 +25,9 @@ internal sealed class PauseRequests(FloodState state)
     /// <summary>The interval between renewals, and the lease of an earlier release's request.</summary>
     internal const long RenewalMs = 100;
 
-    private readonly Dictionary<Peer, (int Hops, long ExpiresAt)> _received = [];
-    private readonly Dictionary<Peer, (int Hops, long RenewAt, long Bytes)> _sent = [];
+    // The values are classes, because the runtime has no precompiled dictionary for a struct of ours.
+    private readonly Dictionary<Peer, ReceivedRequest> _received = [];
+    private readonly Dictionary<Peer, SentRequest> _sent = [];
     private int _reach; // how many links this node's requests may cross; 0 if it makes none
 
     /// <summary>True if a reader on this node or another is falling behind.</summary>
@@ -41,9 +41,9 @@ internal sealed class PauseRequests(FloodState state)
         for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
         {
             if (batch.Entries[i] is { Type: RecordType.Pause, Body.Span: [var hops, ..] })
-                _received[from] = (hops, state.Call.Now + LeaseMs);
+                _received[from] = new ReceivedRequest(hops, state.Call.Now + LeaseMs);
             else if (batch.Entries[i] is { Type: RecordType.Prune, Body.IsEmpty: true })
-                _received[from] = (1, state.Call.Now + RenewalMs);
+                _received[from] = new ReceivedRequest(Hops: 1, state.Call.Now + RenewalMs);
         }
     }
 
@@ -54,7 +54,7 @@ internal sealed class PauseRequests(FloodState state)
         var log = state.Log;
         position = Math.Max(position, log.First);
         if (_reach == 0 || from.IsStream || position == log.Next) return;
-        ref var sent = ref CollectionsMarshal.GetValueRefOrAddDefault(_sent, from, out _);
+        if (!_sent.TryGetValue(from, out var sent)) _sent[from] = sent = new SentRequest();
         if ((sent.Bytes += log.BytesBetween(position, log.Next)) < MinBytes) return;
         sent.Bytes = 0;
         if (!from.Capabilities.Supports(RecordType.Pause))
@@ -96,4 +96,17 @@ internal sealed class PauseRequests(FloodState state)
 
     private static void Request(Peer peer, int hops) =>
         peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Pause, null, new[] { (byte)hops }));
+
+    private sealed record ReceivedRequest(int Hops, long ExpiresAt);
+
+    private sealed class SentRequest
+    {
+        /// <summary>The number of links that the request may cross; 0 before the first request.</summary>
+        public int Hops { get; set; }
+
+        public long RenewAt { get; set; }
+
+        /// <summary>The accounted bytes that the peer has sent toward the next request.</summary>
+        public long Bytes { get; set; }
+    }
 }

@@ -49,7 +49,8 @@ internal sealed class SeedOverlay
     private readonly Dictionary<string, long> _dialledAt = [];
     private (long EndsAt, int Count) _dialWindow;
     private long _nextCheckAt;
-    private (long Until, ChangeStamp Stamp) _settledCheck;
+    private long _settledUntil;
+    private ChangeStamp _settledStamp;
     private long _nextProbeAt;
     private long _sharedUntil;
     private bool _isSettled;
@@ -94,7 +95,7 @@ internal sealed class SeedOverlay
             ReportSharedAddress();
         }
         _dialer.Expected.OnLookup(names.SelectMany(name => name.Listed).ToHashSet());
-        (_nextCheckAt, _settledCheck) = (0, default);
+        (_nextCheckAt, _settledUntil) = (0, 0);
         Tick();
     }
 
@@ -122,7 +123,7 @@ internal sealed class SeedOverlay
         _isSettled = false;
         if (now < _nextCheckAt || _node.IsLeaving) return;
         // _isSettled stays false here, so that the node keeps ticking until the postponed check has run.
-        if (now < _settledCheck.Until && CurrentStamp() == _settledCheck.Stamp) return;
+        if (now < _settledUntil && CurrentStamp() == _settledStamp) return;
         _nextCheckAt = now + MinCheckIntervalMs;
         var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where).ToHashSet();
         RefreshSeeds(linked);
@@ -145,7 +146,8 @@ internal sealed class SeedOverlay
             .SkipLast(MaxDials))
             Release(target);
         _isSettled = areReplaced && missing.Count <= MaxDials && now >= _dialWindow.EndsAt;
-        _settledCheck = _isSettled && missing.Count == 0 ? (now + SettledCheckIntervalMs, CurrentStamp()) : default;
+        _settledUntil = _isSettled && missing.Count == 0 ? now + SettledCheckIntervalMs : 0;
+        _settledStamp = CurrentStamp();
     }
 
     private ChangeStamp CurrentStamp()
