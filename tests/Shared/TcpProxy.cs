@@ -13,6 +13,7 @@ internal sealed class TcpProxy : IDisposable
     private readonly ConcurrentQueue<byte[]> _abandonedDials = [];
     private volatile CancellationTokenSource _cut = new();
     private volatile TaskCompletionSource? _resumed;
+    private int _delayedDials;
 
     public TcpProxy(int targetPort)
     {
@@ -29,6 +30,9 @@ internal sealed class TcpProxy : IDisposable
 
     /// <summary>True to end connections with a TCP reset instead of an orderly close.</summary>
     public bool ClosesWithReset { get; init; }
+
+    /// <summary>The number of connections that clients have opened during silent partitions.</summary>
+    public int DelayedDials => Volatile.Read(ref _delayedDials);
 
     private Task Resumed => _resumed?.Task ?? Task.CompletedTask;
 
@@ -107,6 +111,7 @@ internal sealed class TcpProxy : IDisposable
     private async Task<byte[]?> BufferUntilResumedAsync(Stream client, CancellationToken cut)
     {
         if (Resumed.IsCompleted) return [];
+        Interlocked.Increment(ref _delayedDials);
         using var data = new MemoryStream();
         using var stop = CancellationTokenSource.CreateLinkedTokenSource(cut);
         var reading = client.CopyToAsync(data, stop.Token);

@@ -103,6 +103,9 @@ internal static class AkkaPdu
     public static bool IsInstruction(ReadOnlySpan<byte> pdu) =>
         !pdu.IsEmpty && pdu[0] == ((Instruction << 3) | LengthPrefixed);
 
+    /// <summary>Whether the PDU carries a message, rather than an instruction or only an acknowledgement.</summary>
+    public static bool IsMessage(ReadOnlySpan<byte> pdu) => TryReadRecipient(pdu, out var path) && !path.IsEmpty;
+
     /// <summary>Whether an Akka.Remote control PDU announces that the remote system is shutting down.</summary>
     public static bool IsShutdown(ReadOnlySpan<byte> instruction) =>
         TryWalk(instruction, [Instruction], out var control)

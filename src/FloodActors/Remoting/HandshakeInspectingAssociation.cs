@@ -51,6 +51,11 @@ internal sealed record AssociationInspectionOptions(
 /// </summary>
 internal sealed class HandshakeInspectingAssociation : AssociationHandle
 {
+    /// <summary>
+    /// How long an answered dial may stay unused. Akka dials because it has a message, so it normally writes at once.
+    /// </summary>
+    internal static readonly TimeSpan UnusedDialTimeout = TimeSpan.FromSeconds(10);
+
     private readonly AssociationHandle _tcp;
     private readonly AssociationInspectionOptions _watch;
     private readonly Lock _gate = new();
@@ -60,6 +65,9 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     private volatile bool _isOpen;
     private volatile bool _hasEnded;
     private volatile bool _isUnread;
+    private volatile bool _isSuperseded;
+    private volatile bool _isUsedByAkka; // Akka has written something other than an instruction
+    private long _answeredAt; // when the remote side's handshake arrived
     private bool _hasSentShutdown;
     private long _checkedAt = Environment.TickCount64;
     private IHandleEventListener? _secondListener;
@@ -111,6 +119,19 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         set => _isUnread = value;
     }
 
+    /// <summary>Whether this is an open outbound connection on which Akka has sent nothing but instructions.</summary>
+    public bool IsUnusedDial => IsDialled && _isOpen && !_isUsedByAkka;
+
+    /// <summary>
+    /// Whether this connection has coexisted with an unused dial to the same uid. Set by
+    /// <see cref="RemoteConnectionRegistry"/>.
+    /// </summary>
+    public bool IsSuperseded
+    {
+        get => _isSuperseded;
+        set => _isSuperseded = value;
+    }
+
     /// <inheritdoc cref="TcpStallDetector.IsStalled"/>
     public bool IsStalled => _tcp is SocketAssociation { IsStalled: true };
 
@@ -129,13 +150,14 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     /// <summary>The uid of the remote system's incarnation; null before its handshake.</summary>
     public ulong? RemoteUid { get; private set; }
 
-    [MethodImpl(Compilation.Untiered)]
     public override bool Write(ByteString payload)
     {
         if (_hasWritten)
         {
-            CheckForStall();
-            return IsDuplicateShutdown(payload) || _tcp.Write(payload);
+            if (!AkkaPdu.IsInstruction(payload.Span)) _isUsedByAkka = true;
+            if (RevealsAbandonedDial(payload))
+                _watch.FastPath.Connections.OnDialAbandoned(Peer!, RemoteUid, _watch.Log);
+            return IsDuplicateShutdown(payload) || WriteDirectly(payload);
         }
         // Akka's first write is this side's handshake. Register an outbound connection before sending it, because the
         // remote side may react immediately.
@@ -144,6 +166,14 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         // The first write fails only if the connection is ending, so a disconnect follows. Report success, because Akka
         // ignores a disconnect while it retries its handshake, and would redial only after its 15 s timeout.
         return true;
+    }
+
+    /// <summary>Writes to an open connection. Links call this method; Akka calls <see cref="Write"/>.</summary>
+    [MethodImpl(Compilation.Untiered)]
+    public bool WriteDirectly(ByteString payload)
+    {
+        CheckForStall();
+        return _tcp.Write(payload);
     }
 
     [Obsolete("Obsolete in Akka: use the overload that takes a reason.")]
@@ -169,12 +199,12 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     }
 
     /// <summary>
-    /// Closes a connection that the local Akka may have stopped reading, so that the remote side stops sending on it.
+    /// Closes a connection that Akka may have stopped reading on one side, so that the other side stops sending on it.
     /// </summary>
     public void EndUnread(ILoggingAdapter log)
     {
         _isSettled = true;
-        Disassociate("this side may not read it, and the other side may talk on it", log);
+        Disassociate("one side may no longer read what the other side writes to it", log);
     }
 
     /// <summary>
@@ -204,6 +234,18 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     private bool IsDuplicateShutdown(ByteString payload) =>
         payload.Length == AkkaPdu.Shutdown.Length && payload.Equals(AkkaPdu.Shutdown)
             && Interlocked.Exchange(ref _hasSentShutdown, true);
+
+    /// <summary>
+    /// True if a write shows that Akka has stopped a writer during its dial. Akka neither cancels nor reports that
+    /// dial, and keeps its connection alive with heartbeats.
+    /// </summary>
+    private bool RevealsAbandonedDial(ByteString payload)
+    {
+        // Akka has one writer for each address. If that writer uses this connection, nothing will use the other dial.
+        if (_isSuperseded && _isOpen && AkkaPdu.IsMessage(payload.Span)) return true;
+        return IsUnusedDial && payload.Equals(AkkaPdu.Heartbeat)
+            && _watch.FastPath.Connections.Clock.GetElapsedTime(_answeredAt) >= UnusedDialTimeout;
+    }
 
     private void CheckForStall()
     {
@@ -317,6 +359,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
             permit?.OnHandshake();
             watch.Announced?.Invoke(origin);
             (association.RemoteHandshake, association.RemoteUid) = (pdu, uid);
+            association._answeredAt = watch.FastPath.Connections.Clock.GetTimestamp();
             association.Change(other: origin);
             if (!association.IsDialled
                 || !watch.FastPath.Connections.WasDialAbandoned(watch.Dialled!, uid, watch.DialledAt)) return true;

@@ -28,7 +28,7 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
     private readonly Dictionary<(string, string?, int?), List<(IActorRef Link, IActorRef Other)>> _links = [];
     // The remote systems whose connection was lost before any peer link to them existed.
     private readonly HashSet<(string, string?, int?)> _lostBefore = [];
-    // For each remote system, the value of Version when that system last abandoned an attempt to connect to this one.
+    // For each remote system, the value of Version when a dial to or from that system was last abandoned.
     private readonly Dictionary<((string, string?, int?), ulong?), long> _abandonedDials = [];
     private readonly Dictionary<(string, string?, int?), long> _shutDown = []; // when each system shut down
     // The remote systems that run the first FloodActors release.
@@ -71,6 +71,7 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
             }
             if (peer.Connections.Exists(candidate => candidate.IsDialled))
                 foreach (var candidate in peer.Connections) candidate.IsUnread |= !candidate.IsDialled;
+            if (association.IsOpen) peer.MarkSuperseded();
             if (peer.Connections.Count == 0) _peers.Remove(KeyOf(address));
             Volatile.Write(ref _version, _version + 1);
         }
@@ -79,12 +80,16 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
     }
 
     /// <summary>
-    /// Closes the other connections to a remote system after that system has abandoned a connection attempt, so that
-    /// they are reopened on demand.
+    /// Closes the connections to a remote system after either side has abandoned a dial, so that they are reopened on
+    /// demand. The system that accepts such a dial stops reading its older connections, or writes to one that nobody
+    /// reads.
     /// <para>
-    /// An abandoned attempt is an inbound connection that closes after its handshake without carrying a message. After
-    /// a network partition, one can arrive when the systems have already reconnected. Akka then reads only that newest
-    /// connection, and does not return to the older ones when it ends.
+    /// The remote system has abandoned a dial if an inbound connection closes after its handshake without carrying a
+    /// message. After a network partition, such a connection can arrive when the systems have already reconnected.
+    /// </para>
+    /// <para>
+    /// This system abandons a dial when it is redialling a dead peer, and either quarantines that peer or accepts a
+    /// connection from its new process.
     /// </para>
     /// </summary>
     /// <param name="remote">The remote system.</param>
@@ -110,7 +115,7 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
     }
 
     /// <summary>
-    /// True if the remote system abandoned a connection attempt of its own while this side was dialling it. See
+    /// True if another dial was abandoned while this side was dialling the remote system. See
     /// <see cref="OnDialAbandoned"/>.
     /// </summary>
     /// <param name="remote">The remote system.</param>
@@ -236,5 +241,15 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
         /// The remote actor of any peer link to this system, to which keep-alives are sent if a connection is lost.
         /// </summary>
         public IActorRef? Link { get; set; }
+
+        /// <summary>Marks the connections that coexist with an unused dial to the same uid.</summary>
+        public void MarkSuperseded()
+        {
+            foreach (var dial in Connections.FindAll(connection => connection.IsUnusedDial))
+            {
+                foreach (var other in Connections)
+                    other.IsSuperseded |= other != dial && other.RemoteUid == dial.RemoteUid;
+            }
+        }
     }
 }

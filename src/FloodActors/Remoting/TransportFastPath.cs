@@ -99,7 +99,7 @@ internal sealed class FastPathSender(
         if (version != _version) (_version, _association) = (version, connections.Find(remote));
         if (_association is null) return false;
         if (message is Frame frame) frame.OwnsBuffer ??= _association.Copies;
-        return _association.Write(envelope.Wrap(message)) && !_association.IsUnread;
+        return _association.WriteDirectly(envelope.Wrap(message)) && !_association.IsUnread;
     }
 }
 

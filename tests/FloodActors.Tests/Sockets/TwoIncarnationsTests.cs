@@ -16,6 +16,9 @@ public sealed class TwoIncarnationsTests : IAsyncLifetime
 {
     private static readonly Address s_other = new("tcp", "flood", "127.0.0.1", 1);
 
+    private static readonly ByteString s_message = Within(AkkaPdu.Payload, Within(
+        AkkaPdu.Envelope, Within(AkkaPdu.Recipient, Within(AkkaPdu.RefPath, ByteString.CopyFromUtf8("/user/a")))));
+
     private readonly TestNode _node = TestNode.Start("node", $"{FloodRemoting.Config()}");
 
     private ILoggingAdapter Log => Logging.GetLogger(_node.System, nameof(TwoIncarnationsTests));
@@ -52,6 +55,37 @@ public sealed class TwoIncarnationsTests : IAsyncLifetime
         Assert.True(Inspect(closed, Connections.Version).Write(Handshake(uid: 1)));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void Heartbeat_closes_an_old_outbound_connection_only_if_Akka_has_never_used_it(bool isUsed)
+    {
+        var clock = new ManualClock();
+        Connections.Clock = clock;
+        var connection = Open(new FakeAssociationHandle(s_other.WithPort(2), s_other), uid: 1, Connections.Version);
+        connection.Write(AkkaPdu.Heartbeat);
+        Assert.True(connection.IsOpen);
+
+        // A link's traffic does not show that Akka reads the connection.
+        connection.WriteDirectly(s_message);
+        if (isUsed) connection.Write(s_message);
+        clock.Now += HandshakeInspectingAssociation.UnusedDialTimeout;
+        connection.Write(AkkaPdu.Heartbeat);
+        Assert.Equal(isUsed, connection.IsOpen);
+    }
+
+    /// <summary>Both are normal when two systems have dialled each other.</summary>
+    [Fact]
+    public void Acknowledgements_and_link_traffic_on_a_superseded_connection_do_not_close_it()
+    {
+        var first = Open(new FakeAssociationHandle(s_other.WithPort(9), s_other), uid: 1, Connections.Version);
+        var second = Connect(uid: 1);
+        first.Write(Within(AkkaPdu.Payload, Within(field: 1, ByteString.Empty)));
+        first.WriteDirectly(s_message);
+        Assert.Equal((true, false), (first.IsOpen, second.HasEnded));
+
+        first.Write(s_message);
+        Assert.Equal((false, true), (first.IsOpen, second.HasEnded));
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await _node.DisposeAsync();
@@ -60,9 +94,16 @@ public sealed class TwoIncarnationsTests : IAsyncLifetime
     private FakeAssociationHandle Connect(ulong uid, long? began = null)
     {
         var handle = new FakeAssociationHandle(s_other.WithPort((int)uid + 1), s_other);
-        Inspect(handle, began ?? Connections.Version).Write(Handshake(uid));
-        handle.ReadHandlerSource.Task.Result.Notify(new InboundPayload(Handshake(uid)));
+        Open(handle, uid, began ?? Connections.Version);
         return handle;
+    }
+
+    private HandshakeInspectingAssociation Open(FakeAssociationHandle handle, ulong uid, long dialledAt)
+    {
+        var connection = Inspect(handle, dialledAt);
+        connection.Write(Handshake(uid));
+        handle.ReadHandlerSource.Task.Result.Notify(new InboundPayload(Handshake(uid)));
+        return connection;
     }
 
     private HandshakeInspectingAssociation Inspect(FakeAssociationHandle handle, long dialledAt)
