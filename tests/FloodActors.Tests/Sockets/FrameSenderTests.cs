@@ -13,14 +13,11 @@ public sealed class FrameSenderTests
     [Fact]
     public async Task Burst_of_small_frames_is_coalesced_and_stays_in_order()
     {
-        var settings = new SocketSettings { Hostname = "", PublicHostname = "", MaxUnsentBytes = int.MaxValue };
-        var emptied = new TaskCompletionSource();
-        var sender = new FrameSender(settings, emptied.SetResult, emptied.SetException);
         await using var written = new CountingStream();
-        sender.Start(written);
+        var (sender, emptied) = StartSender(written);
         for (var i = 0; i < Frames; i++) Assert.True(sender.TrySend(BitConverter.GetBytes(i)));
         sender.Close();
-        await emptied.Task.WaitAsync(TimeSpan.FromMinutes(2));
+        await emptied.WaitAsync(TimeSpan.FromMinutes(2));
 
         Assert.InRange(written.Writes, 1, Frames - 1);
         var reader = new BinaryReader(new MemoryStream(written.ToArray()));
@@ -34,13 +31,7 @@ public sealed class FrameSenderTests
         var (local, remote) = await ConnectAsync();
         await using var stream = new EpollNetworkStream(local, SocketPoller.Shared);
         await using var input = new NetworkStream(remote, ownsSocket: true);
-        var settings = new SocketSettings
-        {
-            Hostname = "", PublicHostname = "", MaxUnsentBytes = int.MaxValue, IsBigEndian = isBigEndian,
-        };
-        var emptied = new TaskCompletionSource();
-        var sender = new FrameSender(settings, emptied.SetResult, emptied.SetException);
-        sender.Start(stream);
+        var (sender, emptied) = StartSender(stream, isBigEndian);
         var (random, reused) = (new Random(1), new byte[4_000_000]);
         List<byte> expected = [];
         foreach (var length in new[] { reused.Length, 10, 60_000 })
@@ -51,12 +42,12 @@ public sealed class FrameSenderTests
             expected.AddRange(reused.AsSpan(^length..));
         }
         sender.Close();
-        Assert.False(emptied.Task.IsCompleted);
+        Assert.False(emptied.IsCompleted);
 
         var received = new byte[expected.Count];
         await input.ReadExactlyAsync(received).AsTask().WaitAsync(TimeSpan.FromMinutes(2));
         Assert.True(expected.SequenceEqual(received));
-        await emptied.Task.WaitAsync(TimeSpan.FromMinutes(2));
+        await emptied.WaitAsync(TimeSpan.FromMinutes(2));
     }
 
     /// <summary>Depending on the reader's progress, a frame is written in place wholly, partly or not at all.</summary>
@@ -67,10 +58,7 @@ public sealed class FrameSenderTests
         var (local, remote) = await ConnectAsync();
         await using var stream = new EpollNetworkStream(local, SocketPoller.Shared);
         await using var input = new NetworkStream(remote, ownsSocket: true);
-        var settings = new SocketSettings { Hostname = "", PublicHostname = "", MaxUnsentBytes = int.MaxValue };
-        var emptied = new TaskCompletionSource();
-        var sender = new FrameSender(settings, emptied.SetResult, emptied.SetException);
-        sender.Start(stream);
+        var (sender, emptied) = StartSender(stream);
         var sending = Task.WhenAll(Enumerable.Range(0, Callers).Select(caller => Task.Run(async () =>
         {
             var (random, reused) = (new Random(caller), new byte[300_000]);
@@ -94,7 +82,7 @@ public sealed class FrameSenderTests
         }
         await sending;
         sender.Close();
-        await emptied.Task.WaitAsync(timeout.Token);
+        await emptied.WaitAsync(timeout.Token);
     }
 
     [LinuxFact]
@@ -104,14 +92,24 @@ public sealed class FrameSenderTests
         await using var stream = new EpollNetworkStream(local, SocketPoller.Shared);
         using var peer = remote;
         List<Exception> failures = [];
-        var settings = new SocketSettings { Hostname = "", PublicHostname = "", MaxUnsentBytes = int.MaxValue };
-        var sender = new FrameSender(settings, () => Assert.Fail("The sender was not closed."), failures.Add);
+        var sender = new FrameSender(Settings(), () => Assert.Fail("The sender was not closed."), failures.Add);
         sender.Start(stream);
         local.Shutdown(SocketShutdown.Send);
 
         Assert.True(sender.TrySend(new byte[60_000]));
         Assert.False(sender.TrySend(new byte[60_000]));
         Assert.IsType<IOException>(Assert.Single(failures));
+    }
+
+    private static SocketSettings Settings(bool isBigEndian = false) =>
+        new() { Hostname = "", PublicHostname = "", MaxUnsentBytes = int.MaxValue, IsBigEndian = isBigEndian };
+
+    private static (FrameSender Sender, Task Emptied) StartSender(Stream stream, bool isBigEndian = false)
+    {
+        var emptied = new TaskCompletionSource();
+        var sender = new FrameSender(Settings(isBigEndian), emptied.SetResult, emptied.SetException);
+        sender.Start(stream);
+        return (sender, emptied.Task);
     }
 
     private static async Task<(Socket Local, Socket Remote)> ConnectAsync()
