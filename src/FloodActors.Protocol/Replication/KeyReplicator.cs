@@ -2,6 +2,7 @@ using FloodActors.Ingest;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
+using FloodActors.Routing;
 using FloodActors.Scheduling;
 using FloodActors.Subscriptions;
 using FloodActors.Wire;
@@ -133,7 +134,7 @@ internal sealed partial class KeyReplicator
     /// <summary>Adds the route changes and digests that are due to a peer's batch.</summary>
     public void SendControlRecords(OutboundBatchBuilder builder)
     {
-        if (builder.Peer.Routes.Values is { Changed.Count: > 0 }) Router.Sources.Send(builder);
+        if (ValueSourceSelector.HasRecordFor(builder.Peer)) Router.Sources.Send(builder);
         if (Reconciler.HasRecordFor(builder.Peer)) Reconciler.Send(builder);
     }
 

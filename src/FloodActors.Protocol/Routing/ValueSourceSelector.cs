@@ -76,11 +76,15 @@ internal sealed class ValueSourceSelector(
         }
     }
 
+    /// <summary>True if there are route changes that the peer does not know yet.</summary>
+    public static bool HasRecordFor(Peer peer) => peer.Routes.Values is { Changed.Count: > 0 };
+
     /// <summary>Adds the route changes that the peer does not know yet to its batch.</summary>
     public void Send(OutboundBatchBuilder builder)
     {
-        while (builder.Peer.Routes.Values is { Changed.Count: > 0 } state)
+        while (HasRecordFor(builder.Peer))
         {
+            var state = builder.Peer.Routes.Values!;
             var bytes = new byte[Math.Min(state.Changed.Count, LinkRecord.MaxIds) * EntrySize];
             for (var at = 0; at < bytes.Length && state.Changed.TryTake(out var route); at += EntrySize)
             {

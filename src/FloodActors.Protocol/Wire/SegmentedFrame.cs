@@ -12,7 +12,7 @@ internal readonly record struct CopiedPayload(int Offset, ReadOnlyMemory<byte> S
 /// </summary>
 internal sealed class SegmentedFrame
 {
-    /// <summary>Copying a smaller payload costs less than referencing it.</summary>
+    /// <summary>The estimated size below which copying a payload costs less than referencing it.</summary>
     public const int MinPayloadBytes = 1024;
 
     private readonly CopiedPayload[] _payloads;

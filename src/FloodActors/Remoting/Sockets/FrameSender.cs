@@ -34,7 +34,9 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
     /// </summary>
     private const int SmallFrameBytes = 4 << 10;
 
-    /// <summary>Above this size, a vectored write is cheaper than copying prefix and frame into one buffer.</summary>
+    /// <summary>
+    /// The estimated size above which a vectored write is cheaper than copying prefix and frame into one buffer.
+    /// </summary>
     private const int LargeFrameBytes = 16 << 10;
 
     /// <summary>
