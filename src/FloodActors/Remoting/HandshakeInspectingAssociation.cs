@@ -53,6 +53,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
 {
     /// <summary>
     /// How long an answered dial may stay unused. Akka dials because it has a message, so it normally writes at once.
+    /// If Akka discards that message instead, for example as oversized, this limit causes one needless reconnection.
     /// </summary>
     internal static readonly TimeSpan UnusedDialTimeout = TimeSpan.FromSeconds(10);
 
@@ -156,7 +157,10 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         {
             if (!AkkaPdu.IsInstruction(payload.Span)) _isUsedByAkka = true;
             if (RevealsAbandonedDial(payload))
+            {
+                _watch.Log.Info("Reconnecting with {Address}, because Akka does not use a connection to it.", Peer);
                 _watch.FastPath.Connections.OnDialAbandoned(Peer!, RemoteUid, _watch.Log);
+            }
             return IsDuplicateShutdown(payload) || WriteDirectly(payload);
         }
         // Akka's first write is this side's handshake. Register an outbound connection before sending it, because the
@@ -241,7 +245,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     /// </summary>
     private bool RevealsAbandonedDial(ByteString payload)
     {
-        // Akka has one writer for each address. If that writer uses this connection, nothing will use the other dial.
+        // Akka sends its messages to an address on one connection. If that is this one, it will never use the dial.
         if (_isSuperseded && _isOpen && AkkaPdu.IsMessage(payload.Span)) return true;
         return IsUnusedDial && payload.Equals(AkkaPdu.Heartbeat)
             && _watch.FastPath.Connections.Clock.GetElapsedTime(_answeredAt) >= UnusedDialTimeout;

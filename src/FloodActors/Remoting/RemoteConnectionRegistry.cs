@@ -81,8 +81,8 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
 
     /// <summary>
     /// Closes the connections to a remote system after either side has abandoned a dial, so that they are reopened on
-    /// demand. The system that accepts such a dial stops reading its older connections, or writes to one that nobody
-    /// reads.
+    /// demand. The system that accepts such a dial stops reading its older connections, or writes to the abandoned
+    /// connection, which nobody reads.
     /// <para>
     /// The remote system has abandoned a dial if an inbound connection closes after its handshake without carrying a
     /// message. After a network partition, such a connection can arrive when the systems have already reconnected.
