@@ -55,13 +55,15 @@ run_tests() {
 # test is retried once, alone. A test that then passes is named and counted as retried, not as passed. More than 20
 # failures are not a stall.
 retry_failures() {
-  local count filter assembly test
+  local count filter deployments assembly test
   count=$(outcomes "$1" Failed | wc -l)
   [ "$count" -gt 0 ] && [ $((retried + count)) -le 20 ] || return 0
   filter=$(outcomes "$1" Failed | sed 's/(.*//; s/^/FullyQualifiedName=/' | sort -u | paste -sd'|')
+  # The filter selects whole theories, and all deployments together take several minutes.
+  deployments=$(outcomes "$1" Failed | sed -nE 's/^FloodActors\.Deployments\.DeploymentTests.*&quot;(.*)&quot;.*/\1/p')
   while read -r assembly; do
-    timeout -k 10 600 dotnet test "$assembly" --filter "$filter" --logger trx --results-directory "$results/$1-retry" \
-      -- xUnit.ParallelizeTestCollections=false </dev/null
+    FLOOD_DEPLOYMENTS=$(paste -sd, <<<"$deployments") timeout -k 10 600 dotnet test "$assembly" --filter "$filter" \
+      --logger trx --results-directory "$results/$1-retry" -- xUnit.ParallelizeTestCollections=false </dev/null
   done < <(grep -lZ 'outcome="Failed"' "$results/$1"/*.trx | xargs -0 grep -oh 'codeBase="[^"]*' | cut -c11- | sort -u)
   while read -r test; do
     echo "flaky, passed on retry: $test"
