@@ -37,7 +37,6 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private readonly ClusterMembershipTracker _members;
     private readonly NeighbourSelector _neighbours;
     private readonly LowLatencyMemberSelector _nearby;
-    private readonly PendingDials _dials;
     private readonly string _self;
     private readonly string _path;
     private readonly Dictionary<string, int> _removedMembers = [];
@@ -55,7 +54,6 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
             _self, new OverlayTopologySettings(settings.CompleteUpTo, settings.Cycles, settings.Patience),
             canProbe: true);
         _nearby = new LowLatencyMemberSelector(_self);
-        _dials = new PendingDials(flood, Self);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -85,11 +83,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
                 _settings.Role, _flood.Name);
     }
 
-    protected override void PostStop()
-    {
-        _cluster.Unsubscribe(Self);
-        _dials.CancelAll();
-    }
+    protected override void PostStop() => _cluster.Unsubscribe(Self);
 
     protected override void OnReceive(object message)
     {
@@ -118,7 +112,6 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
                 break;
             case ActorIdentity { MessageId: string address } found: OnIdentity(
                 address, found.Subject is not null); break;
-            case DialCompleted answer: _dials.OnCompleted(answer); break;
             case GetMembershipView: Sender.Tell(View()); break;
             case Terminated: Context.Stop(Self); break;
             default: Unhandled(message); break;
@@ -167,7 +160,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     {
         if (_members.SelfIsMember) QueryPeers();
         // This node has not joined the cluster yet, or was removed from it, so it closes all its links.
-        else foreach (var address in _neighbours.ReleaseAll()) _dials.Disconnect(address, NotAMember(_self));
+        else foreach (var address in _neighbours.ReleaseAll()) Expel(address, nonMember: _self);
     }
 
     /// <summary>Requests the flood's peer list, which arrives as a message. At most one request is pending.</summary>
@@ -187,7 +180,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
             if (!linked.Contains(address) || Now >= deadlineMs) OnMemberRemoved(address);
         foreach (var peer in peers)
             if (AddressOf(peer.Address) is var address && _removedMembers.ContainsKey(address))
-                _dials.Disconnect(peer.Id, NotAMember(address));
+                Expel(peer.Id, nonMember: address);
         foreach (var (address, checksLeft) in _removedMembers.ToList())
             if (checksLeft == 1) _removedMembers.Remove(address);
             else _removedMembers[address] = checksLeft - 1;
@@ -202,11 +195,10 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         if (ask.Count == 0) _neighbours.IsKnown = true;
         foreach (var address in ask.Where(address => !_members.Unreachable.Contains(address)))
             Context.ActorSelection(address + _path).Tell(new Identify(address));
-        foreach (var address in dial) _dials.Dial(address + _path);
-        // Do not disconnect a member that is leaving the cluster, because it closes its own links.
-        foreach (var address in disconnect.Except(_exitDeadlinesMs.Keys))
-            if (_members.Active.Contains(address) || !_members.IsMember(address))
-                _dials.Disconnect(address + _path, "no longer neighbours in the cluster");
+        // Do not release a member that is leaving the cluster, because it closes its own links.
+        var released = disconnect.Except(_exitDeadlinesMs.Keys)
+            .Where(address => _members.Active.Contains(address) || !_members.IsMember(address)).ToList();
+        if (dial.Count + released.Count > 0) _flood.Tell((node, now) => node.OnClusterNeighbours(dial, released, now));
     }
 
     private bool IsFullMesh(int others) => others < _settings.CompleteUpTo;
@@ -246,11 +238,13 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     {
         _exitDeadlinesMs.Remove(address);
         if (address == _self) return;
-        _dials.Disconnect(address + _path, NotAMember(address));
+        Expel(address + _path, nonMember: address);
         _removedMembers[address] = DisconnectChecks;
     }
 
-    private static string NotAMember(string address) => $"{address} is not a member of the cluster";
+    /// <summary>Closes the link with a peer, whoever wants it, because one of its ends is not in the cluster.</summary>
+    private void Expel(string peer, string nonMember) =>
+        _flood.Tell((node, now) => node.Disconnect(peer, $"{nonMember} is not a member of the cluster", now));
 
     private string AddressOf(string path) =>
         path.EndsWith(_path, StringComparison.Ordinal) ? path[..^_path.Length] : path;

@@ -29,7 +29,7 @@ public sealed class DiscoveredFlood
     /// <summary>The settings in <c>flood.discovery</c>.</summary>
     public DiscoverySettings Settings { get; }
 
-    /// <summary>The actor that looks up the service name periodically and dials the addresses that it finds.</summary>
+    /// <summary>The actor that looks up the service name periodically.</summary>
     internal IActorRef Actor { get; }
 
     /// <summary>

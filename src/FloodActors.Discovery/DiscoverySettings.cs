@@ -1,4 +1,5 @@
 using Akka.Configuration;
+using FloodActors.Overlays;
 using FloodActors.Sections;
 
 namespace FloodActors.Discovery;
@@ -115,4 +116,7 @@ public sealed record DiscoverySettings
 
     private static void Range<T>(string key, T value, T min, T max)
         where T : IComparable<T> => HoconSection.Range($"{Path}.{key}", value, min, max);
+
+    internal DiscoveredPeerSelector CreateSelector(string self) =>
+        new(self, new OverlayTopologySettings(CompleteUpTo, Cycles, Patience), Grace);
 }

@@ -1,3 +1,4 @@
+using FloodActors.Overlays;
 using Xunit.Abstractions;
 
 namespace FloodActors.Discovery.Tests;
@@ -118,11 +119,11 @@ public sealed class DiscoveredPeerSelectorTests(ITestOutputHelper output)
     [Fact]
     public void Node_missing_from_the_lookup_result_dials_immediately()
     {
-        var peers = new DiscoveredPeerSelector("z:1", Settings);
+        var peers = Settings.CreateSelector("z:1");
         peers.OnFound(new HashSet<string> { "a:1", "b:1" }, 0);
         Assert.Equal(["a:1", "b:1"], peers.Reconcile(new HashSet<string>(), 0).Dial.Order());
         // A node that finds its own address in the lookup result waits for nodes with lower addresses to dial it first.
-        var named = new DiscoveredPeerSelector("z:1", Settings);
+        var named = Settings.CreateSelector("z:1");
         named.OnFound(new HashSet<string> { "a:1", "z:1" }, 0);
         Assert.Empty(named.Reconcile(new HashSet<string>(), 0).Dial);
         Assert.Equal(["a:1"], named.Reconcile(new HashSet<string>(), 3000).Dial);

@@ -1,3 +1,5 @@
+using FloodActors.Overlays;
+
 namespace FloodActors.Discovery.Tests;
 
 /// <summary>
@@ -32,7 +34,7 @@ internal sealed class DiscoverySimulation(int seed, DiscoverySettings settings)
         {
             var name = $"10.0.{_nextNodeNumber / 250}.{_nextNodeNumber % 250}:4053";
             _nextNodeNumber++;
-            _alive.Add(name, new DiscoveredPeerSelector(name, settings));
+            _alive.Add(name, settings.CreateSelector(name));
             _listed.Add(name);
             _nextLookup[name] = Now;
         }

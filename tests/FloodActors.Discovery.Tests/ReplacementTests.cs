@@ -40,7 +40,7 @@ public sealed class ReplacementTests : IAsyncLifetime
     [Fact]
     public void Listed_node_keeps_no_link_to_a_member_that_its_lookup_never_returns()
     {
-        var selector = new DiscoveredPeerSelector("self:1", new DiscoverySettings());
+        var selector = new DiscoverySettings().CreateSelector("self:1");
         HashSet<string> members = ["near:1", "far:1"];
         selector.OnFound(new HashSet<string> { "near:1" }, now: 0);
         selector.OnMembers(members, now: 0);

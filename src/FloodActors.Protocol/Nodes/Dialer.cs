@@ -4,7 +4,8 @@ using FloodActors.Peers;
 namespace FloodActors.Nodes;
 
 /// <summary>
-/// Keeps outbound links to a set of addresses, redialling with backoff and reporting unreachable peers.
+/// Keeps an outbound link to each address that a <see cref="PeerSource"/> wants, redialling with backoff and reporting
+/// unreachable peers. No other class adds or removes a dialled address.
 /// </summary>
 internal sealed class Dialer(NodeContext node)
 {
@@ -13,6 +14,16 @@ internal sealed class Dialer(NodeContext node)
     /// started one by one.
     /// </summary>
     internal const long StartupGraceMs = 3 * 60_000;
+
+    /// <summary>
+    /// The reason with which an unneeded link is closed. Peers compare this text, so it must not change: unlike other
+    /// disconnects, this one does not stop a peer from dialling a configured address.
+    /// </summary>
+    public const string ReleaseReason = "no longer neighbours among the members";
+
+    /// <summary>Also has the texts that discovery and clustering send in earlier releases.</summary>
+    private static readonly string[] ReleaseReasons =
+        [ReleaseReason, "no longer neighbours", "no longer neighbours in the cluster"];
 
     private readonly List<DialledAddress> _targets = [];
     private bool _isStopped;
@@ -89,7 +100,7 @@ internal sealed class Dialer(NodeContext node)
             Refuse(text, LinkEnd.IdTaken, $"{address} is already a peer {known}: disconnect it first", answer);
             return;
         }
-        target.IsForOverlay = target.IsLearned = false;
+        target.Sources |= PeerSource.Application;
         if (LinkTo(target) is { } link)
         {
             target.LastConnectRequest = (link, link.Probes.Request());
@@ -99,15 +110,56 @@ internal sealed class Dialer(NodeContext node)
         if (answer is not null) target.Callers.Add(answer);
     }
 
-    /// <summary>Dials a new address for seeds or discovery. Returns null, or why it cannot.</summary>
-    public string? AddNeighbour(string text, bool isForOverlay, bool isLearned)
+    public DialledAddress? Find(string address) => _targets.Find(target => target.Address.Text == address);
+
+    /// <summary>Returns the addresses that any of the given sources wants, oldest first.</summary>
+    public List<string> WantedBy(PeerSource sources) =>
+        [.. _targets.Where(target => target.IsWantedBy(sources)).Select(target => target.Address.Text)];
+
+    /// <summary>Dials an address until the source releases it. Returns null, or why it cannot be dialled.</summary>
+    public PeerRefused? Want(PeerSource source, string text)
     {
-        if (!FloodAddress.TryResolve(text, node.Address, out var address, out var problem)) return problem;
-        if (_targets.Count >= node.Settings.MaxPeers) return "this node dials too many addresses (flood.max-peers)";
-        _targets.Add(new DialledAddress(address, null) { IsForOverlay = isForOverlay, IsLearned = isLearned });
-        Dial(_targets[^1]);
+        if (_isStopped) return null;
+        if (!FloodAddress.TryResolve(text, node.Address, out var address, out var problem))
+            return new PeerRefused(text, problem, LinkEnd.Failure);
+        if (Find(address.Text) is not { } target)
+        {
+            if (_targets.Count >= node.Settings.MaxPeers)
+                return new PeerRefused(
+                    text, "this node dials too many addresses (flood.max-peers)", LinkEnd.TooManyPeers);
+            _targets.Add(target = new DialledAddress(address, null));
+            if (source == PeerSource.Cluster) Expected.RestartWait();
+            if (LinkTo(target) is null) Dial(target);
+        }
+        target.Sources |= source;
         return null;
     }
+
+    /// <summary>
+    /// Stops dialling an address, unless another source wants it. A link that the other node has dialled stays up.
+    /// </summary>
+    public void Release(PeerSource source, string text)
+    {
+        if (!FloodAddress.TryResolve(text, node.Address, out var address, out _)
+            || Find(address.Text) is not { } target) return;
+        target.Sources &= ~source;
+        if (target.Sources != PeerSource.None) return;
+        Remove(other => other == target, ReleaseReason);
+        if (target.Current is { } link) LinkTable.End(link, LinkEnd.Disconnected, ReleaseReason);
+        // Stop retaining messages for a lost peer. Seeds also release an address that only waits for another turn.
+        if (source != PeerSource.Seeds
+            && node.State.Peers.FirstOrDefault(peer => !peer.Connected && peer.Id == target.LinkedAs) is { } lost)
+            node.State.Forget(lost);
+    }
+
+    /// <summary>
+    /// Stops dialling a peer that has asked to disconnect, unless the application has called <see cref="Connect"/>
+    /// since. A peer that has only released the link does not overrule the application.
+    /// </summary>
+    public void OnDisconnectRequested(Link link, string reason) => Remove(
+        target => target.IsReachedBy(link) && !target.WasRequestedAfterClose(link)
+            && !(target.IsWantedBy(PeerSource.Application) && ReleaseReasons.Contains(reason)),
+        reason);
 
     /// <summary>Handles a dial that has gone unanswered for a while. Returns true if an event was raised.</summary>
     public bool OnDialUnanswered(Link link)

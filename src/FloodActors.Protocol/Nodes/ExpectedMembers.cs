@@ -114,7 +114,8 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
     [MethodImpl(Compilation.Untiered)]
     public void CheckCaughtUp()
     {
-        var isWaiting = ExpectsPeers == true || targets.Exists(target => !target.IsForOverlay && !target.IsLearned)
+        var isWaiting = ExpectsPeers == true
+            || targets.Exists(target => target.IsWantedBy(PeerSource.Application | PeerSource.Cluster))
             || (_views.Count > 0 && _views.Values.Any(ExpectsOthers));
         if (!_wasWaiting) RestartWait();
         _wasWaiting = isWaiting;

@@ -158,15 +158,10 @@ internal sealed class LinkLifecycle(
         var wasUp = link.IsUp;
         link.MarkEnding(end with { WasNotified = true });
         if (wasUp && link.HasPeerLeft) dialer.Expected.OnPeer(link);
-        // Stop dialling a peer that asked to disconnect, unless Connect has been called again since. The request is
-        // trusted on an outbound link, or on an inbound link that was up, because the peer's address is then verified.
+        // A request is trusted on an outbound link, or on an inbound link that was up, because the peer's address is
+        // then verified.
         if (end.Cause == LinkEnd.Disconnected && (wasUp || link.IsDialled))
-        {
-            dialer.Remove(
-                target => target.IsReachedBy(link) && !target.WasRequestedAfterClose(link)
-                    && (target.IsForOverlay || end.Reason != SeedOverlay.ReleaseReason),
-                end.Reason);
-        }
+            dialer.OnDisconnectRequested(link, end.Reason);
     }
 
     /// <summary>Removes a link whose driver has stopped. Returns false if the link was unknown.</summary>

@@ -1,10 +1,15 @@
 using System.Net;
+using FloodActors.Overlays;
+using FloodActors.Peers;
 
 namespace FloodActors.Nodes;
 
 /// <content>The calls that report where other members are.</content>
 internal sealed partial class Node
 {
+    /// <summary>The state of service discovery; null until <see cref="StartDiscovery"/>.</summary>
+    internal DiscoveryOverlay? Discovery { get; private set; }
+
     /// <summary>Handles the answer to <see cref="INodeDriver.Resolve"/>.</summary>
     /// <param name="host">The host name.</param>
     /// <param name="addresses">The name's addresses; empty if the lookup failed.</param>
@@ -27,22 +32,35 @@ internal sealed partial class Node
         RunPendingWork();
     }
 
-    /// <summary>Handles the periodic report of service discovery.</summary>
-    /// <param name="view">What discovery knows.</param>
-    /// <param name="isNewLookup">True if a lookup has completed since the previous report.</param>
-    /// <param name="dial">The neighbours that have no link.</param>
-    /// <param name="at">The current time.</param>
-    public void OnDiscovered(MemberView view, bool isNewLookup, IEnumerable<string> dial, MonotonicAndWallTime at)
+    /// <summary>Makes the node link with the results of service discovery. Later calls have no effect.</summary>
+    public void StartDiscovery(DiscoveredPeerSelector peers, Action requestLookup, MonotonicAndWallTime at)
     {
-        if (!Begin(at) || _context.IsLeaving) return;
-        Expected.Directory ??= new MemberDirectory(_context, new HashSet<string>());
-        if (_overlay is null) Expected.Directory.Refresh(hasSeed: true);
-        Expected.ExpectsPeers = null; // the view replaces what was assumed before the first lookup
-        Expected.Update(this, view);
-        if (isNewLookup) Expected.OnLookup(view.Listed);
-        foreach (var address in dial.Except(Dialer.Targets.Select(target => target.Address.Text)).ToList())
-            if (Dialer.AddNeighbour(address, isForOverlay: false, isLearned: true) is { } problem)
-                Expected.Directory.ReportOnce(address, problem);
+        if (Begin(at)) Discovery ??= new DiscoveryOverlay(_context, Dialer, peers, requestLookup);
+    }
+
+    /// <summary>Handles a successful lookup of service discovery, which has the <c>HOST:PORT</c> of each node.
+    /// </summary>
+    public void OnDiscovered(IReadOnlySet<string> addresses, MonotonicAndWallTime at)
+    {
+        if (!Begin(at)) return;
+        Discovery!.OnFound(addresses);
+        PendingCalls.CheckCaughtUp();
+        RunPendingWork();
+    }
+
+    /// <summary>Handles a failed lookup of service discovery. The node keeps its addresses and links.</summary>
+    public void OnDiscoveryFailed(string reason, MonotonicAndWallTime at)
+    {
+        if (Begin(at)) Discovery!.Failure = reason;
+    }
+
+    /// <summary>Handles a change of this node's neighbours in an Akka cluster.</summary>
+    public void OnClusterNeighbours(IEnumerable<string> wanted, IEnumerable<string> released, MonotonicAndWallTime at)
+    {
+        if (!Begin(at)) return;
+        foreach (var address in released) Dialer.Release(PeerSource.Cluster, address);
+        foreach (var address in wanted)
+            if (Dialer.Want(PeerSource.Cluster, address) is { } refused) _context.Raise(refused);
         PendingCalls.CheckCaughtUp();
         RunPendingWork();
     }

@@ -149,6 +149,7 @@ internal sealed partial class Node
         AppendProcessor.ReportRejections();
         LinkLifecycle.EndLagging();
         _overlay?.Tick();
+        Discovery?.Tick();
         Dialer.Redial();
         PendingCalls.CheckCaughtUp();
         RunPendingWork();

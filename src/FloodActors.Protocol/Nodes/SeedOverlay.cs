@@ -17,12 +17,6 @@ namespace FloodActors.Nodes;
 internal sealed class SeedOverlay
 {
     /// <summary>
-    /// The reason with which an unneeded link is closed. Peers compare this text, so it must not change: unlike other
-    /// disconnects, this one does not stop a peer from dialling a configured address.
-    /// </summary>
-    public const string ReleaseReason = "no longer neighbours among the members";
-
-    /// <summary>
     /// The maximum number of learned addresses that await a link, and of new dials in <see cref="DialWindowMs"/>.
     /// </summary>
     internal const int MaxDials = 16;
@@ -137,14 +131,11 @@ internal sealed class SeedOverlay
         // An old link stays until its replacements are up or bypassed, so that dead members cannot split the flood.
         var areReplaced = _node.State.CatchUp.HasCaughtUp && !missing.Except(_neighbours.Suspects(now)).Any();
         // A member that is leaving is no longer known. It closes its own links when it has handed over its messages.
-        foreach (var target in OwnTargets(address => !_neighbours.Wanted.Contains(address)
-            && (!linked.Contains(address) || (areReplaced && known.Contains(address)))))
-            Release(target);
+        Release(address => !_neighbours.Wanted.Contains(address)
+            && (!linked.Contains(address) || (areReplaced && known.Contains(address))));
         Dial(missing, now);
         // The oldest unanswered dials make room for the new ones, and get another turn later.
-        foreach (var target in OwnTargets(address => !linked.Contains(address) && !_seeds.Contains(address))
-            .SkipLast(MaxDials))
-            Release(target);
+        Release(address => !linked.Contains(address) && !_seeds.Contains(address), keepNewest: MaxDials);
         _isSettled = areReplaced && missing.Count <= MaxDials && now >= _dialWindow.EndsAt;
         _settledUntil = _isSettled && missing.Count == 0 ? now + SettledCheckIntervalMs : 0;
         _settledStamp = CurrentStamp();
@@ -213,27 +204,22 @@ internal sealed class SeedOverlay
     private void Dial(IReadOnlyList<string> missing, long now)
     {
         foreach (var address in _dialledAt.Keys.Except(missing).ToList()) _dialledAt.Remove(address);
-        foreach (var address in missing.Except(_dialer.Targets.Select(target => target.Address.Text))
+        foreach (var address in missing.Except(_dialer.WantedBy(PeerSource.Seeds))
             .OrderByDescending(_seeds.Contains).ThenBy(address => _dialledAt.GetValueOrDefault(address)).ToList())
         {
             if (now >= _dialWindow.EndsAt) _dialWindow = (now + DialWindowMs, 0);
             if (_dialWindow.Count == MaxDials) return;
             _dialWindow.Count++;
             _dialledAt[address] = now;
-            if (_dialer.AddNeighbour(address, isForOverlay: true, !_configured.Contains(address)) is { } problem)
-                Members.ReportOnce(address, problem);
+            var source = _configured.Contains(address) ? PeerSource.ConfiguredSeed : PeerSource.LearnedFromSeeds;
+            if (_dialer.Want(source, address) is { } refused) Members.ReportOnce(address, refused.Reason);
         }
     }
 
-    /// <summary>Returns the matching addresses that are dialled only for the overlay, oldest first.</summary>
-    private List<DialledAddress> OwnTargets(Func<string, bool> matches) =>
-        _dialer.Targets.FindAll(target => target.IsForOverlay && matches(target.Address.Text));
-
-    /// <summary>Stops dialling an address. A link that the other node has dialled stays up.</summary>
-    private void Release(DialledAddress target)
+    private void Release(Func<string, bool> isUnwanted, int keepNewest = 0)
     {
-        _dialer.Remove(other => other == target, ReleaseReason);
-        if (target.Current is { } link) LinkTable.End(link, LinkEnd.Disconnected, ReleaseReason);
+        foreach (var address in _dialer.WantedBy(PeerSource.Seeds).Where(isUnwanted).SkipLast(keepNewest))
+            _dialer.Release(PeerSource.Seeds, address);
     }
 
     /// <summary>Changes when a link comes up or ends, and when a key, such as a member's record, is updated.</summary>

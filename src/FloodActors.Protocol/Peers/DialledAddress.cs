@@ -26,11 +26,11 @@ internal sealed class DialledAddress(FloodAddress address, string? id)
     /// <summary>The local id for the peer, or null to use its node name.</summary>
     public string? Id { get; } = id;
 
-    /// <summary>True if only the overlay of <c>flood.seeds</c> needs the address, and may therefore drop it.</summary>
-    public bool IsForOverlay { get; set; }
+    /// <summary>The sources that want a link with the address.</summary>
+    public PeerSource Sources { get; set; }
 
-    /// <summary>True if the address comes from a lookup or from another member, and not from the user.</summary>
-    public bool IsLearned { get; set; }
+    /// <summary>True if the address comes only from lookups or members, so that a stranger may have it now.</summary>
+    public bool IsLearned => !IsWantedBy(PeerSource.Application | PeerSource.Cluster | PeerSource.ConfiguredSeed);
 
     /// <summary>The peer's id on the last link, or null if there has been none.</summary>
     public string? LinkedAs { get; private set; }
@@ -83,6 +83,9 @@ internal sealed class DialledAddress(FloodAddress address, string? id)
 
     /// <summary>The connect calls that are waiting for this address to be linked or to refuse the link.</summary>
     public List<ICompletion<ConnectResult>> Callers { get; } = [];
+
+    /// <summary>True if any of the given sources wants the address.</summary>
+    public bool IsWantedBy(PeerSource sources) => (Sources & sources) != 0;
 
     /// <summary>True if the link leads to this address, whichever side dialled it.</summary>
     public bool IsReachedBy(Link link) =>

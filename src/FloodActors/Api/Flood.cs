@@ -264,7 +264,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
         Action<Node, ICompletion<T>, MonotonicAndWallTime> call, CancellationToken cancellation = default) =>
         Ask<T>(answer => new FloodCommand.Call((node, now) => call(node, answer, now)), cancellation);
 
-    private void Tell(Action<Node, MonotonicAndWallTime> call) =>
+    internal void Tell(Action<Node, MonotonicAndWallTime> call) =>
         Actor.Tell(new FloodCommand.Call(call), ActorRefs.NoSender);
 
     /// <summary>

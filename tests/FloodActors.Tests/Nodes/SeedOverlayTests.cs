@@ -239,7 +239,7 @@ public sealed class SeedOverlayTests
         _network.Advance(1);
         foreach (var port in peers) hub.Node.Connect($"127.0.0.1:{port}", null, null, _network.At);
         Start(30);
-        Assert.Contains(hub.Events, e => e is PeerDisconnected { Reason: SeedOverlay.ReleaseReason });
+        Assert.Contains(hub.Events, e => e is PeerDisconnected { Reason: Dialer.ReleaseReason });
         Assert.Empty(peers.Except(hub.Linked));
         Assert.Equal([2], leaf.Linked);
     }

@@ -1,20 +1,13 @@
-using FloodActors.Overlays;
-
-namespace FloodActors.Discovery;
+namespace FloodActors.Overlays;
 
 /// <summary>
 /// Decides which discovered addresses to dial and to disconnect, from lookup results, current links and the time. This
 /// class performs no I/O.
 /// </summary>
-internal sealed class DiscoveredPeerSelector(string self, DiscoverySettings settings)
+internal sealed class DiscoveredPeerSelector(string self, OverlayTopologySettings shape, TimeSpan grace)
 {
     private readonly Dictionary<string, long?> _absentSince = [];
-    private readonly NeighbourSelector _neighbours =
-        new(self, new OverlayTopologySettings(settings.CompleteUpTo, settings.Cycles, settings.Patience))
-        {
-            IsKnown = false
-        };
-
+    private readonly NeighbourSelector _neighbours = new(self, shape) { IsKnown = false };
     private readonly HashSet<string> _learned = []; // advertised by members, and not returned by any lookup
 
     /// <summary>
@@ -41,7 +34,7 @@ internal sealed class DiscoveredPeerSelector(string self, DiscoverySettings sett
         foreach (var (address, since) in _absentSince.ToList())
         {
             if (addresses.Contains(address)) continue;
-            if (now - (since ?? now) >= settings.Grace.TotalMilliseconds) _absentSince.Remove(address);
+            if (now - (since ?? now) >= grace.TotalMilliseconds) _absentSince.Remove(address);
             else _absentSince[address] ??= now;
         }
     }

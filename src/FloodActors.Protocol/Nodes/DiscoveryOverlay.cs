@@ -1,0 +1,78 @@
+using FloodActors.Overlays;
+using FloodActors.Peers;
+
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// Links a node with the neighbours that <see cref="DiscoveredPeerSelector"/> chooses from the results of service
+/// discovery. The lookups and the selector write an address as <c>HOST:PORT</c>.
+/// </summary>
+internal sealed class DiscoveryOverlay
+{
+    private const long CheckIntervalMs = 1000;
+
+    private readonly NodeContext _node;
+    private readonly Dialer _dialer;
+    private readonly MemberDirectory _members;
+    private readonly Action _requestLookup;
+    private HashSet<string> _listed = [];
+    private long _nextCheckAt;
+
+    /// <param name="node">The node.</param>
+    /// <param name="dialer">The node's dialler.</param>
+    /// <param name="peers">Chooses the neighbours.</param>
+    /// <param name="requestLookup">Starts a lookup before the next periodic one.</param>
+    public DiscoveryOverlay(NodeContext node, Dialer dialer, DiscoveredPeerSelector peers, Action requestLookup)
+    {
+        (_node, _dialer, Peers, _requestLookup) = (node, dialer, peers, requestLookup);
+        _members = dialer.Expected.Directory ??= new MemberDirectory(node, new HashSet<string>());
+        node.State.Deadlines.AddPolled(() => _nextCheckAt);
+    }
+
+    public DiscoveredPeerSelector Peers { get; }
+
+    /// <summary>True if the latest successful lookup returned this node.</summary>
+    public bool IsListed => _listed.Contains(_node.Address.Text);
+
+    /// <summary>Why the latest lookup failed, or null.</summary>
+    public string? Failure { get; set; }
+
+    /// <summary>Records a successful lookup, and dials the new neighbours.</summary>
+    public void OnFound(IReadOnlySet<string> addresses)
+    {
+        (_listed, Failure, _nextCheckAt) = (PathsOf(addresses), null, 0);
+        Peers.OnFound(addresses, _node.At.Now);
+        _dialer.Expected.OnLookup(_listed);
+        Tick();
+    }
+
+    /// <summary>Dials the missing neighbours, and releases the addresses that are no longer neighbours.</summary>
+    public void Tick()
+    {
+        var (now, expected) = (_node.At.Now, _dialer.Expected);
+        if (now < _nextCheckAt || _node.IsLeaving) return;
+        _nextCheckAt = now + CheckIntervalMs;
+        if (_node.Settings.Seeds.Count == 0) _members.Refresh(hasSeed: true);
+        // HOST:PORT cannot address a member whose actor system has another name.
+        Peers.OnMembers(HostPortsOf(_members.Addresses, address => address.System == _node.Address.System), now);
+        var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where);
+        var (dial, release) = Peers.Reconcile(HostPortsOf(linked, _ => true), now);
+        var isOnly = IsListed && _listed.Count == 1 && !Peers.Others.Except(Peers.Suspects(now)).Any();
+        expected.ExpectsPeers = null; // the view replaces what was assumed before discovery started
+        expected.Update(this, new MemberView(PathsOf(Peers.Others), _listed, isOnly) { IsFailing = Failure != null });
+        foreach (var address in release) _dialer.Release(PeerSource.Discovery, address);
+        foreach (var address in PathsOf(dial))
+            if (_dialer.Want(PeerSource.Discovery, address) is { } refused)
+                _members.ReportOnce(address, refused.Reason);
+        if (Failure is null && expected.NeedsLookup) _requestLookup();
+    }
+
+    private HashSet<string> PathsOf(IEnumerable<string> hostPorts) => [.. hostPorts.Select(
+        text => FloodAddress.TryResolve(text, _node.Address, out var address, out _) ? address.Text : text)];
+
+    private static HashSet<string> HostPortsOf(IEnumerable<string> paths, Func<FloodAddress, bool> isIncluded) =>
+    [
+        .. paths.Select(path => FloodAddress.TryParse(path, "/", out var address) ? address : null)
+            .OfType<FloodAddress>().Where(isIncluded).Select(address => address.ShortName(address.Path)),
+    ];
+}
