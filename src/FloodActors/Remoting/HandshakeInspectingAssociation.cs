@@ -52,8 +52,8 @@ internal sealed record AssociationInspectionOptions(
 internal sealed class HandshakeInspectingAssociation : AssociationHandle
 {
     /// <summary>
-    /// How long an answered dial may stay unused. Akka dials because it has a message, so it normally writes at once.
-    /// If Akka discards that message instead, for example as oversized, this limit causes one needless reconnection.
+    /// How long an answered dial may wait for an endpoint writer to adopt it. Akka reports an adoption at once, but
+    /// never reports that it has abandoned a dial.
     /// </summary>
     internal static readonly TimeSpan UnusedDialTimeout = TimeSpan.FromSeconds(10);
 
@@ -67,7 +67,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     private volatile bool _hasEnded;
     private volatile bool _isUnread;
     private volatile bool _isSuperseded;
-    private volatile bool _isUsedByAkka; // Akka has written something other than an instruction
+    private volatile bool _isAdopted;
     private long _answeredAt; // when the remote side's handshake arrived
     private bool _hasSentShutdown;
     private long _checkedAt = Environment.TickCount64;
@@ -120,8 +120,8 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         set => _isUnread = value;
     }
 
-    /// <summary>Whether this is an open outbound connection on which Akka has sent nothing but instructions.</summary>
-    public bool IsUnusedDial => IsDialled && _isOpen && !_isUsedByAkka;
+    /// <summary>Whether this is an open outbound connection that no endpoint writer has adopted.</summary>
+    public bool IsUnusedDial => IsDialled && _isOpen && !_isAdopted;
 
     /// <summary>
     /// Whether this connection has coexisted with an unused dial to the same uid. Set by
@@ -155,7 +155,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     {
         if (_hasWritten)
         {
-            if (!AkkaPdu.IsInstruction(payload.Span)) _isUsedByAkka = true;
+            if (!AkkaPdu.IsInstruction(payload.Span)) _isAdopted = true;
             if (RevealsAbandonedDial(payload))
             {
                 _watch.Log.Info("Reconnecting with {Address}, because Akka does not use a connection to it.", Peer);
@@ -171,6 +171,9 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         // ignores a disconnect while it retries its handshake, and would redial only after its 15 s timeout.
         return true;
     }
+
+    /// <summary>Records that an endpoint writer owns this connection.</summary>
+    public void OnAdopted() => _isAdopted = true;
 
     /// <summary>Writes to an open connection. Links call this method; Akka calls <see cref="Write"/>.</summary>
     [MethodImpl(Compilation.Untiered)]

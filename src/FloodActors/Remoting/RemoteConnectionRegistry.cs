@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Remote;
 using FloodActors.Actors;
 using FloodActors.Wire;
 
@@ -77,6 +78,18 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
         }
         if (lost is not null) keepAlive.Add(lost);
         if (association.IsOpen) WakeLinks(address);
+    }
+
+    /// <summary>
+    /// Records that an endpoint writer has adopted a dial. The event names only the address, so it applies to the dial
+    /// that was answered last.
+    /// </summary>
+    public void OnAssociated(AssociatedEvent associated)
+    {
+        if (associated.IsInbound) return;
+        // Skip a superseded dial, because the event may belong to the other dial. One of the two is abandoned, so both
+        // must be closed anyway.
+        if (Find(associated.RemoteAddress) is { IsUnusedDial: true, IsSuperseded: false } dial) dial.OnAdopted();
     }
 
     /// <summary>

@@ -2,7 +2,9 @@ using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Akka.Actor;
+using Akka.Remote;
 using FloodActors.Actors;
+using FloodActors.Subscriptions;
 using FloodActors.Wire;
 
 namespace FloodActors.Remoting;
@@ -73,7 +75,15 @@ internal sealed class TransportFastPath(ExtendedActorSystem system) : IExtension
 /// <inheritdoc cref="TransportFastPath"/>
 internal sealed class TransportFastPathProvider : ExtensionIdProvider<TransportFastPath>
 {
-    public override TransportFastPath CreateExtension(ExtendedActorSystem system) => new(system);
+    public override TransportFastPath CreateExtension(ExtendedActorSystem system)
+    {
+        var fastPath = new TransportFastPath(system);
+        // Handle the event on the endpoint writer's thread. In a mailbox, it could wait until another dial has opened.
+        system.EventStream.Subscribe(
+            new InlineActorRef(system.DeadLetters, ev => fastPath.Connections.OnAssociated((AssociatedEvent)ev)),
+            typeof(AssociatedEvent));
+        return fastPath;
+    }
 }
 
 /// <summary>Sends one link's messages directly on the connection that the remote side reads.</summary>

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using Akka.Remote;
 using Akka.Remote.Transport;
 using FloodActors.Remoting;
 using FloodActors.Tests.Actors;
@@ -20,6 +21,10 @@ public sealed class TwoIncarnationsTests : IAsyncLifetime
         AkkaPdu.Envelope, Within(AkkaPdu.Recipient, Within(AkkaPdu.RefPath, ByteString.CopyFromUtf8("/user/a")))));
 
     private readonly TestNode _node = TestNode.Start("node", $"{FloodRemoting.Config()}");
+    private readonly ManualClock _clock = new();
+    private int _lastPort = 1; // handles with the same addresses are equal, so each dial needs its own local port
+
+    public TwoIncarnationsTests() => Connections.Clock = _clock;
 
     private ILoggingAdapter Log => Logging.GetLogger(_node.System, nameof(TwoIncarnationsTests));
 
@@ -86,9 +91,48 @@ public sealed class TwoIncarnationsTests : IAsyncLifetime
         Assert.Equal((false, true), (first.IsOpen, second.HasEnded));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void Only_an_outbound_association_adopts_a_dial(bool isInbound)
+    {
+        var dial = Dial(uid: 1);
+        PublishAssociated(isInbound);
+        Assert.Equal(!isInbound, SurvivesTimeout(dial));
+    }
+
+    [Fact]
+    public void Association_adopts_neither_a_dial_to_the_old_process_nor_a_later_dial()
+    {
+        var (old, next) = (Dial(uid: 1), Dial(uid: 2));
+        PublishAssociated(isInbound: false);
+        var later = Dial(uid: 3);
+        Assert.Equal((false, true, false), (SurvivesTimeout(old), SurvivesTimeout(next), SurvivesTimeout(later)));
+    }
+
+    [Fact]
+    public void Association_of_a_dial_that_has_ended_does_not_adopt_an_abandoned_dial()
+    {
+        var (abandoned, ended) = (Dial(uid: 1), Dial(uid: 1));
+        ended.Disassociate("the connection was lost", Log);
+        PublishAssociated(isInbound: false);
+        Assert.False(SurvivesTimeout(abandoned));
+    }
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync() => await _node.DisposeAsync();
+
+    private HandshakeInspectingAssociation Dial(ulong uid) =>
+        Open(new FakeAssociationHandle(s_other.WithPort(++_lastPort), s_other), uid, Connections.Version);
+
+    private void PublishAssociated(bool isInbound) => _node.System.EventStream.Publish(
+        new AssociatedEvent(s_other.WithPort(2), s_other.WithProtocol("akka.tcp"), isInbound));
+
+    private bool SurvivesTimeout(HandshakeInspectingAssociation dial)
+    {
+        _clock.Now += HandshakeInspectingAssociation.UnusedDialTimeout;
+        dial.Write(AkkaPdu.Heartbeat);
+        return dial.IsOpen;
+    }
 
     /// <summary>Simulates an outbound connection that is answered by the remote actor system with this uid.</summary>
     private FakeAssociationHandle Connect(ulong uid, long? began = null)
