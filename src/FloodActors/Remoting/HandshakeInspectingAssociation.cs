@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
@@ -46,7 +45,8 @@ internal sealed record AssociationInspectionOptions(
 }
 
 /// <summary>
-/// Wraps a connection to read the remote address from the handshake and, optionally, to check the senders of messages.
+/// Wraps a connection, and reports its state to <see cref="RemoteConnectionRegistry"/>. An
+/// <see cref="InboundPduInspector"/> reads the remote address from the handshake, and checks the received messages.
 /// Links write to and read from the connection directly: see <see cref="TransportFastPath"/>.
 /// </summary>
 internal sealed class HandshakeInspectingAssociation : AssociationHandle
@@ -60,18 +60,12 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     private readonly AssociationHandle _tcp;
     private readonly AssociationInspectionOptions _watch;
     private readonly Lock _gate = new();
-    private Address? _other; // set by the remote side's handshake
     private bool _hasWritten;
-    private volatile bool _isSettled; // a message has arrived, or this side closed the connection
     private volatile bool _isOpen;
     private volatile bool _hasEnded;
     private volatile bool _isUnread;
-    private volatile bool _isSuperseded;
-    private volatile bool _isAdopted;
-    private long _answeredAt; // when the remote side's handshake arrived
     private bool _hasSentShutdown;
     private long _checkedAt = Environment.TickCount64;
-    private IHandleEventListener? _secondListener;
 
     public HandshakeInspectingAssociation(
         AssociationHandle tcp, AssociationInspectionOptions watch,
@@ -79,6 +73,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         : base(tcp.LocalAddress, tcp.RemoteAddress)
     {
         (_tcp, _watch) = (tcp, watch);
+        DialDetector = new AbandonedDialDetector(this, watch);
         watch.Closures?.OnChanged(this);
         ReadHandlerSource.Task.ContinueWith(
             listener =>
@@ -89,7 +84,10 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     }
 
     /// <summary>The remote system's address: the dialled address, or else the announced address.</summary>
-    public Address? Peer => _watch.Dialled ?? _other;
+    public Address? Peer => _watch.Dialled ?? AnnouncedAddress;
+
+    /// <summary>The address in the remote side's handshake; null before that handshake.</summary>
+    public Address? AnnouncedAddress { get; private set; }
 
     public bool IsDialled => _watch.Dialled is not null;
 
@@ -120,18 +118,10 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         set => _isUnread = value;
     }
 
-    /// <summary>Whether this is an open outbound connection that no endpoint writer has adopted.</summary>
-    public bool IsUnusedDial => IsDialled && _isOpen && !_isAdopted;
+    public AbandonedDialDetector DialDetector { get; }
 
-    /// <summary>
-    /// Whether this connection has coexisted with an unused dial to the same uid. Set by
-    /// <see cref="RemoteConnectionRegistry"/>.
-    /// </summary>
-    public bool IsSuperseded
-    {
-        get => _isSuperseded;
-        set => _isSuperseded = value;
-    }
+    /// <summary>The listener that <see cref="Share"/> registered, if any.</summary>
+    public IHandleEventListener? SecondListener { get; private set; }
 
     /// <inheritdoc cref="TcpStallDetector.IsStalled"/>
     public bool IsStalled => _tcp is SocketAssociation { IsStalled: true };
@@ -143,7 +133,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     public long LastReceivedAt => _tcp is SocketAssociation socket ? socket.LastReceivedAt : 0;
 
     /// <summary>Whether the remote side has announced its shutdown.</summary>
-    public bool HasRemoteShutDown { get; private set; }
+    public bool HasRemoteShutDown { get; set; }
 
     /// <summary>The remote side's handshake PDU.</summary>
     public ByteString RemoteHandshake { get; private set; } = ByteString.Empty;
@@ -155,12 +145,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     {
         if (_hasWritten)
         {
-            if (!AkkaPdu.IsInstruction(payload.Span)) _isAdopted = true;
-            if (RevealsAbandonedDial(payload))
-            {
-                _watch.Log.Info("Reconnecting with {Address}, because Akka does not use a connection to it.", Peer);
-                _watch.FastPath.Connections.OnDialAbandoned(Peer!, RemoteUid, _watch.Log);
-            }
+            DialDetector.OnAkkaWrite(payload);
             return IsDuplicateShutdown(payload) || WriteDirectly(payload);
         }
         // Akka's first write is this side's handshake. Register an outbound connection before sending it, because the
@@ -172,10 +157,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         return true;
     }
 
-    /// <summary>Records that an endpoint writer owns this connection.</summary>
-    public void OnAdopted() => _isAdopted = true;
-
-    /// <summary>Writes to an open connection. Links call this method; Akka calls <see cref="Write"/>.</summary>
+    /// <summary>Writes a link's message or the reply to a probe. Akka calls <see cref="Write"/>.</summary>
     [MethodImpl(Compilation.Untiered)]
     public bool WriteDirectly(ByteString payload)
     {
@@ -189,12 +171,19 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         if (_watch.FastPath.IsShuttingDown) SendShutdown();
         Change(hasEnded: true);
         _tcp.Disassociate();
-        // Detect an abandoned connection attempt: an inbound connection that sent a handshake but no message. Akka
-        // calls this method at the end of every connection, after it has processed the handshake.
-        if (IsDialled || _isSettled || _other is not { } other) return;
-        _isSettled = true;
-        _watch.FastPath.Connections.OnDialAbandoned(other, RemoteUid, _watch.Log);
+        DialDetector.OnDisassociated();
     }
+
+    /// <summary>Records the remote side's handshake. The connection opens once both sides have sent theirs.</summary>
+    public void OnHandshake(ByteString pdu, Address origin, ulong uid)
+    {
+        (RemoteHandshake, RemoteUid) = (pdu, uid);
+        DialDetector.OnHandshake();
+        Change(announced: origin);
+    }
+
+    /// <summary>Records that the wrapped transport has reported the end of the connection.</summary>
+    public void OnDisconnected() => Change(hasEnded: true);
 
     /// <summary>
     /// Tells the remote side that this system is shutting down, unless Akka already has. Akka may stop its connection
@@ -210,7 +199,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     /// </summary>
     public void EndUnread(ILoggingAdapter log)
     {
-        _isSettled = true;
+        DialDetector.OnClosing();
         Disassociate("one side may no longer read what the other side writes to it", log);
     }
 
@@ -219,7 +208,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     /// </summary>
     public void Abandon()
     {
-        _isSettled = true;
+        DialDetector.OnClosing();
         Change(hasEnded: true);
         ((SocketAssociation)_tcp).Abandon();
     }
@@ -230,7 +219,7 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     /// </summary>
     public void Share(IHandleEventListener listener)
     {
-        lock (_gate) _secondListener = listener;
+        lock (_gate) SecondListener = listener;
         if (_hasEnded) listener.Notify(new Disassociated(DisassociateInfo.Unknown));
     }
 
@@ -242,18 +231,6 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         payload.Length == AkkaPdu.Shutdown.Length && payload.Equals(AkkaPdu.Shutdown)
             && Interlocked.Exchange(ref _hasSentShutdown, true);
 
-    /// <summary>
-    /// True if a write shows that Akka has stopped a writer during its dial. Akka neither cancels nor reports that
-    /// dial, and keeps its connection alive with heartbeats.
-    /// </summary>
-    private bool RevealsAbandonedDial(ByteString payload)
-    {
-        // Akka sends its messages to an address on one connection. If that is this one, it will never use the dial.
-        if (_isSuperseded && _isOpen && AkkaPdu.IsMessage(payload.Span)) return true;
-        return IsUnusedDial && payload.Equals(AkkaPdu.Heartbeat)
-            && _watch.FastPath.Connections.Clock.GetElapsedTime(_answeredAt) >= UnusedDialTimeout;
-    }
-
     private void CheckForStall()
     {
         if (_watch.Recovery is not { } recovery || !_isOpen) return;
@@ -263,150 +240,17 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
         recovery.Check(this);
     }
 
-    private void Change(Address? other = null, bool hasWritten = false, bool hasEnded = false)
+    private void Change(Address? announced = null, bool hasWritten = false, bool hasEnded = false)
     {
         lock (_gate)
         {
             if (_hasEnded) return;
-            _other ??= other;
+            AnnouncedAddress ??= announced;
             _hasWritten |= hasWritten;
             _hasEnded = hasEnded;
-            _isOpen = _hasWritten && _other is not null && !_hasEnded;
+            _isOpen = _hasWritten && AnnouncedAddress is not null && !_hasEnded;
             _watch.FastPath.Connections.Changed(this);
             _watch.Closures?.OnChanged(this);
-        }
-    }
-
-    /// <summary>
-    /// Checks each PDU that the connection receives, and passes it to Akka or directly to a peer link. The transport
-    /// makes one call at a time.
-    /// </summary>
-    private sealed class InboundPduInspector(
-        HandshakeInspectingAssociation association, IHandleEventListener listener, AssociationInspectionOptions watch,
-        InboundConnectionLimiter.InboundConnectionPermit? permit)
-        : IHandleEventListener
-    {
-        private readonly FastPathReader? _fastPath =
-            watch.FastPath.IsOn ? new FastPathReader(watch.FastPath, association.Copies) : null;
-
-        private long _heartbeatAt;
-        private bool _ended;
-        private bool _dropped;
-        private byte[] _own = [];
-        private AddressOwnershipTracker.AddressOwner? _holder;
-
-        [MethodImpl(Compilation.Untiered)]
-        public void Notify(IHandleEvent ev)
-        {
-            var isForAll = ev is Disassociated;
-            if (ev is InboundPayload { Payload: var payload })
-            {
-                if (!Accept(payload)) return;
-                if (!association._isSettled) association._isSettled = !AkkaPdu.IsInstruction(payload.Span);
-                if (association.IsOpen && _fastPath?.TryDeliver(payload.Memory) == true)
-                {
-                    SendHeartbeatToAkka();
-                    return;
-                }
-                if (watch.Misaddressed.ShouldDrop(payload.Span, association._other)) return;
-                isForAll = AkkaPdu.IsInstruction(payload.Span);
-                association.HasRemoteShutDown |= isForAll && AkkaPdu.IsShutdown(payload.Span);
-            }
-            if (ev is Disassociated)
-            {
-                association.Change(hasEnded: true);
-                if (Interlocked.Exchange(ref _holder, null) is { } holder) watch.Claims!.Release(holder);
-                permit?.Leave();
-            }
-            listener.Notify(ev);
-            if (isForAll) association._secondListener?.Notify(ev);
-        }
-
-        /// <summary>
-        /// Sends Akka a synthetic heartbeat. Messages that go directly to a peer link bypass Akka, which would
-        /// otherwise consider the connection silent and close it.
-        /// </summary>
-        private void SendHeartbeatToAkka()
-        {
-            var now = Environment.TickCount64;
-            if (now - _heartbeatAt < watch.HeartbeatInterval.TotalMilliseconds) return;
-            _heartbeatAt = now;
-            listener.Notify(new InboundPayload(AkkaPdu.Heartbeat));
-            association._secondListener?.Notify(new InboundPayload(AkkaPdu.Heartbeat));
-        }
-
-        private bool Accept(ByteString pdu)
-        {
-            if (_ended) return false;
-            return _own.Length == 0 ? AcceptHandshake(pdu) : AcceptMessage(pdu.Span);
-        }
-
-        /// <summary>
-        /// Reads the remote address and uid from the handshake, and returns false if the connection must be refused.
-        /// Anything that arrives before the handshake is passed on, because Akka rejects it anyway.
-        /// </summary>
-        private bool AcceptHandshake(ByteString pdu)
-        {
-            if (!AkkaPdu.TryReadOrigin(pdu.Span, out var origin, out var uid))
-                return !watch.IsStrict || End("its handshake is malformed");
-            if (origin is null) return true;
-            if (origin.System == OwnAddressProbe.SystemName)
-            {
-                _ended = true;
-                association._tcp.Write(watch.FastPath.OwnAddress!.Reply);
-                return false;
-            }
-            if (watch.Claims is { } claims)
-            {
-                if (!claims.TryClaim(origin, uid, association.IsDialled, out var holder))
-                    return End("it claims the address of a system that is active on another connection");
-                _holder = holder;
-            }
-            _own = Encoding.UTF8.GetBytes($"{origin}/");
-            permit?.OnHandshake();
-            watch.Announced?.Invoke(origin);
-            (association.RemoteHandshake, association.RemoteUid) = (pdu, uid);
-            association._answeredAt = watch.FastPath.Connections.Clock.GetTimestamp();
-            association.Change(other: origin);
-            if (!association.IsDialled
-                || !watch.FastPath.Connections.WasDialAbandoned(watch.Dialled!, uid, watch.DialledAt)) return true;
-            association.EndUnread(watch.Log);
-            return false;
-        }
-
-        [MethodImpl(Compilation.Untiered)]
-        private bool AcceptMessage(ReadOnlySpan<byte> pdu)
-        {
-            if (_holder is { } holder) watch.Claims!.RecordActivity(holder);
-            if (!watch.CheckMessages) return true;
-            if (!AkkaPdu.TryReadMessage(pdu, out var sender, out var isSystemMessage))
-                return End("it sent a malformed message");
-            if (isSystemMessage)
-                return Drop("an Akka system message (such as a remote watch), which hardened nodes reject");
-            return sender.IsEmpty || sender.StartsWith(_own) ||
-                Drop("a message with a sender at another address (as when forwarded), which hardened nodes reject");
-        }
-
-        /// <summary>
-        /// Drops a message but keeps the connection open, because the message may be a legitimate peer's mistake.
-        /// </summary>
-        private bool Drop(string what)
-        {
-            if (!_dropped)
-            {
-                watch.Log.Warning(
-                    "Dropped from {Address}: {Reason}. Logged once per connection.", association.RemoteAddress, what);
-            }
-            _dropped = true;
-            return false;
-        }
-
-        private bool End(string why)
-        {
-            _ended = true;
-            watch.Log.Warning("The connection with {Address} ends: {Reason}.", association.RemoteAddress, why);
-            association.Disassociate(why, watch.Log);
-            return false;
         }
     }
 }

@@ -86,10 +86,7 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
     /// </summary>
     public void OnAssociated(AssociatedEvent associated)
     {
-        if (associated.IsInbound) return;
-        // Skip a superseded dial, because the event may belong to the other dial. One of the two is abandoned, so both
-        // must be closed anyway.
-        if (Find(associated.RemoteAddress) is { IsUnusedDial: true, IsSuperseded: false } dial) dial.OnAdopted();
+        if (!associated.IsInbound) Find(associated.RemoteAddress)?.DialDetector.OnAdopted();
     }
 
     /// <summary>
@@ -258,10 +255,10 @@ internal sealed class RemoteConnectionRegistry(QuarantinePreventionKeepAlive kee
         /// <summary>Marks the connections that coexist with an unused dial to the same uid.</summary>
         public void MarkSuperseded()
         {
-            foreach (var dial in Connections.FindAll(connection => connection.IsUnusedDial))
+            foreach (var dial in Connections.FindAll(connection => connection.DialDetector.IsUnusedDial))
             {
                 foreach (var other in Connections)
-                    other.IsSuperseded |= other != dial && other.RemoteUid == dial.RemoteUid;
+                    if (other != dial && other.RemoteUid == dial.RemoteUid) other.DialDetector.MarkSuperseded();
             }
         }
     }
