@@ -136,6 +136,8 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private void OnMember(ClusterEvent.IMemberEvent changed)
     {
         var address = changed.Member.Address.ToString();
+        if (changed.Member.Status is MemberStatus.Leaving or MemberStatus.Exiting
+            && _neighbours.Wanted.Contains(address)) _flood.Tell((node, now) => node.OnClusterNeighbourLeaving(now));
         if (_members.Apply(changed.Member))
         {
             if (changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting })

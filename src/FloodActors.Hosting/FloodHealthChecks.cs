@@ -68,14 +68,17 @@ internal static class FloodHealthChecks
             return HealthCheckResult.Degraded(
                 $"appends are rejected, because store writes are failing: {full}", data: Data(stats));
         }
-        // A node with seeds or discovery has caught up without a peer only if it expects no other member.
-        if ((settings.AloneAfter > TimeSpan.Zero || (settings.Seeds.Count > 0 && stats.Peers == 0)) && stats.IsCaughtUp)
+        var lost = stats.LostPeers.Length > 0 ? $"; lost peers: {stats.LostPeers}" : "";
+        // A node with seeds or discovery has caught up without a peer only if it needs no other member. That satisfies
+        // the default of ReadyPeers. A higher value holds for every node except the first seed.
+        var isReadyAlone = stats is { Peers: 0, IsCaughtUp: true } && (options.ReadyPeers <= 1 || stats.MayRunAlone);
+        if ((settings.AloneAfter > TimeSpan.Zero && stats.IsCaughtUp) || (settings.Seeds.Count > 0 && isReadyAlone))
             return HealthCheckResult.Healthy(
-                $"{Plural.Count(stats.Peers, "peer")}; no peers are required", Data(stats));
-        var cause = stats.WaitReason is { } reason ? $"; {reason}" : "";
+                $"{Plural.Count(stats.Peers, "peer")}; no peers are required{lost}", Data(stats));
+        var cause = stats.WaitReason is { } reason ? $"; {reason}" : lost;
         if (stats.Peers >= options.ReadyPeers || IsolationSetup.IsIn(system))
             return stats.Peers == 0 || stats.IsCaughtUp
-                ? HealthCheckResult.Healthy(Plural.Count(stats.Peers, "peer"), Data(stats))
+                ? HealthCheckResult.Healthy(Plural.Count(stats.Peers, "peer") + lost, Data(stats))
                 : HealthCheckResult.Degraded(
                     $"the initial sync with the peers has not finished{cause}", data: Data(stats));
         switch (options)
@@ -93,13 +96,12 @@ internal static class FloodHealthChecks
             case DiscoveredFloodHostingOptions:
                 var view = await DiscoveredFlood.Get(system, options.Name).ViewAsync(cancellation)
                     .WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false);
-                if (view.Failure is { } failure)
+                if (view.Failure is { } failure && !(settings.StayReady && isReadyAlone))
                     return HealthCheckResult.Degraded($"isolated, and the lookup of peers fails: {failure}",
                         data: Data(stats));
                 if (view is { Addresses.Count: 0, IsListed: true })
                     return HealthCheckResult.Healthy("the lookup finds only this node", Data(stats));
-                if (stats is { Peers: 0, IsCaughtUp: true })
-                    return HealthCheckResult.Healthy("no other member is expected", Data(stats));
+                if (isReadyAlone) return HealthCheckResult.Healthy($"no other member is expected{lost}", Data(stats));
                 break;
         }
         return HealthCheckResult.Degraded(

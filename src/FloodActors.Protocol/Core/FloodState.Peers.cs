@@ -3,6 +3,7 @@ using FloodActors.Peers;
 using FloodActors.Replication;
 using FloodActors.Retention;
 using FloodActors.Scheduling;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Core;
 
@@ -27,7 +28,7 @@ internal sealed partial class FloodState
     {
         var known = _peers.Find(id);
         var previous = known is null ? PeerPositions.Take(id) : PeerPositions.PositionOf(known);
-        var owedFrom = Math.Min(previous?.Position ?? Log.Next, Retention.Window.BeginHandover());
+        var owedFrom = Math.Min(previous?.Position ?? Log.Next, Retention.Window.BeginHandover(previous is not null));
         var peer = FindOrAddPeer(id, incarnation, droppedAnnounced, owedFrom, link);
         if (peer != known) CatchUpRequests.ExcludeUnbuffered(peer);
         // The same incarnation, back after a long partition, finds its losses by itself.
@@ -126,6 +127,8 @@ internal sealed partial class FloodState
         peer.Restart(peer.Cursor.Acked);
         Retention.Report(peer);
         Events.FlushPeer(peer.Id, Log.Next);
+        if (hasLeft && !peer.IsStream && !_peers.All.Exists(other => other is { Connected: true, IsStream: false }))
+            Retention.Window.OnLastPeerLeft(UnhandledMessages.Locate(peer, Log, Log.First).Position);
         if (hasLeft) Depart(peer);
         else if (!keep) Forget(peer);
     }

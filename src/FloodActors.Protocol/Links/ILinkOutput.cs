@@ -80,6 +80,12 @@ internal sealed record LinkSetup(
     /// </summary>
     public ulong PeerSession { get; init; }
 
+    /// <summary>
+    /// True if the driver must first ask the remote system which address it advertises, and send a hello only if that
+    /// is the dialled address. Set only at the dialling end.
+    /// </summary>
+    public bool VerifiesAddress { get; init; }
+
     /// <summary>The number of frames that the peer has received. The link writes it, and the node polls it.</summary>
     public StrongBox<long> ArrivedFrames { get; } = new();
 

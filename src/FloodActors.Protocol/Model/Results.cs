@@ -181,6 +181,12 @@ public sealed partial class FloodStats : FloodCounters
     /// <summary>Names the replicas for which the initial sync waits, if there are any.</summary>
     internal string? WaitReason { get; init; }
 
+    /// <summary>True if the node has <c>alone-after</c> or is the first seed.</summary>
+    internal bool MayRunAlone { get; init; }
+
+    /// <summary>The addresses of the members that have gone without a graceful leave, separated by commas.</summary>
+    internal string LostPeers { get; init; } = "";
+
     /// <summary>The number of queued appends.</summary>
     public int AppendsWaiting { get; internal init; }
 

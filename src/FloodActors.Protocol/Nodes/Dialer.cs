@@ -32,9 +32,6 @@ internal sealed class Dialer(NodeContext node)
 
     public ExpectedMembers Expected => field ??= new ExpectedMembers(node, _targets);
 
-    /// <inheritdoc cref="ExpectedMembers.HasOtherNodes"/>
-    public bool HasOtherNodes => Expected.HasOtherNodes;
-
     /// <summary>The number of callers that wait for a connect result.</summary>
     public int CallerCount => _targets.Sum(target => target.Callers.Count);
 
@@ -127,7 +124,7 @@ internal sealed class Dialer(NodeContext node)
             if (_targets.Count >= node.Settings.MaxPeers)
                 return new PeerRefused(
                     text, "this node dials too many addresses (flood.max-peers)", LinkEnd.TooManyPeers);
-            _targets.Add(target = new DialledAddress(address, null));
+            _targets.Add(target = new DialledAddress(address, null) { HasBeenLinked = Expected.IsMet(address.Text) });
             if (source == PeerSource.Cluster) Expected.RestartWait();
             if (LinkTo(target) is null) Dial(target);
         }
@@ -166,6 +163,9 @@ internal sealed class Dialer(NodeContext node)
     {
         if (link.Target is not { UnreachableReport: not UnreachableAddressLogState.Warned } target) return false;
         var (hint, isFault) = node.Driver.DiagnoseUnreachable(link);
+        ReadAnswer(target);
+        // A seed that advertises another address is no fault if the node dials that address instead.
+        isFault &= target.IsWantedBy(PeerSource.Application) || SeedAliases.UsableAddress(node, target) is null;
         target.UnansweredDial = !isFault && node.At.Now < target.SuppressWarningUntil ? link : null;
         if (target.UnansweredDial is not null) return false;
         // The peer may have dialled this node in the meantime.
@@ -182,6 +182,12 @@ internal sealed class Dialer(NodeContext node)
         if (mayBeStarting) (target.UnansweredDial, target.SuppressWarningUntil) = (link, node.At.Now + StartupGraceMs);
         node.Raise(new PeerUnreachable(target.Address.Text, hint) { MayBeStarting = mayBeStarting });
         return true;
+    }
+
+    /// <summary>Records what the transport has found at each address that has not answered a hello yet.</summary>
+    public void ReadAnswers()
+    {
+        foreach (var target in _targets) ReadAnswer(target);
     }
 
     /// <summary>
@@ -207,6 +213,7 @@ internal sealed class Dialer(NodeContext node)
             if (!target.IsReachedBy(link)) continue;
             (target.HasBeenLinked, target.UnreachableReport, target.SuppressWarningUntil) =
                 (true, UnreachableAddressLogState.None, long.MinValue);
+            target.SetAnswer(default, node.At.Now);
             CompleteCallers(target, link);
         }
     }
@@ -244,6 +251,7 @@ internal sealed class Dialer(NodeContext node)
         target.NotBefore = node.At.Now + node.Settings.RedialWaitMs(target.Attempts++, node.Driver.Random());
         if (link.End.Cause is LinkEnd.Duplicate && LinkTo(target) is not null) return;
         if (link.WasUp || link.End.Cause == LinkEnd.Timeout || !link.End.IsRefusal) return;
+        target.SetAnswer(new DialAnswer(DialOutcome.Answered), node.At.Now);
         var refused = new ConnectRefused(link.End.Cause, link.End.Reason);
         target.CompleteCallers(refused);
         // Stop dialling an address that turned out to be this node's own. Every other refusal may go away, so it is
@@ -295,7 +303,19 @@ internal sealed class Dialer(NodeContext node)
         answer?.Complete(new ConnectRefused(cause, reason));
     }
 
-    private void Dial(DialledAddress target) => target.Dial(node.Links.Dial(target));
+    /// <summary>
+    /// A node that learns addresses verifies each one, because two of them may lead to the same actor system. That
+    /// system would read only one of the two connections, and lose every message on the other.
+    /// </summary>
+    private void Dial(DialledAddress target) => target.Dial(
+        node.Links.Dial(target, verifiesAddress: node.Settings.Seeds.Count > 0 || Expected.Directory is not null));
+
+    private void ReadAnswer(DialledAddress target)
+    {
+        if (target.Current is { WasUp: false } link
+            && node.Driver.AnswerOf(link) is { Outcome: not DialOutcome.Unknown } answer)
+            target.SetAnswer(answer, node.At.Now);
+    }
 
     /// <summary>Finds the link to an address, whichever side dialled it, and completes the waiting callers.</summary>
     private Link? LinkTo(DialledAddress target)

@@ -25,7 +25,7 @@ internal sealed class DiscoveryOverlay
     public DiscoveryOverlay(NodeContext node, Dialer dialer, DiscoveredPeerSelector peers, Action requestLookup)
     {
         (_node, _dialer, Peers, _requestLookup) = (node, dialer, peers, requestLookup);
-        _members = dialer.Expected.Directory ??= new MemberDirectory(node, new HashSet<string>());
+        _members = dialer.Expected.OpenDirectory(new HashSet<string>());
         node.State.Deadlines.AddPolled(() => _nextCheckAt);
     }
 
@@ -57,14 +57,15 @@ internal sealed class DiscoveryOverlay
         Peers.OnMembers(HostPortsOf(_members.Addresses, address => address.System == _node.Address.System), now);
         var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where);
         var (dial, release) = Peers.Reconcile(HostPortsOf(linked, _ => true), now);
-        var isOnly = IsListed && _listed.Count == 1 && !Peers.Others.Except(Peers.Suspects(now)).Any();
+        var isOnly = IsListed && _listed.Except(expected.Unreached.Vacant).Count() == 1
+            && !Peers.Others.Except(Peers.Suspects(now)).Any();
         expected.ExpectsPeers = null; // the view replaces what was assumed before discovery started
         expected.Update(this, new MemberView(PathsOf(Peers.Others), _listed, isOnly) { IsFailing = Failure != null });
         foreach (var address in release) _dialer.Release(PeerSource.Discovery, address);
         foreach (var address in PathsOf(dial))
             if (_dialer.Want(PeerSource.Discovery, address) is { } refused)
                 _members.ReportOnce(address, refused.Reason);
-        if (Failure is null && expected.NeedsLookup) _requestLookup();
+        if (Failure is null && (expected.NeedsLookup || (IsListed && expected.Unreached.NeedsLookup))) _requestLookup();
     }
 
     private HashSet<string> PathsOf(IEnumerable<string> hostPorts) => [.. hostPorts.Select(

@@ -25,9 +25,13 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
     private bool _isReadyAlone;
     private bool _hasJoined;
     private bool _knowsMembers;
+    private bool _knowsDepartedMembers;
+    private long _expectsSuccessorUntil;
 
     /// <summary>The members' own records of their addresses. Null without seeds and discovery.</summary>
-    public MemberDirectory? Directory { get; set; }
+    public MemberDirectory? Directory { get; private set; }
+
+    public UnreachedReplicas Unreached { get; } = new(node, targets);
 
     /// <summary>Whether a cluster or the application knows of other nodes; null if neither has reported.</summary>
     public bool? ExpectsPeers { get; set; }
@@ -44,11 +48,35 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
     /// <summary>True if the node dials an address or has peer discovery, even one that has found nothing.</summary>
     public bool HasPeerSource => targets.Count > 0 || _views.Count > 0 || ExpectsPeers is not null;
 
-    /// <summary>True if other nodes may need this node's messages. A seed that has left is expected back.</summary>
-    public bool HasOtherNodes => _knowsMembers || ExpectsPeers == true || targets.Exists(target => !target.IsLearned);
+    /// <summary>
+    /// True if another node may be running, so that a leave or a replicated append should wait for a link. A seed that
+    /// has left is expected back.
+    /// </summary>
+    public bool ExpectsLink => _knowsMembers || ExpectsPeers == true || targets.Exists(target => !target.IsLearned);
+
+    /// <summary>
+    /// True if another node may need this node's messages, so that the log retains them and a flush without a link is
+    /// incomplete. This includes the successor of a member that has left, which may not have started yet.
+    /// </summary>
+    public bool ExpectsRecipients => ExpectsLink || _knowsDepartedMembers || node.At.Now < _expectsSuccessorUntil;
+
+    /// <summary>The members that are dialled again because their links have ended without a graceful leave.</summary>
+    public IEnumerable<string> LostPeers => targets
+        .Where(target => IsMet(target.Address.Text)
+            && !node.Links.All.Exists(link => link.IsUp && target.IsReachedBy(link)))
+        .Select(target => target.Address.ShortName(node.Address.Path));
 
     /// <summary>True if a link waits for a new lookup; see <see cref="CheckIdentity"/>.</summary>
     public bool NeedsLookup => _unconfirmed.Count > 0;
+
+    private bool IsCopyingData => node.Links.All.Exists(link => link is { IsUp: true, Peer.InitialSync.IsDone: false });
+
+    /// <summary>Returns the <see cref="Directory"/>, which the first call creates.</summary>
+    public MemberDirectory OpenDirectory(IReadOnlySet<string> seeds) =>
+        Directory ??= new MemberDirectory(node, seeds) { MemberLeft = ExpectSuccessor };
+
+    /// <summary>Expects a successor of a member that has left, for as long as a killed member is remembered.</summary>
+    public void ExpectSuccessor() => _expectsSuccessorUntil = node.At.Now + (long)MemberDirectory.Ttl.TotalMilliseconds;
 
     /// <summary>Replaces the view of one source of addresses.</summary>
     public void Update(object source, MemberView view)
@@ -56,17 +84,27 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         _views[source] = view;
         var known = _views.Values.SelectMany(each => each.Known).ToHashSet();
         foreach (var address in _met.Keys.Except(known).ToList()) _met.Remove(address);
+        foreach (var address in _unconfirmed.Keys.Where(address => !IsListed(address))) _unconfirmed.Remove(address);
         foreach (var link in node.Links.All.Where(link => link.IsUp)) OnPeer(link);
         _knowsMembers = _views.Values.Any(ExpectsOthers) || known.Overlaps(Directory!.Addresses) || known.Any(IsMet);
+        _knowsDepartedMembers = _met.Values.Any(met => met.HasLeft);
     }
 
-    /// <summary>Accepts the new processes that answered before a lookup, at the addresses that it returned.</summary>
+    /// <summary>
+    /// Handles a successful lookup. It confirms the new processes that had answered at the addresses that it returned.
+    /// </summary>
     public void OnLookup(IReadOnlySet<string> listed)
     {
         foreach (var (address, incarnation) in _unconfirmed)
-            if (listed.Contains(address) && _met.TryGetValue(address, out var met))
-                _met[address] = (incarnation, met.HasLeft);
-        _unconfirmed.Clear();
+        {
+            if (!listed.Contains(address)) continue;
+            if (_met.TryGetValue(address, out var met)) _met[address] = (incarnation, met.HasLeft);
+            _unconfirmed.Remove(address);
+        }
+        if (!listed.Contains(node.Address.Text)) return;
+        var isWaiting = !_hasJoined && !node.State.CatchUp.HasCaughtUp && !IsCopyingData && AloneAfter == TimeSpan.Zero;
+        var linked = node.Links.All.Where(link => link.IsUp).Select(link => link.Where);
+        Unreached.OnListed(isWaiting ? listed.Except(linked).ToHashSet() : [], Directory!);
     }
 
     /// <summary>Records that a link has come up, or that its peer has left gracefully.</summary>
@@ -92,8 +130,9 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         // A replica therefore also needs the label, and an address that no other member has advertised.
         if (node.Self.HasSeedsOf(peer)
             && (_views.Values.All(view => view.Listed.Count == 0)
+                || _views.Values.Any(view => view.AdvertisedBySeeds.Contains(address))
                 || (areLabelled && Directory.IncarnationAt(address) == 0))) return null;
-        if (!_views.Values.Any(view => view.Listed.Contains(address)))
+        if (!IsListed(address))
             return new LinkCloseReason(
                 LinkEnd.OtherFlood,
                 $"{peer.NodeName} is not the member that {node.Name} remembers at this address. If it belongs to this "
@@ -117,6 +156,7 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         var isWaiting = ExpectsPeers == true
             || targets.Exists(target => target.IsWantedBy(PeerSource.Application | PeerSource.Cluster))
             || (_views.Count > 0 && _views.Values.Any(ExpectsOthers));
+        isWaiting &= !(_hasJoined && node.Settings.StayReady);
         if (!_wasWaiting) RestartWait();
         _wasWaiting = isWaiting;
         if (isWaiting && AloneAfter > TimeSpan.Zero)
@@ -132,23 +172,25 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         if (isLinked) (_waitingSince, _isReadyAlone) = (node.At.Now, sync.HasCaughtUp);
         // A sync with a client that is not a member, such as `flood send`, does not bring the flood's data.
         if (!_hasJoined && _views.Count > 0 && sync.HasCaughtUp)
-            _hasJoined = !isLinked || _views.Values.Any(view => view.MayStartAlone || view.Known.Any(IsMet));
+            _hasJoined = !isLinked || Directory!.Addresses.Any(IsMet)
+                || _views.Values.Any(view => view.MayStartAlone || view.Known.Any(IsMet));
         node.Durability.Checkpoints.AreProvisional = IsNewcomer && !sync.HasCaughtUp;
     }
 
     /// <summary>Says what keeps a replica from completing its initial sync, unless it is only copying data.</summary>
-    public string? DescribeWait() => node.State.CatchUp.HasCaughtUp
-        || node.Links.All.Exists(link => link is { IsUp: true, Peer.InitialSync.IsDone: false })
-            ? null : _views.Values.Select(view => view.MissingReplicas).FirstOrDefault(text => text is not null);
+    public string? DescribeWait() => node.State.CatchUp.HasCaughtUp || IsCopyingData
+        ? null : _views.Values.Select(view => view.MissingReplicas).FirstOrDefault(text => text is not null);
+
+    /// <summary>True if the node has been linked with the member at an address, and that member has not left.</summary>
+    public bool IsMet(string address) => _met.TryGetValue(address, out var met) && !met.HasLeft;
 
     private bool ExpectsOthers(MemberView view)
     {
         if (view.IsFailing) return true;
         if (!_hasJoined) return !view.MayStartAlone;
         // One of two replicas cannot be a minority, and the other's crash must not take the whole service down.
-        return view.ListsReplicas ? view.Listed.Count(IsMet) > 1 : view.Known.Any(IsMet);
+        return view.ListsReplicas ? view.Listed.Except(Unreached.Vacant).Count(IsMet) > 1 : view.Known.Any(IsMet);
     }
 
-    /// <summary>True if the node has been linked with the member at an address, and that member has not left.</summary>
-    private bool IsMet(string address) => _met.TryGetValue(address, out var met) && !met.HasLeft;
+    private bool IsListed(string address) => _views.Values.Any(view => view.Listed.Contains(address));
 }

@@ -52,7 +52,7 @@ internal sealed class GracefulLeave(
         appendProcessor.Close();
         _flush = pendingCalls.CreateFlush(answer, PendingFlush.UntilBye, PendingFlush.UntilBye);
         node.Leave();
-        _hasOtherNodes = node.State.HasHadPeers || dialer.HasOtherNodes;
+        _hasOtherNodes = node.State.HasHadPeers || dialer.Expected.ExpectsLink;
         _isDialling = true;
         _evictedBeforeLeave = node.State.Counters.RemovalsForgotten;
         StopSubscribers();
@@ -79,9 +79,9 @@ internal sealed class GracefulLeave(
         // Reject the appends that backpressure still blocks. The links are about to close, so no peer would receive
         // those messages.
         if (isLate && appendProcessor.AreHeld) appendProcessor.Refuse(AppendQueue.Left);
-        if (_isDialling && (isLate || !dialer.HasOtherNodes || !state.Unacknowledged.Any()))
+        if (_isDialling && (isLate || !dialer.Expected.ExpectsLink || !state.Unacknowledged.Any()))
         {
-            if (dialer.HasOtherNodes) _flush.Unacknowledged = state.Unacknowledged.Count();
+            if (dialer.Expected.ExpectsLink) _flush.Unacknowledged = state.Unacknowledged.Count();
             _isDialling = false;
             dialer.Stop();
         }

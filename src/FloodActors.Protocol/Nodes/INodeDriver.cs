@@ -21,10 +21,10 @@ internal interface INodeDriver
     }
 
     /// <summary>
-    /// Starts to connect to this node's advertised address, and tells <see cref="Node.OnOwnAddressProbed"/> whether
-    /// another node with that address answers. A driver without a network does nothing.
+    /// Starts to connect to this node's port on a host, and tells <see cref="Node.OnOwnAddressProbed"/> whether another
+    /// node answers there with this node's address. A driver without a network does nothing.
     /// </summary>
-    void ProbeOwnAddress()
+    void ProbeOwnAddress(string host)
     {
     }
 
@@ -46,7 +46,7 @@ internal interface INodeDriver
     /// <summary>Logs an event that is also published to subscribers.</summary>
     void Raised(FloodEvent @event);
 
-    /// <summary>Replaces <see cref="Raised"/> if the node cannot join until its settings change.</summary>
+    /// <summary>Replaces <see cref="Raised"/> if the node cannot join until an operator acts.</summary>
     void OnUnusableSeed(PeerRefused refused) => Raised(refused);
 
     /// <summary>
@@ -54,6 +54,9 @@ internal interface INodeDriver
     /// fix.
     /// </summary>
     (string? Hint, bool IsFault) DiagnoseUnreachable(Link link);
+
+    /// <summary>What the transport has found at the address of an outbound link.</summary>
+    DialAnswer AnswerOf(Link link) => default;
 
     /// <summary>
     /// Logs a warning that an address is still unreachable after the time allowed for its node to start. No event is

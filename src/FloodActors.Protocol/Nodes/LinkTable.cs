@@ -45,9 +45,9 @@ internal sealed class LinkTable(
     public ReassemblyBudget Memory { get; } = new(settings.ReassemblyBytes);
 
     /// <summary>Creates an outbound link.</summary>
-    public Link Dial(DialledAddress target)
+    public Link Dial(DialledAddress target, bool verifiesAddress)
     {
-        var setup = NewSetup();
+        var setup = NewSetup() with { VerifiesAddress = verifiesAddress };
         var link = new Link
         {
             Session = setup.Session, Target = target, Address = target.Address, ArrivedFrames = setup.ArrivedFrames,

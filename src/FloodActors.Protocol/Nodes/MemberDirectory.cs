@@ -52,6 +52,9 @@ internal sealed class MemberDirectory
         node.State.KeyReplicator.Received += OnValue;
     }
 
+    /// <summary>Called when a member has removed its record, which it does when it leaves gracefully.</summary>
+    public required Action MemberLeft { get; init; }
+
     /// <summary>The addresses of the other members that this node may dial, as of <see cref="Refresh"/>.</summary>
     public IEnumerable<string> Addresses => _members.Keys;
 
@@ -99,7 +102,9 @@ internal sealed class MemberDirectory
         foreach (var (address, (entry, _, _)) in _members.Where(member => member.Value.Entry.IsRemoved)
             .OrderByDescending(member => member.Value.SeenAt).ToList())
         {
-            if (room > 0 && ExpiryTombstones.IsExpiry(entry.Message.Header)) room--;
+            var hasExpired = ExpiryTombstones.IsExpiry(entry.Message.Header);
+            if (!hasExpired) MemberLeft();
+            if (room > 0 && hasExpired) room--;
             else _members.Remove(address);
         }
         if (_node.At.Now < _renewAt && _node.State.Keys.LatestOf(Topic, _ownKey) is not null) return;

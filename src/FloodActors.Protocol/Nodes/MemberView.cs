@@ -6,6 +6,9 @@ namespace FloodActors.Nodes;
 /// <param name="MayStartAlone">True if a node that has not joined a flood may start one.</param>
 internal sealed record MemberView(IReadOnlySet<string> Known, IReadOnlySet<string> Listed, bool MayStartAlone)
 {
+    /// <inheritdoc cref="SeedAliases.Advertised"/>
+    public IReadOnlyCollection<string> AdvertisedBySeeds { get; init; } = [];
+
     /// <summary>True if a seed name has listed this node, and therefore lists every replica that is running.</summary>
     public bool ListsReplicas { get; init; }
 

@@ -25,10 +25,10 @@ internal sealed partial class Node
     }
 
     /// <summary>Handles the finding of <see cref="INodeDriver.ProbeOwnAddress"/>.</summary>
-    public void OnOwnAddressProbed(bool isShared, MonotonicAndWallTime at)
+    public void OnOwnAddressProbed(string host, bool isShared, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return;
-        _overlay!.OnOwnAddressProbed(isShared);
+        _overlay!.SharedAddress.OnProbed(host, isShared);
         RunPendingWork();
     }
 
@@ -52,6 +52,12 @@ internal sealed partial class Node
     public void OnDiscoveryFailed(string reason, MonotonicAndWallTime at)
     {
         if (Begin(at)) Discovery!.Failure = reason;
+    }
+
+    /// <summary>Handles the graceful leave of a neighbour in an Akka cluster.</summary>
+    public void OnClusterNeighbourLeaving(MonotonicAndWallTime at)
+    {
+        if (Begin(at)) Expected.ExpectSuccessor();
     }
 
     /// <summary>Handles a change of this node's neighbours in an Akka cluster.</summary>

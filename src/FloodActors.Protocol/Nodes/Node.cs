@@ -47,12 +47,12 @@ internal sealed partial class Node
         Durability = new DurabilityCoordinator(setup.Settings, State, seen, setup.Stored);
         _context = new NodeContext(setup.Settings, driver, setup.Address, setup.CreateNodeInfo(), State, Durability);
         State.Pending.IsLargeMessageArriving = () => Reassembly.Reserved > 0;
-        WriteScheduler = new StoreWriteScheduler(_context, () => Dialer!.HasOtherNodes);
+        WriteScheduler = new StoreWriteScheduler(_context, () => Expected.ExpectsLink);
         Flow = new FlowController(_context);
         AppendProcessor = new AppendProcessor(_context, setup.Queue, setup.RejectedAppends, WriteScheduler, Flow);
         Dialer = new Dialer(_context);
         Expected.HasStoredPeers = setup.Stored is { Checkpoints.Count: > 0 };
-        State.Retention.Window.ExpectsPeers = () => Dialer.HasOtherNodes;
+        State.Retention.Window.ExpectsPeers = () => Expected.ExpectsRecipients;
         PendingCalls = new PendingApiCalls(_context, Dialer);
         GracefulLeave = new GracefulLeave(_context, AppendProcessor, WriteScheduler, Dialer, PendingCalls);
         LinkLifecycle = new LinkLifecycle(_context, Dialer, PendingCalls, GracefulLeave);
@@ -148,6 +148,7 @@ internal sealed partial class Node
         _context.ReportReceivedFrom(before);
         AppendProcessor.ReportRejections();
         LinkLifecycle.EndLagging();
+        Dialer.ReadAnswers();
         _overlay?.Tick();
         Discovery?.Tick();
         Dialer.Redial();

@@ -41,6 +41,8 @@ internal static class NodeSnapshotBuilder
             Keys = state.Keys.UserCount,
             KeyBytes = state.Keys.Bytes,
             IsCaughtUp = state.CatchUp.HasCaughtUp,
+            MayRunAlone = expected.AloneAfter > TimeSpan.Zero,
+            LostPeers = string.Join(", ", expected.LostPeers.Order()),
             WaitReason = expected.DescribeWait(),
             Store = node.Durability.GetStats(node.At),
         };

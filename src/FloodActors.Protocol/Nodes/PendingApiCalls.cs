@@ -65,7 +65,8 @@ internal sealed class PendingApiCalls(NodeContext node, Dialer dialer)
     public void Flush(ICompletion<FlushResult> answer)
     {
         var flush = CreateFlush(answer, node.State.Log.Next, node.State.Keys.Changes);
-        if (dialer.HasOtherNodes && node.Links.UpCount == 0) flush.Unacknowledged = node.State.Unacknowledged.Count();
+        if (dialer.Expected.ExpectsRecipients && node.Links.UpCount == 0)
+            flush.Unacknowledged = node.State.Unacknowledged.Count();
         _flushes.Add(flush);
         UpdateFlushFlag();
     }

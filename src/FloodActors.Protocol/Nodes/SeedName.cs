@@ -1,15 +1,15 @@
 using System.Net;
 using System.Net.Sockets;
+using FloodActors.Peers;
 
 namespace FloodActors.Nodes;
 
 /// <summary>Resolves a seed's host name periodically, and decides whether to dial the name or its addresses.</summary>
 /// <remarks>
-/// Akka accepts only the address that a node advertises. A single host usually advertises its name, whereas the
-/// replicas behind a service name advertise their IP addresses. The first member that is found shows which applies.
-/// Until then the node dials the likelier form, and both if the transport reports a mismatch.
+/// A single host usually advertises its name, whereas the replicas behind a service name advertise their IP addresses.
+/// The node starts with the likelier form. The answers in <see cref="SeedAliases"/> then show which form applies.
 /// </remarks>
-internal sealed class SeedName(NodeContext node, FloodAddress seed)
+internal sealed class SeedName(NodeContext node, Dialer dialer, SeedAliases aliases, FloodAddress seed)
 {
     private const long JoiningIntervalMs = 1000;
     private const long IntervalMs = 5000;
@@ -26,64 +26,44 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
     private HashSet<string> _answer = [];
     private long? _answeredAt;
     private bool _isResolving;
-    private bool? _isService;
-    private bool _hasMismatch;
+    private bool? _dialsAddresses;
+    private bool _hasFoundMember;
 
     public FloodAddress Seed => seed;
 
     /// <summary>True if an answer has included this node.</summary>
     public bool HasListedSelf { get; private set; }
 
-    /// <summary>True if the latest answer is this node and no other.</summary>
-    public bool ListsOnlySelf => _answer.Count == 1 && _answer.Contains(node.Address.Text);
+    /// <summary>True if the latest answer includes this node.</summary>
+    public bool ListsSelf => Replicas.Contains(node.Address.Text);
 
-    /// <summary>True if this node advertises the name, although it also resolves to other machines.</summary>
-    public bool IsShared { get; private set; }
-
-    /// <summary>True if the name is taken for a service, whose replicas advertise their IP addresses.</summary>
-    public bool DialsAddresses => _isService ?? (_hasMismatch || IsLikelyService);
+    /// <summary>True if each address of the name is dialled, instead of the name.</summary>
+    public bool DialsAddresses => _dialsAddresses
+        ?? (_ownIp is not null && (node.Driver.IsReplica || _answeredAt is null || _answer.Count > 1));
 
     /// <summary>The addresses in the latest answer, if they are dialled.</summary>
     public IEnumerable<string> Listed => DialsAddresses ? _answer : [];
 
+    /// <summary>The nodes that may run at the <see cref="Listed"/> addresses, by their advertised addresses.</summary>
+    public IEnumerable<string> Replicas => Listed.Except(dialer.Expected.Unreached.Vacant).Select(aliases.Resolve);
+
     /// <summary>The addresses that the seed stands for.</summary>
-    public IEnumerable<string> Addresses =>
-        (DialsAddresses ? _listedAt.Keys : Enumerable.Empty<string>()).Concat(DialsName ? [seed.Text] : []);
-
-    /// <summary>Why the name cannot work, with the fix; or null.</summary>
-    public string? Problem { get; private set; }
-
-    private bool IsLikelyService => _ownIp is not null
-        && (node.Driver.IsReplica || _answeredAt is null || _answer.Count > 1);
-
-    private bool DialsName => !_isService ?? (_hasMismatch || !IsLikelyService);
+    public IEnumerable<string> Addresses => DialsAddresses ? _listedAt.Keys : [seed.Text];
 
     /// <summary>Starts a lookup if one is due, and learns the form in which the name's nodes are addressed.</summary>
-    /// <param name="members">The addresses that are known to be advertised, including this node's.</param>
+    /// <param name="linked">The addresses whose links are up.</param>
     /// <param name="isJoining">True if a link or the initial sync waits for an answer.</param>
-    public void Tick(IReadOnlySet<string> members, bool isJoining)
+    public void Tick(IReadOnlySet<string> linked, bool isJoining)
     {
         var now = node.At.Now;
-        if (members.Contains(seed.Text) && !HasListedSelf) _isService = false;
-        else if (members.Overlaps(_answer)) _isService = true;
-        var mismatched = node.Links.All
-            .Where(link => link is { Target: not null, Node: null }
-                && (link.Where == seed.Text || _answer.Contains(link.Where))
-                && node.Driver.DiagnoseUnreachable(link).IsFault)
-            .Select(link => link.Where).ToHashSet();
-        _hasMismatch |= mismatched.Count > 0;
-        // Akka's own transport reports no mismatch, so a seed that stays silent is dialled in both forms too.
-        _hasMismatch |= _isService is null && !node.Driver.IsReplica && now - _startedAt >= IntervalMs;
-        // The name's node has been replaced by one that advertises the other form.
-        if (mismatched.Count > 0 && mismatched.IsSupersetOf(Addresses)) _isService = null;
-        Problem = FindProblem(isFailing: mismatched.Contains(seed.Text) && mismatched.Count > 1);
+        ChooseForm([node.Address.Text, .. linked]);
         if (_isResolving || now - _answeredAt < (isJoining ? JoiningIntervalMs : IntervalMs)) return;
         _isResolving = true;
         node.Driver.Resolve(seed.Host);
     }
 
-    /// <summary>Records the name's addresses. <paramref name="local"/> has the addresses of this machine.</summary>
-    public void OnResolved(IReadOnlyList<IPAddress> addresses, IReadOnlyList<IPAddress> local)
+    /// <summary>Records the name's addresses, which are empty if the lookup failed.</summary>
+    public void OnResolved(IReadOnlyList<IPAddress> addresses)
     {
         var now = node.At.Now;
         (_isResolving, _answeredAt) = (false, now);
@@ -94,20 +74,33 @@ internal sealed class SeedName(NodeContext node, FloodAddress seed)
         var hosts = addresses.GroupBy(address => address.AddressFamily).MaxBy(group => group.Key == family)!;
         _answer = [.. hosts.Take(MemberDirectory.MaxMembers).Select(
             host => $"{seed.Protocol}://{seed.System}@{new HostPort($"{host}", seed.Port)}{seed.Path}")];
-        HasListedSelf |= _answer.Contains(node.Address.Text);
-        IsShared = seed.Equals(node.Address) && hosts.Any(local.Contains)
-            && hosts.Any(host => !local.Contains(host) && !IPAddress.IsLoopback(host));
         foreach (var address in _answer) _listedAt[address] = now;
         foreach (var (address, at) in _listedAt)
             if (now - at > CacheMs) _listedAt.Remove(address);
     }
 
-    private string? FindProblem(bool isFailing)
+    /// <summary>Returns why the name cannot work, with the fix; or null.</summary>
+    public string? FindProblem()
     {
-        var isOverdue = DialsAddresses && !node.State.CatchUp.HasCaughtUp && node.At.Now - _startedAt >= CacheMs;
-        if (_isService is not null || !(isFailing || isOverdue)) return null;
+        if (_hasFoundMember || _ownIp is null || !DialsAddresses || ListsSelf) return null;
+        var isBalanced = _answer.Any(address => node.Address.Equals(dialer.Find(address)?.Answer.Advertised));
+        if (!isBalanced && (node.State.CatchUp.HasCaughtUp || node.At.Now - _startedAt < CacheMs)) return null;
         return $"the seed name '{seed.Host}' resolves neither to this node ({node.Address.ShortName(seed.Path)}) nor "
-            + $"to a member. Each replica must advertise its IP address and port {seed.Port}, and the name must not "
-            + "be load-balanced: in Kubernetes, set clusterIP: None and publishNotReadyAddresses: true";
+            + "to a member. If it names a single seed, start that node. If it names a service, each replica must "
+            + $"advertise its IP address and port {seed.Port}, and the name must not be load-balanced: in Kubernetes, "
+            + "set clusterIP: None and publishNotReadyAddresses: true";
+    }
+
+    /// <param name="running">The addresses of this node and its linked peers.</param>
+    private void ChooseForm(HashSet<string> running)
+    {
+        var nodes = _answer.Select(aliases.Resolve).ToList();
+        HasListedSelf |= nodes.Contains(node.Address.Text);
+        _hasFoundMember |= running.Contains(seed.Text) || running.Overlaps(nodes);
+        // A connection to the name reaches only one of its addresses. If that is not the seed, each address is asked.
+        var answer = dialer.Find(seed.Text)?.Answer ?? default;
+        var missesSeed = answer.Advertised is not null || (answer.Outcome == DialOutcome.Failed && nodes.Count > 1);
+        if (running.Contains(seed.Text) && !HasListedSelf) _dialsAddresses = false;
+        else if (running.Overlaps(nodes) || missesSeed) _dialsAddresses = true;
     }
 }

@@ -28,14 +28,13 @@ internal sealed class SeedOverlay
     /// <summary>How often a busy node checks a settled overlay while its links and keys are unchanged.</summary>
     private const long SettledCheckIntervalMs = 1000;
 
-    private const long ProbeIntervalMs = 15_000;
-
     /// <summary>The defaults of clustering and discovery. All members must use the same values.</summary>
     private static readonly OverlayTopologySettings Shape = new(CompleteUpTo: 12, Cycles: 3, TimeSpan.FromSeconds(3));
 
     private readonly NodeContext _node;
     private readonly Dialer _dialer;
     private readonly NeighbourSelector _neighbours;
+    private readonly SeedAliases _aliases;
     private readonly List<string> _configured = [];
     private readonly List<SeedName> _names = [];
     private readonly HashSet<string> _seeds;
@@ -45,30 +44,31 @@ internal sealed class SeedOverlay
     private long _nextCheckAt;
     private long _settledUntil;
     private ChangeStamp _settledStamp;
-    private long _nextProbeAt;
-    private long _sharedUntil;
     private bool _isSettled;
 
     /// <summary>Joins the overlay. Called when the node starts.</summary>
     public SeedOverlay(NodeContext node, Dialer dialer)
     {
-        (_node, _dialer) = (node, dialer);
+        (_node, _dialer, _aliases) = (node, dialer, new SeedAliases(node, dialer));
         // Either neighbour dials at once, because a seed that has just returned knows no address.
         _neighbours = new NeighbourSelector(node.Address.Text, Shape) { IsKnown = false };
         foreach (var seed in node.Settings.Seeds)
         {
             _configured.Add(FloodAddress.TryResolve(seed, node.Address, out var address, out _) ? address.Text : seed);
             if (Uri.CheckHostName(address?.Host) == UriHostNameType.Dns && !HostPatterns.IsLoopback(address!.Host))
-                _names.Add(new SeedName(node, address));
+                _names.Add(new SeedName(node, dialer, _aliases, address));
         }
         _seeds = [.. _configured];
-        dialer.Expected.Directory = Members = new MemberDirectory(node, _seeds);
+        Members = dialer.Expected.OpenDirectory(_seeds);
+        SharedAddress = new SharedAddressDetector(node, Members);
         _startsAloneAt = node.At.Now + (long)FirstSeedWait.TotalMilliseconds;
         node.State.Deadlines.TickWhile(() => !_isSettled);
         Tick();
     }
 
     public MemberDirectory Members { get; }
+
+    public SharedAddressDetector SharedAddress { get; }
 
     /// <summary>
     /// The first seed may start a flood alone, as in Akka.Cluster. Before that, the members of a running flood need
@@ -81,34 +81,15 @@ internal sealed class SeedOverlay
     public void OnResolved(string host, IReadOnlyList<IPAddress> addresses, IReadOnlyList<IPAddress> local)
     {
         var names = _names.FindAll(name => name.Seed.Host == host);
-        foreach (var name in names) name.OnResolved(addresses, local);
-        if (names.Exists(name => name.IsShared))
-        {
-            // The finding outlasts a DNS cache entry, because the next lookup may list this node alone.
-            _sharedUntil = _node.At.Now + SeedName.CacheMs;
-            ReportSharedAddress();
-        }
-        _dialer.Expected.OnLookup(names.SelectMany(name => name.Listed).ToHashSet());
+        foreach (var name in names) name.OnResolved(addresses);
+        if (names.Exists(name => name.Seed.Equals(_node.Address))) SharedAddress.OnResolved(addresses, local);
+        var listed = names.SelectMany(name => name.Listed).ToHashSet();
+        if (names.Exists(name => name.ListsSelf)) listed.Add(_node.Address.Text);
+        // A failed lookup confirms nothing.
+        if (addresses.Count > 0) _dialer.Expected.OnLookup(listed);
         (_nextCheckAt, _settledUntil) = (0, 0);
         Tick();
     }
-
-    /// <summary>Reports a shared address, which needs no further probe, or else schedules the next probe.</summary>
-    public void OnOwnAddressProbed(bool isShared)
-    {
-        if (isShared) ReportSharedAddress();
-        else _nextProbeAt = _node.At.Now + ProbeIntervalMs;
-    }
-
-    /// <summary>
-    /// Reports that another node advertises this node's address. That alone does not delay readiness: the other node
-    /// may be a single seed's previous process, which a rolling update stops only when this one is ready.
-    /// </summary>
-    private void ReportSharedAddress() => Members.ReportOnce(
-        _node.Address.Text,
-        $"this node advertises the name '{_node.Address.Host}', which other machines share, so they cannot link. "
-            + "Remove PublicHostname and set Hostname to *, or give each node its own public host name",
-        isUnusableSeed: true);
 
     /// <summary>Dials the missing neighbours, and releases the addresses that are no longer neighbours.</summary>
     public void Tick()
@@ -121,13 +102,12 @@ internal sealed class SeedOverlay
         _nextCheckAt = now + MinCheckIntervalMs;
         var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where).ToHashSet();
         RefreshSeeds(linked);
-        ProbeOwnAddress(now);
+        if (_configured.Contains(_node.Address.Text)) SharedAddress.Tick();
         var isSeed = _seeds.Remove(_node.Address.Text);
         Members.Refresh(hasSeed: isSeed || linked.Overlaps(_seeds));
         HashSet<string> known = [.. _seeds, .. Members.Addresses];
-        var isLinked = linked.Overlaps(known);
         ReportMembers(known, linked);
-        var missing = _neighbours.Evaluate(known, linked, now, isLinked ? null : _seeds).Dial;
+        var missing = _neighbours.Evaluate(known, linked, now, AwaitedSeeds(known, linked)).Dial;
         // An old link stays until its replacements are up or bypassed, so that dead members cannot split the flood.
         var areReplaced = _node.State.CatchUp.HasCaughtUp && !missing.Except(_neighbours.Suspects(now)).Any();
         // A member that is leaving is no longer known. It closes its own links when it has handed over its messages.
@@ -151,51 +131,56 @@ internal sealed class SeedOverlay
 
     private void RefreshSeeds(HashSet<string> linked)
     {
+        foreach (var name in _names)
+            name.Tick(linked, isJoining: !_node.State.CatchUp.HasCaughtUp || _dialer.Expected.NeedsLookup);
+        var literals = _configured.Except(_names.Select(name => name.Seed.Text)).ToList();
         _seeds.Clear();
-        _seeds.UnionWith(_configured.Except(_names.Select(name => name.Seed.Text)));
+        _seeds.UnionWith(_aliases.Update(literals.Concat(_names.SelectMany(n => n.Addresses)).ToHashSet(), linked));
         foreach (var name in _names)
         {
-            HashSet<string> members = [_node.Address.Text, .. linked, .. Members.Addresses];
-            name.Tick(members, isJoining: !_node.State.CatchUp.HasCaughtUp || _dialer.Expected.NeedsLookup);
-            _seeds.UnionWith(name.Addresses);
             if (name.Listed.Any()) _seeds.UnionWith(Members.FreedAddresses);
-            if (name.Problem is { } problem) Members.ReportOnce(name.Seed.Text, problem, isUnusableSeed: true);
+            if (name.FindProblem() is { } problem) Members.ReportOnce(name.Seed.Text, problem, isUnusableSeed: true);
         }
+        var self = _node.Address;
+        if (literals.Find(seed => seed != self.Text && _aliases.Resolve(seed) == self.Text) is not { } alias) return;
+        Members.ReportOnce(
+            alias,
+            $"that seed is this node, which announces itself as {self.ShortName(self.Path)}: write that, because "
+                + "flood.peers and earlier releases accept no other address");
     }
 
     /// <summary>
-    /// A node never dials a seed that has its own address, so nodes that share that address would each start a flood.
-    /// A lookup cannot tell them from a single seed behind NAT; only a connection shows who answers there.
+    /// Returns the seeds to dial besides the neighbours. Until the initial sync is complete, a seed that is not a known
+    /// member may have the only data, so its answer is needed.
     /// </summary>
-    private void ProbeOwnAddress(long now)
-    {
-        if (now < _nextProbeAt || !_configured.Contains(_node.Address.Text)) return;
-        _nextProbeAt = long.MaxValue;
-        if (!HostPatterns.IsLoopback(_node.Address.Host)) _node.Driver.ProbeOwnAddress();
-    }
+    private IEnumerable<string> AwaitedSeeds(HashSet<string> known, HashSet<string> linked) =>
+        !linked.Overlaps(known) ? _seeds : _node.State.CatchUp.HasCaughtUp ? [] : _seeds.Except(Members.Addresses);
 
     /// <summary>Tells <see cref="ExpectedMembers"/> who may be running, and whether this node may be first.</summary>
     private void ReportMembers(HashSet<string> known, HashSet<string> linked)
     {
         var firstName = _names.Find(name => name.Seed.Text == _configured[0]);
-        var isFirst = _configured[0] == _node.Address.Text && _node.Settings.Peers.Count == 0
-            && _node.At.Now >= _sharedUntil;
+        var self = _node.Address.Text;
+        var isFirst = _aliases.Resolve(_configured[0]) == self && _node.Settings.Peers.Count == 0
+            && !SharedAddress.IsNameShared;
         _dialer.Expected.AloneAfter = isFirst ? FirstSeedWait : _node.Settings.AloneAfter;
         // An answer without this node is older than this node, and may therefore omit running replicas too.
-        var isOnly = (isFirst && known.Count == 0) || firstName is { ListsOnlySelf: true };
+        var isOnly = (isFirst && known.Count == 0) || firstName?.Replicas.Distinct().SequenceEqual([self]) == true;
         var listed = _names.SelectMany(name => name.Listed).ToHashSet();
         _dialer.Expected.Update(this, new MemberView(known, listed, isOnly && _node.At.Now >= _startsAloneAt)
         {
+            AdvertisedBySeeds = [.. _aliases.Advertised],
             ListsReplicas = firstName is { HasListedSelf: true },
-            MissingReplicas = FindMissingReplicas(listed, linked.Count > 0 ? linked.Concat(Members.Addresses) : []),
+            MissingReplicas = FindMissingReplicas(linked.Count > 0 ? linked.Concat(Members.Addresses) : []),
         });
     }
 
-    private string? FindMissingReplicas(HashSet<string> listed, IEnumerable<string> reached)
+    private string? FindMissingReplicas(IEnumerable<string> reached)
     {
         if (!_node.Driver.IsReplica || _names.Find(name => name.DialsAddresses) is not { Seed.Host: var host })
             return null;
         var self = _node.Address.Text;
+        var listed = _names.SelectMany(name => name.Replicas).ToHashSet();
         var missing = listed.Except(reached).Except([self]).Order().ToList();
         if (missing.Count > 0) return $"'{host}' lists replicas that do not answer: {string.Join(", ", missing)}";
         return listed.Contains(self) ? null : $"'{host}' does not list this replica, {self}";
@@ -211,7 +196,8 @@ internal sealed class SeedOverlay
             if (_dialWindow.Count == MaxDials) return;
             _dialWindow.Count++;
             _dialledAt[address] = now;
-            var source = _configured.Contains(address) ? PeerSource.ConfiguredSeed : PeerSource.LearnedFromSeeds;
+            var source = _configured.Exists(seed => seed == address || _aliases.Resolve(seed) == address)
+                ? PeerSource.ConfiguredSeed : PeerSource.LearnedFromSeeds;
             if (_dialer.Want(source, address) is { } refused) Members.ReportOnce(address, refused.Reason);
         }
     }

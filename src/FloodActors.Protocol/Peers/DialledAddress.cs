@@ -32,6 +32,12 @@ internal sealed class DialledAddress(FloodAddress address, string? id)
     /// <summary>True if the address comes only from lookups or members, so that a stranger may have it now.</summary>
     public bool IsLearned => !IsWantedBy(PeerSource.Application | PeerSource.Cluster | PeerSource.ConfiguredSeed);
 
+    /// <summary>The transport's latest finding since the address last had a link.</summary>
+    public DialAnswer Answer { get; private set; }
+
+    /// <summary>When the address began to refuse every connection; null unless it refused the latest one.</summary>
+    public long? RefusingSince { get; private set; }
+
     /// <summary>The peer's id on the last link, or null if there has been none.</summary>
     public string? LinkedAs { get; private set; }
 
@@ -102,6 +108,9 @@ internal sealed class DialledAddress(FloodAddress address, string? id)
     /// <summary>True if the given peer id or address refers to this dialled address.</summary>
     public bool IsNamed(string id, FloodAddress? address) =>
         Id == id || LinkedAs == id || (address is not null && Address.Equals(address));
+
+    public void SetAnswer(DialAnswer answer, long now) =>
+        (Answer, RefusingSince) = (answer, answer.Outcome == DialOutcome.Refused ? RefusingSince ?? now : null);
 
     /// <summary>Records a new dial.</summary>
     public void Dial(Link link) => (_dialled, ServedBy) = (link, 0);

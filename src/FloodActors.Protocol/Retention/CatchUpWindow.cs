@@ -38,6 +38,7 @@ internal sealed class CatchUpWindow(
     private (long At, long Bytes) _second; // the time and the log's total size when the current second began
     private long _calmBytes; // the log's total size at the end of the last second with less than saturating traffic
     private long _expectsReturnUntil;
+    private long _owedToSuccessor = long.MaxValue;
     private long _start; // the oldest position that is within the limits
 
     public bool IsEnabled => _maxAgeMs > 0;
@@ -68,9 +69,10 @@ internal sealed class CatchUpWindow(
 
     /// <summary>
     /// The position of the oldest own message that no peer has acknowledged. Such messages wait for a link regardless
-    /// of their age.
+    /// of their age, and so do the messages that the last peer had not handled when it left.
     /// </summary>
-    public long FirstWaiting => IsEnabled && ExpectsPeers() ? unreplicated.FirstUnacknowledged : log.Next;
+    public long FirstWaiting => IsEnabled && ExpectsPeers()
+        ? Math.Min(unreplicated.FirstUnacknowledged, Math.Max(_owedToSuccessor, log.First)) : log.Next;
 
     /// <summary>When the oldest message that only the window retains reaches the age limit.</summary>
     public long NextExpiryAt => Math.Max(_start, First) is var oldest && oldest < log.DataStart
@@ -82,6 +84,7 @@ internal sealed class CatchUpWindow(
     public long Advance()
     {
         _start = Math.Max(Math.Max(_start, First), log.Next - _maxCount);
+        if (_owedToSuccessor < long.MaxValue && !ExpectsPeers()) _owedToSuccessor = long.MaxValue;
         if (IsSaturated() && call.Now >= _expectsReturnUntil) _start = Math.Max(_start, log.DataStart);
         while (_start < log.Next && (log.MetadataOf(_start).AgeMs(call.Now) >= _maxAgeMs
             || log.BytesBetween(_start, log.DataStart) > settings.MaxLag)) _start++;
@@ -98,13 +101,22 @@ internal sealed class CatchUpWindow(
         if (!peer.IsStream) _expectsReturnUntil = call.Now + settings.PeerGraceMs;
     }
 
+    /// <summary>
+    /// Keeps the log from the first message that the last peer had not handled when it left. A stopping node still
+    /// acknowledges messages, so a successor with another id would otherwise get fewer of them than after a kill.
+    /// </summary>
+    public void OnLastPeerLeft(long firstUnhandled) => _owedToSuccessor = firstUnhandled;
+
     /// <summary>Adds the previous run's window, given its first position and the age of its newest message.</summary>
     public void Restore(long first, long ageMs) => _restored = (first, call.Now + _maxAgeMs - ageMs);
 
     /// <summary>Returns the position from which a new peer must be sent own messages that wait for a link.</summary>
-    public long BeginHandover()
+    /// <param name="hasPosition">True if the peer resumes from a position of its own, and so is no successor.</param>
+    public long BeginHandover(bool hasPosition)
     {
+        if (hasPosition) _owedToSuccessor = long.MaxValue;
         var waiting = FirstWaiting;
+        _owedToSuccessor = long.MaxValue;
         if (waiting < log.DataStart)
             _handover = (waiting < _handover.End ? _handover.From : waiting, log.Next, call.Now);
         return waiting;

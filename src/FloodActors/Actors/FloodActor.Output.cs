@@ -20,8 +20,8 @@ public sealed partial class FloodActor
 
     void INodeDriver.Resolve(string host) => ResolveAsync(host).PipeTo(Self);
 
-    void INodeDriver.ProbeOwnAddress() => TransportFastPath.Of(Context.System).OwnAddress?.IsSharedAsync().PipeTo(
-        Self, success: isShared => new FloodCommand.Call((node, now) => node.OnOwnAddressProbed(isShared, now)));
+    void INodeDriver.ProbeOwnAddress(string host) => AddressVerifier.Of(Context.System).IsSharedAsync(host).PipeTo(
+        Self, success: isShared => new FloodCommand.Call((node, now) => node.OnOwnAddressProbed(host, isShared, now)));
 
     ulong INodeDriver.Random() => RandomId.Next();
 
@@ -51,6 +51,9 @@ public sealed partial class FloodActor
 
     (string? Hint, bool IsFault) INodeDriver.DiagnoseUnreachable(Link link) =>
         _dials.HintFor(((ActorLinkDriver)link.Driver).Actor);
+
+    DialAnswer INodeDriver.AnswerOf(Link link) =>
+        _dials.AnswerOf(((ActorLinkDriver)link.Driver).Actor, link.Address!.Path);
 
     void INodeDriver.OnStillUnreachable(FloodAddress address, string? hint) =>
         EventLogging.LogNeverReached(_log, address, hint);

@@ -141,10 +141,13 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         if (_fastPathSender?.TrySend(message) == true) return;
         if (message is not Hello hello) Tell(message);
         else if (_hello is not null) _hello = hello;
-        else if (_dials.Preconnect?.Invoke(_dialledAddress!) is { } preconnect)
+        else if (Preconnect(_dialledAddress!) is { } preconnect)
             (_hello, _) = (hello, PipePreconnectResult(preconnect, Self));
         else Tell(message);
     }
+
+    private Task<bool>? Preconnect(Address address) => _setup.VerifiesAddress
+        ? AddressVerifier.Of(Context.System).VerifyAsync(address) : _dials.Preconnect?.Invoke(address);
 
     private void Tell(LinkMessage message)
     {

@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
+using System.Net.Sockets;
 using Akka.Actor;
+using Akka.Event;
 
 namespace FloodActors.Remoting;
 
@@ -15,7 +17,16 @@ internal sealed record DialResult(string? Problem, Address? Announced, bool IsTl
     /// <summary>The prefix of the error for a failed TLS handshake, on both transports.</summary>
     private const string TlsFailure = "TLS handshake failed";
 
+    /// <summary>The prefix of the error for a refused connection. Akka's transport keeps only the text.</summary>
+    private static readonly string s_refusal = new SocketException((int)SocketError.ConnectionRefused).Message;
+
     public static DialResult None { get; } = new(null, null);
+
+    /// <summary>True if the remote machine refused the connection.</summary>
+    public bool IsRefused => Problem?.StartsWith(s_refusal, StringComparison.Ordinal) == true;
+
+    /// <summary>True if this system answered, and the dialled host is this machine.</summary>
+    public bool IsOwnListener { get; init; }
 
     private bool HasFailedHandshake => Problem?.StartsWith(TlsFailure, StringComparison.Ordinal) == true;
 
@@ -86,7 +97,17 @@ internal sealed class DialResultRegistry : IExtension
     /// <summary>Records a failure. Returns true if the address is registered and its result has changed.</summary>
     public bool Failed(Address address, string problem) => Set(address, last => last.ThenFailed(problem));
 
-    private bool Set(Address address, Func<DialResult, DialResult> next)
+    /// <summary>
+    /// Records a failed dial, and logs a TLS mismatch once per address. The flood itself reports unreachable addresses.
+    /// </summary>
+    public void Failed(Address address, Exception e, ILoggingAdapter log)
+    {
+        if (Failed(address, e.Message) && Find(address) is { IsTlsMismatch: true })
+            log.Warning("Cannot link with {Host}:{Port}; retrying: {Reason}", address.Host, address.Port, e.Message);
+    }
+
+    /// <summary>Updates the result of a registered address. Returns true if the result has changed.</summary>
+    public bool Set(Address address, Func<DialResult, DialResult> next)
     {
         var key = KeyOf(address);
         while (_entries.TryGetValue(key, out var entry))

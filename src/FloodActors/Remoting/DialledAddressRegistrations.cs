@@ -1,4 +1,5 @@
 using Akka.Actor;
+using FloodActors.Peers;
 
 namespace FloodActors.Remoting;
 
@@ -35,6 +36,17 @@ internal sealed class DialledAddressRegistrations(DialResultRegistry dials)
     {
         foreach (var address in _byLink.Values) dials.Remove(address);
         _byLink.Clear();
+    }
+
+    /// <summary>Returns what the transport has found at the address of a link to the flood with this path.</summary>
+    public DialAnswer AnswerOf(IActorRef link, string path)
+    {
+        if (!_byLink.TryGetValue(link, out var dialled) || dials.Find(dialled) is not { } dial) return default;
+        if (dial.Problem is not null) return new(dial.IsRefused ? DialOutcome.Refused : DialOutcome.Failed);
+        if (dial.Announced?.WithProtocol(dialled.Protocol) is not { } announced) return default;
+        var advertised = dial.IsNonCanonical(dialled) && FloodAddress.TryParse($"{announced}", path, out var parsed)
+            && parsed.Path == path ? parsed : null;
+        return new(dial.IsOwnListener ? DialOutcome.AnsweredBySelf : DialOutcome.Answered, advertised);
     }
 
     /// <summary>

@@ -92,7 +92,7 @@ internal sealed class FloodTransport : Transport
     public override async Task<(Address, TaskCompletionSource<IAssociationEventListener>)> Listen()
     {
         var (address, inner) = await _tcp.Listen().ConfigureAwait(false);
-        _watch.FastPath.OwnAddress = new OwnAddressProbe(_tcp, address, _log);
+        _watch.FastPath.Probe = new HandshakeProbe(_tcp, address, _log);
         var outer = new TaskCompletionSource<IAssociationEventListener>();
         _ = outer.Task.ContinueWith(
             listener => inner.TrySetResult(new InboundListener(listener.Result, _watch, _inbound)),
@@ -119,7 +119,7 @@ internal sealed class FloodTransport : Transport
         }
         catch (Exception e)
         {
-            Failed(remoteAddress, e);
+            _dials.Failed(remoteAddress, e, _log);
             throw;
         }
     }
@@ -151,7 +151,7 @@ internal sealed class FloodTransport : Transport
             }
             catch (InvalidAssociationException e)
             {
-                Failed(remote, e);
+                _dials.Failed(remote, e, _log);
                 return false;
             }
         }
@@ -178,18 +178,6 @@ internal sealed class FloodTransport : Transport
     /// would bypass them.
     /// </summary>
     private static bool HasAdapters(Config config) => config.GetStringList("applied-adapters", []).Count > 0;
-
-    /// <summary>
-    /// Records a failed dial, and logs a TLS mismatch once per address. The flood itself reports unreachable addresses.
-    /// </summary>
-    private void Failed(Address address, Exception e)
-    {
-        if (_dials.Failed(address, e.Message) && _dials.Find(address) is { IsTlsMismatch: true })
-        {
-            _log.Warning(
-                "Cannot link with {Host}:{Port}; retrying: {Reason}", address.Host, address.Port, e.Message);
-        }
-    }
 
     /// <summary>
     /// Applies the connection limit to inbound connections, and wraps them in a

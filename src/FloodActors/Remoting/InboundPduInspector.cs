@@ -79,10 +79,10 @@ internal sealed class InboundPduInspector(
         if (!AkkaPdu.TryReadOrigin(pdu.Span, out var origin, out var uid))
             return !watch.IsStrict || End("its handshake is malformed");
         if (origin is null) return true;
-        if (origin.System == OwnAddressProbe.SystemName)
+        if (origin.System == HandshakeProbe.SystemName)
         {
             _ended = true;
-            association.WriteDirectly(watch.FastPath.OwnAddress!.Reply);
+            association.WriteDirectly(watch.FastPath.Probe!.Reply);
             return false;
         }
         if (watch.Claims is { } claims)

@@ -16,7 +16,7 @@ namespace FloodActors.Remoting;
 /// </summary>
 /// <remarks>No other timer or state of Akka's endpoint actors (1.5.74) affects a peer with active links:
 /// <list type="bullet"><item>The <c>transport-failure-detector</c> receives heartbeats for link traffic: see
-/// <see cref="HandshakeInspectingAssociation"/>.</item> <item>A gate (<c>retry-gate-closed-for</c>) expires by itself
+/// <see cref="InboundPduInspector"/>.</item> <item>A gate (<c>retry-gate-closed-for</c>) expires by itself
 /// and does not block inbound connections.</item> <item>The other causes of quarantine are unacknowledged system
 /// messages (<c>initial-system-message-delivery-timeout</c>, <c>system-message-buffer-size</c>), a remote watch, and
 /// removal from a cluster. Links use none of these.</item> <item><see cref="RemoteConnectionRegistry"/> handles

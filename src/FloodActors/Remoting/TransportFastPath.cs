@@ -25,8 +25,8 @@ internal sealed class TransportFastPath(ExtendedActorSystem system) : IExtension
     /// <summary>Whether the system listens with <see cref="FloodTransport"/>.</summary>
     public bool HasTransport { get; set; }
 
-    /// <summary>The probe of the system's address; null until <see cref="FloodTransport"/> listens.</summary>
-    public OwnAddressProbe? OwnAddress { get; set; }
+    /// <summary>The probe that uses the system's transport; null until <see cref="FloodTransport"/> listens.</summary>
+    public HandshakeProbe? Probe { get; set; }
 
     /// <summary>
     /// Whether peer links may read and write connections directly, bypassing Akka.Remote's endpoint actors.

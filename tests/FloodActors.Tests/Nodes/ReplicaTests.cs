@@ -364,6 +364,7 @@ public sealed class ReplicaTests
     public void Shared_public_host_name_is_remembered_when_a_cache_lists_only_this_replica()
     {
         List(1, 2);
+        _network.StartReplica(2, Shop, "shop.invalid");
         var replica = _network.StartReplica(1, Shop, "shop.invalid");
         _network.Advance(2);
         List(1);

@@ -49,5 +49,5 @@ public sealed class OwnAddressProbeTests
     private static int PortOf(TestNode node) => ((ExtendedActorSystem)node.System).Provider.DefaultAddress.Port!.Value;
 
     private static Task<bool> IsSharedAsync(TestNode node) =>
-        TransportFastPath.Of(node.System).OwnAddress!.ReachesAnotherAsync();
+        TransportFastPath.Of(node.System).Probe!.ReachesAnotherAsync();
 }

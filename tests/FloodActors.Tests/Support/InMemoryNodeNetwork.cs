@@ -1,6 +1,7 @@
 using System.Net;
 using FloodActors.Links;
 using FloodActors.Nodes;
+using FloodActors.Overlays;
 using FloodActors.Peers;
 using FloodActors.Storage;
 using FloodActors.Wire;
@@ -15,6 +16,7 @@ namespace FloodActors.Tests;
 internal sealed class InMemoryNodeNetwork(int seed)
 {
     public const int ReplicaPort = 4053;
+    public const string ServiceName = "shop.invalid";
 
     private readonly Queue<Action> _events = [];
     private readonly Random _random = new(seed);
@@ -24,6 +26,9 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
     /// <summary>The nodes on one side of a partition.</summary>
     public HashSet<int> CutOff { get; } = [];
+
+    /// <summary>The machines that refuse connections while no node runs on them. All others stay silent.</summary>
+    public HashSet<int> Refusing { get; } = [];
 
     /// <summary>Returns the replicas to which a host name resolves for a node.</summary>
     public Func<Instance, string, int[]> Dns { get; set; } = (_, _) => [];
@@ -85,19 +90,22 @@ internal sealed class InMemoryNodeNetwork(int seed)
             foreach (var instance in Running.Values.ToList())
             {
                 instance.Node.Tick(At);
+                instance.LookUpIfDue();
                 foreach (var link in instance.Node.Links) _events.Enqueue(((Endpoint)link.Driver).Poll);
                 while (_events.TryDequeue(out var next)) next();
             }
         }
     }
 
-    /// <summary>Returns the number of running nodes to which a node has a path, including itself.</summary>
-    public int CountReachable(int from)
+    public int CountReachable(int from) => Reachable(from).Count;
+
+    /// <summary>Returns the running nodes to which a node has a path, including itself.</summary>
+    public List<int> Reachable(int from)
     {
         List<int> reached = [from];
         for (var i = 0; i < reached.Count; i++)
             reached.AddRange([.. Running[reached[i]].Linked.Where(Running.ContainsKey).Except(reached)]);
-        return reached.Count;
+        return reached;
     }
 
     private static IPAddress IpOf(int id) => new([192, 0, 2, (byte)id]);
@@ -105,6 +113,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
     internal sealed class Instance : INodeDriver
     {
         private readonly InMemoryNodeNetwork _network;
+        private long _nextLookupAt = long.MaxValue;
 
         public Instance(InMemoryNodeNetwork network, FloodAddress address, FloodSettings settings, int? id = null)
         {
@@ -142,10 +151,37 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         public int Probes { get; private set; }
 
-        public int[] Linked => [.. Node.Links.Where(link => link.IsUp).Select(link => IdOf(link.Address!)).Order()];
+        /// <summary>
+        /// The nodes to which this one has connected under an address that they do not advertise. Like Akka, such a
+        /// node reads only that connection, so no hello from this node reaches it.
+        /// </summary>
+        public HashSet<Instance> Silenced { get; } = [];
+
+        public int[] Linked =>
+            [.. Node.Links.Where(link => link.IsUp).Select(link => ((Endpoint)link.Driver).PeerId).Order()];
 
         /// <summary>The ports that the node is dialling without an answer.</summary>
         public int[] Awaited => [.. Node.Dialer.Targets.Select(target => IdOf(target.Address)).Except(Linked)];
+
+        /// <summary>Starts service discovery with its default settings.</summary>
+        public Instance Discover()
+        {
+            var shape = new OverlayTopologySettings(CompleteUpTo: 12, Cycles: 3, TimeSpan.FromSeconds(3));
+            var peers = new DiscoveredPeerSelector(Address.ShortName(Address.Path), shape, TimeSpan.FromMinutes(1));
+            Node.ExpectPeers(true, _network.At);
+            Node.StartDiscovery(peers, () => _nextLookupAt = 0, _network.At);
+            _nextLookupAt = 0;
+            return this;
+        }
+
+        public void LookUpIfDue()
+        {
+            if (_network._now < _nextLookupAt) return;
+            _nextLookupAt = _network._now + 10_000;
+            var found = _network.Dns(this, ServiceName).Select(id => $"{IpOf(id)}:{ReplicaPort}").ToHashSet();
+            if (found.Count > 0) Node.OnDiscovered(found, _network.At);
+            else Node.OnDiscoveryFailed("no answer", _network.At);
+        }
 
         public ulong Random() => (ulong)_network._random.NextInt64();
 
@@ -171,15 +207,26 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         public (string? Hint, bool IsFault) DiagnoseUnreachable(Link link) => (null, IsMisaddressed(link.Address!));
 
+        public DialAnswer AnswerOf(Link link)
+        {
+            var (address, id) = (link.Address!, IdOf(link.Address!));
+            if (!((Endpoint)link.Driver).HasTried) return default;
+            if (Reach(id) is not { } remote)
+                return new(_network.Refusing.Contains(id) && !IsCutFrom(id) ? DialOutcome.Refused : DialOutcome.Failed);
+            var outcome = address.Host == $"{IpOf(Id)}" ? DialOutcome.AnsweredBySelf : DialOutcome.Answered;
+            return new(outcome, IsMisaddressed(address) ? remote.Address : null);
+        }
+
         public void Resolve(string host) => _network._events.Enqueue(
             () => Node.OnResolved(host, [.. _network.Dns(this, host).Select(IpOf)], [IpOf(Id)], _network.At));
 
-        public void ProbeOwnAddress()
+        public void ProbeOwnAddress(string host)
         {
             Probes++;
             if (_network.DropsProbes) return;
             _network._events.Enqueue(() => Node.OnOwnAddressProbed(
-                _network.Running.TryGetValue(IdOf(Address), out var other) && other != this
+                host,
+                Reach(IdOf(AddressOf(Address.Port, host))) is { } other && other != this
                     && other.Address.Equals(Address),
                 _network.At));
         }
@@ -188,14 +235,19 @@ internal sealed class InMemoryNodeNetwork(int seed)
         public int IdOf(FloodAddress address)
         {
             if (address.Port != ReplicaPort) return address.Port;
-            var id = IPAddress.TryParse(address.Host, out var ip)
-                ? ip.GetAddressBytes()[^1] : _network.Dns(this, address.Host).FirstOrDefault();
+            var ids = IPAddress.TryParse(address.Host, out var ip)
+                ? [ip.GetAddressBytes()[^1]] : _network.Dns(this, address.Host);
+            var id = ids.FirstOrDefault(each => Reach(each) is not null, ids.FirstOrDefault());
             return _network.Balancers.GetValueOrDefault(id, id);
         }
 
+        public bool IsCutFrom(int id) => _network.CutOff.Contains(id) != _network.CutOff.Contains(Id);
+
+        public Instance? Reach(int id) => IsCutFrom(id) ? null : _network.Running.GetValueOrDefault(id);
+
         /// <summary>True if the replica there advertises another address, and therefore drops the hello.</summary>
         public bool IsMisaddressed(FloodAddress address) => address.Port == ReplicaPort
-            && _network.Running.TryGetValue(IdOf(address), out var remote) && !remote.Address.Equals(address);
+            && Reach(IdOf(address)) is { } remote && !remote.Address.Equals(address);
 
         public void OnStillUnreachable(FloodAddress address, string? hint)
         {
@@ -235,20 +287,27 @@ internal sealed class InMemoryNodeNetwork(int seed)
         private readonly RecordReader _reader = new(1 << 20, null) { Capabilities = ProtocolCapabilities.Own };
         private Endpoint? _other;
         private long _sentUpTo;
+        private long _acked;
+        private int _unprocessed;
+        private long _unansweredAt = network._now + 2000;
 
         public string Path => owner.Address.Text;
+
+        public int PeerId => _other!.Owner.Id;
+
+        /// <summary>True once the dialling end has tried to connect.</summary>
+        public bool HasTried { get; private set; }
+
+        private Instance Owner => owner;
 
         private Node Node => owner.Node;
 
         /// <summary>Repeats an unanswered hello, or ends a link whose other end is unreachable.</summary>
         public void Poll()
         {
-            if (link.HasEnded || (_other is null && owner.IsMisaddressed(link.Address!))) return;
-            var port = owner.IdOf(link.Address!);
-            var isCut = network.CutOff.Contains(port) != network.CutOff.Contains(owner.Id);
-            if (_other is null && !isCut && network.Running.TryGetValue(port, out var remote))
-                remote.Node.OnHello(new Hello(setup.Session, LinkMessage.Version, setup.Self), this, network.At);
-            else if (_other is not null && (isCut || _other.Node.HasEnded)) Close(LinkEnd.Timeout, "unreachable");
+            if (link.HasEnded) return;
+            if (_other is null) SendHello();
+            else if (owner.IsCutFrom(PeerId) || _other.Node.HasEnded) Close(LinkEnd.Timeout, "unreachable");
         }
 
         public Endpoint Welcome(Endpoint dialler)
@@ -276,14 +335,17 @@ internal sealed class InMemoryNodeNetwork(int seed)
         {
             owner.RecordsSent += demand.Records.Count;
             _sentUpTo = demand.UpTo;
-            _other!.Receive([.. demand.Records]);
+            _other!._unprocessed++;
+            _other.Receive([.. demand.Records]);
         }
 
-        public void OnProcessed(ReceivedBatch batch) => _other!.Demand();
-
-        public void OnHeld(ReceivedBatch batch)
+        public void OnProcessed(ReceivedBatch batch)
         {
+            if (--_unprocessed == 0) _other!._acked = _other._sentUpTo;
+            _other!.Demand();
         }
+
+        public void OnHeld(ReceivedBatch batch) => _other!.Demand();
 
         public void RequestAck()
         {
@@ -293,11 +355,25 @@ internal sealed class InMemoryNodeNetwork(int seed)
         {
         }
 
+        private void SendHello()
+        {
+            HasTried = true;
+            if (network._now >= _unansweredAt)
+            {
+                _unansweredAt = long.MaxValue;
+                Node.OnDialUnanswered(link, network.At);
+            }
+            if (owner.Reach(owner.IdOf(link.Address!)) is not { } remote || owner.Silenced.Contains(remote)) return;
+            if (!owner.IsMisaddressed(link.Address!))
+                remote.Node.OnHello(new Hello(setup.Session, LinkMessage.Version, setup.Self), this, network.At);
+            else if (!setup.VerifiesAddress) owner.Silenced.Add(remote);
+        }
+
         private void Ready(NodeHandshakeInfo peer) =>
             network._events.Enqueue(() => Node.OnReady(link, peer, network.At));
 
         private void Demand() => network._events.Enqueue(
-            () => Node.OnDemand(link, new LinkBatchDemand { Bytes = 60_000, Acked = _sentUpTo }, network.At));
+            () => Node.OnDemand(link, new LinkBatchDemand { Bytes = 60_000, Acked = _acked }, network.At));
 
         private void Receive(LinkRecord[] records) => network._events.Enqueue(() =>
         {

@@ -94,6 +94,12 @@ public sealed partial record FloodSettings
     public TimeSpan AloneAfter { get; init; }
 
     /// <summary>
+    /// Whether a node with seeds or discovery stays ready when it loses all its peers, once it has joined or started a
+    /// flood. Unlike <see cref="AloneAfter"/>, this setting never lets a new node skip its initial sync.
+    /// </summary>
+    public bool StayReady { get; init; }
+
+    /// <summary>
     /// Topic rules, such as <c>"sessions.&gt;: keys = 5000"</c> or <c>"orders: may-repeat"</c>. For each option, the
     /// first matching rule that sets it applies.
     /// </summary>

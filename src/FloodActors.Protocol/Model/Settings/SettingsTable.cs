@@ -26,6 +26,7 @@ internal static class SettingsTable
         new("seeds", SettingKind.Texts),
         new("member-hosts", SettingKind.Texts),
         Duration("alone-after", TimeSpan.Zero, Minutes(60)),
+        new("stay-ready", SettingKind.Switch),
         new("topics", SettingKind.Texts),
         Number("capacity", "messages", 1, MaxCapacity),
         Size("max-message-size", KiB, 256 * MiB),

@@ -32,17 +32,24 @@ internal sealed class SocketTransport : Transport
     private readonly CancellationTokenSource _shutdown = new();
     private readonly Preconnector _preconnector;
     private readonly SocketPoller? _poller; // null: use .NET's asynchronous socket I/O
+    private readonly bool _isClient;
 
     /// <summary>The constructor that Akka.Remote calls.</summary>
     public SocketTransport(ActorSystem system, Config config)
+        : this(system, config, isClient: false)
     {
-        (System, Config) = (system, config);
+    }
+
+    private SocketTransport(ActorSystem system, Config config, bool isClient)
+    {
+        (System, Config, _isClient) = (system, config, isClient);
         _preconnector = new Preconnector(Dial);
-        var log = EscapingLogger.For(system, typeof(SocketTransport));
+        // A client runs beside Akka's own transport, which applies the settings and reports their problems.
+        ILoggingAdapter log = isClient ? NoLogger.Instance : EscapingLogger.For(system, typeof(SocketTransport));
         _settings = SocketSettings.Read(
             config, system.Settings.Config.GetConfig("akka.remote"), all: system.Settings.Config);
         _log = new SocketLog(log, _settings.LogTransport);
-        if (_settings.UsesPollerThreads) _poller = SocketPoller.Shared;
+        if (_settings.UsesPollerThreads && !isClient) _poller = SocketPoller.Shared;
         if (_settings.HasTls) _tls = TlsHandshaker.Read(system, config, log);
         SchemeIdentifier = _settings.HasTls ? "ssl.tcp" : "tcp";
         MaximumPayloadBytes = _settings.MaxFrameBytes;
@@ -61,6 +68,14 @@ internal sealed class SocketTransport : Transport
 
     /// <summary>The listening socket; null before <see cref="Listen"/>.</summary>
     internal Socket? Server { get; private set; }
+
+    /// <summary>Starts a transport that dials, but does not listen.</summary>
+    public static async Task<SocketTransport> StartClient(ActorSystem system, Config config)
+    {
+        var client = new SocketTransport(system, config, isClient: true);
+        if (client._tls is { } tls) await tls.Start(system.Scheduler, client._shutdown.Token).ConfigureAwait(false);
+        return client;
+    }
 
     public override bool IsResponsibleFor(Address remote) => true;
 
@@ -137,7 +152,7 @@ internal sealed class SocketTransport : Transport
     /// </summary>
     private CancellationTokenSource CreateDialTimeout(Address remote)
     {
-        if (Server is null || _shutdown.IsCancellationRequested)
+        if ((Server is null && !_isClient) || _shutdown.IsCancellationRequested)
             throw new InvalidAssociationException($"This system does not listen, so it cannot dial {remote}");
         var timeout = CancellationTokenSource.CreateLinkedTokenSource(_shutdown.Token);
         timeout.CancelAfter(_settings.ConnectTimeout);

@@ -1,0 +1,54 @@
+using FloodActors.Peers;
+
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// Maps each alias of a seed to the address that the seed advertises, because Akka accepts no other address. An alias
+/// is an address that reaches the seed without being advertised, such as <c>localhost</c> for 127.0.0.1.
+/// </summary>
+internal sealed class SeedAliases(NodeContext node, Dialer dialer)
+{
+    private readonly Dictionary<string, string> _advertised = [];
+
+    /// <summary>The addresses with which the aliases have answered.</summary>
+    public IEnumerable<string> Advertised => _advertised.Values;
+
+    /// <summary>Returns the address with which an alias has answered, or null if the node must not use it.</summary>
+    public static string? UsableAddress(NodeContext node, DialledAddress alias)
+    {
+        if (!alias.IsWantedBy(PeerSource.Seeds) || alias.Answer.Advertised is not { } advertised
+            || advertised.System != alias.Address.System) return null;
+        var isLoopback = HostPatterns.IsLoopback(advertised.Host);
+        var isAliasLoopback = HostPatterns.IsLoopback(alias.Address.Host);
+        // A load balancer, or localhost in the seeds, leads the nodes of several machines to themselves. Each of them
+        // would start a flood if it took itself for the seed.
+        var isUsable = advertised.Equals(node.Address)
+            ? alias.Answer.Outcome == DialOutcome.AnsweredBySelf && (alias.IsLearned || isLoopback || !isAliasLoopback)
+            : (isAliasLoopback || !isLoopback) && (HostPatterns.Allow(node.Settings.MemberHosts, advertised.Host)
+                || node.Settings.Seeds.Any(seed => IsAddressOf(node, seed, advertised)));
+        return isUsable ? advertised.Text : null;
+    }
+
+    /// <summary>Returns the advertised address for an alias, and any other address unchanged.</summary>
+    public string Resolve(string address) => _advertised.GetValueOrDefault(address, address);
+
+    /// <summary>Learns from the latest answers of the seeds, and returns the addresses to dial for them.</summary>
+    public List<string> Update(IReadOnlySet<string> seeds, IReadOnlySet<string> linked)
+    {
+        foreach (var alias in _advertised.Keys)
+            if (!seeds.Contains(alias) || linked.Contains(alias)) _advertised.Remove(alias);
+        foreach (var target in dialer.Targets.Where(each => HasOutcome(each) && seeds.Contains(each.Address.Text)))
+        {
+            if (UsableAddress(node, target) is { } advertised) _advertised[target.Address.Text] = advertised;
+            else _advertised.Remove(target.Address.Text);
+        }
+        // An alias is asked again while its advertised address fails, because another process may answer there now.
+        var doubted = _advertised.Where(pair => !linked.Contains(pair.Value) && HasOutcome(dialer.Find(pair.Value)));
+        return [.. seeds.Select(Resolve), .. doubted.Select(pair => pair.Key)];
+    }
+
+    private static bool HasOutcome(DialledAddress? target) => target is { Answer.Outcome: not DialOutcome.Unknown };
+
+    private static bool IsAddressOf(NodeContext node, string seed, FloodAddress address) =>
+        FloodAddress.TryResolve(seed, node.Address, out var resolved, out _) && resolved.Equals(address);
+}

@@ -1,0 +1,60 @@
+using FloodActors.Peers;
+
+namespace FloodActors.Nodes;
+
+/// <summary>Decides how long a node waits for the listed addresses of its service that have no link.</summary>
+/// <remarks>
+/// No member runs at an address that keeps refusing the connection, so such an address becomes <i>vacant</i>, and the
+/// node continues without it. Any other failure may hide the only copy of the data. The node then keeps waiting, and
+/// logs the way out.
+/// </remarks>
+internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> targets)
+{
+    /// <summary>
+    /// How long an address must have refused connections when a lookup returns. Kubernetes caches an answer for this
+    /// long, so that lookup also lists any member that has replaced the one at the address.
+    /// </summary>
+    internal const long RefusalWaitMs = 30_000;
+
+    private readonly Dictionary<DialledAddress, long> _awaitedSince = [];
+    private long? _listedAt;
+
+    /// <summary>True if the next lookup that lists this node makes an address vacant.</summary>
+    public bool NeedsLookup => !node.State.CatchUp.HasCaughtUp
+        && targets.Exists(target => node.At.Now - target.RefusingSince >= RefusalWaitMs && !IsVacant(target));
+
+    /// <summary>The addresses at which no member runs. They are still dialled.</summary>
+    public IEnumerable<string> Vacant => targets.Where(IsVacant).Select(target => target.Address.Text);
+
+    /// <summary>Handles a successful lookup that has listed this node.</summary>
+    /// <param name="awaited">The listed addresses that keep this node from joining; empty if it does not wait.</param>
+    /// <param name="members">Reports the problems.</param>
+    public void OnListed(IReadOnlySet<string> awaited, MemberDirectory members)
+    {
+        var now = node.At.Now;
+        _listedAt = now;
+        var dialled = targets.FindAll(target => awaited.Contains(target.Address.Text));
+        foreach (var target in _awaitedSince.Keys.Except(dialled).ToList()) _awaitedSince.Remove(target);
+        foreach (var target in dialled) _awaitedSince.TryAdd(target, now);
+        if (dialled.Count > 0 && dialled.TrueForAll(IsVacant))
+        {
+            members.ReportOnce(
+                NamesOf(dialled),
+                $"the port has refused every connection for {RefusalWaitMs / 1000} s, so this node no longer waits "
+                    + "for a member there. If a member starts there later, the two nodes merge their data");
+        }
+        var silent = dialled.FindAll(target => target.RefusingSince is null);
+        if (!silent.Exists(target => now - _awaitedSince[target] >= SeedName.CacheMs)) return;
+        members.ReportOnce(
+            NamesOf(silent),
+            "this node stays unready, because a replica there may have the only copy of the data. Check the network, "
+                + "and that all replicas have the same TLS settings and label. To continue without that data, remove "
+                + "those replicas from the service, or set flood.alone-after (Flood__AloneAfter=30s) for one rollout",
+            isUnusableSeed: true);
+    }
+
+    private bool IsVacant(DialledAddress target) => _listedAt - target.RefusingSince >= RefusalWaitMs;
+
+    private string NamesOf(List<DialledAddress> addresses) =>
+        string.Join(", ", addresses.Select(target => target.Address.ShortName(node.Address.Path)).Order());
+}

@@ -1,0 +1,86 @@
+using System.Security.Cryptography.X509Certificates;
+using Akka.Actor;
+using Akka.Event;
+using Akka.Remote;
+using FloodActors.Remoting;
+using FloodActors.Tests.Sockets;
+
+namespace FloodActors.Tests.Remoting;
+
+/// <summary>A node with seeds asks each address which one it advertises, before Akka connects to it.</summary>
+public sealed class AddressVerifierTests : IDisposable
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-verifier-");
+
+    public void Dispose() => _folder.Delete(recursive: true);
+
+    [Theory]
+    [InlineData("sockets", "sockets"), InlineData("dot-netty", "dot-netty"), InlineData("akka", "akka")]
+    [InlineData("sockets", "akka"), InlineData("akka", "sockets"), InlineData("akka-tls", "akka-tls")]
+    public async Task Seed_that_is_listed_under_an_alias_is_linked_over_one_association_without_a_warning(
+        string seedTransport, string memberTransport)
+    {
+        await using var seed = TestNode.Start("seed", HoconOf(seedTransport));
+        using var seen = Inbox.Create(seed.System);
+        foreach (var type in new[] { typeof(Warning), typeof(Error), typeof(AssociatedEvent) })
+            seed.System.EventStream.Subscribe(seen.Receiver, type);
+        await using var member = TestNode.Start(
+            "member", HoconOf(memberTransport), s => s with { Seeds = [$"localhost:{AddressOf(seed).Port}"] });
+        await member.Flood.WhenCaughtUpAsync().WaitAsync(Eventually.DefaultTimeout);
+
+        Assert.DoesNotContain(member.Events, e => e is PeerRefused or PeerUnreachable { MayBeStarting: false });
+        seen.Receiver.Tell("the end");
+        List<Address> associated = [];
+        while (await seen.ReceiveAsync(Eventually.DefaultTimeout) is not "the end" and var next)
+            associated.Add((next as AssociatedEvent ?? throw new InvalidOperationException($"{next}")).RemoteAddress);
+        Assert.Single(associated, AddressOf(member));
+    }
+
+    [Theory]
+    [InlineData("sockets"), InlineData("dot-netty"), InlineData("akka")]
+    public async Task Closed_port_is_a_refusal_and_a_TLS_mismatch_is_not(string transport)
+    {
+        await using var node = TestNode.Start("node", HoconOf(transport));
+        await using var secured = TestNode.Start("secured", $"{HoconOf("sockets")}\n{HoconOf("akka-tls")}");
+        Assert.True((await FailToVerifyAsync(node, AddressOf(node).WithPort(FreePort.Next()))).IsRefused);
+        Assert.False((await FailToVerifyAsync(node, AddressOf(node).WithPort(AddressOf(secured).Port))).IsRefused);
+        Assert.False((await FailToVerifyAsync(secured, AddressOf(secured).WithPort(AddressOf(node).Port))).IsRefused);
+    }
+
+    [Theory]
+    [InlineData("sockets"), InlineData("akka")]
+    public async Task Node_recognizes_itself_under_an_alias(string transport)
+    {
+        await using var node = TestNode.Start("node", HoconOf(transport));
+        await using var other = TestNode.Start("other", HoconOf(transport));
+        Assert.True((await FailToVerifyAsync(node, AddressOf(node).WithHost("localhost"))).IsOwnListener);
+        Assert.False((await FailToVerifyAsync(node, AddressOf(other).WithHost("localhost"))).IsOwnListener);
+    }
+
+    private static async Task<DialResult> FailToVerifyAsync(TestNode node, Address address)
+    {
+        var dials = DialResultRegistry.Of(node.System);
+        dials.Add(address);
+        Assert.False(await AddressVerifier.Of(node.System).VerifyAsync(address));
+        return dials.Find(address)!;
+    }
+
+    private static Address AddressOf(TestNode node) => ((ExtendedActorSystem)node.System).Provider.DefaultAddress;
+
+    private string HoconOf(string transport)
+    {
+        if (transport == "akka") return "";
+        if (transport != "akka-tls")
+            return $"{FloodRemoting.Config()}\nakka.remote.dot-netty.tcp.flood.sockets = "
+                + (transport == "sockets" ? "on" : "off");
+        var path = Path.Combine(_folder.FullName, Path.GetRandomFileName()).Replace('\\', '/');
+        using var certificate = TlsPeer.Certificate("localhost");
+        File.WriteAllBytes(path, certificate.Export(X509ContentType.Pfx, "secret"));
+        return $$"""
+            akka.remote.dot-netty.tcp {
+              enable-ssl = on
+              ssl { suppress-validation = on, certificate { path = "{{path}}", password = secret } }
+            }
+            """;
+    }
+}
