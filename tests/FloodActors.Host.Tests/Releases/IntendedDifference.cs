@@ -9,24 +9,12 @@ namespace FloodActors.Host.Tests.Releases;
 /// <param name="Reason">Why the behaviour has changed.</param>
 internal sealed partial record IntendedDifference(string[] Releases, string Probes, string? Result, string Reason)
 {
-    private const string Main4 = "0.2.0-main.4";
     private const string Main5 = "0.2.0-main.5";
     private const string Main6 = "0.2.0-main.6";
-    private const string NestedNonPublicSetters = "(.*,(private-set|get-only|view)){2}";
 
     /// <summary>Remove the entries of a release when it is no longer one of the last three.</summary>
     public static IReadOnlyList<IntendedDifference> All { get; } =
     [
-        new([Main4], "json/competing-names", null, "An exact name wins."),
-        new([Main4], "json/lossy/", null, "A value that would lose data is refused."),
-        new([Main4], "json/callback/", null, "IJsonOnSerializing runs."),
-        new([Main4], $"generated/written/{NestedNonPublicSetters}", null, "Nested read-only members are sent."),
-        new([Main4], $"generated/{NestedNonPublicSetters}", "whole", "Nested read-only members are restored."),
-        new([Main4], "configuration/(argument|empty-(id|peer))/value", null, "The later provider wins in any form."),
-        new([Main4], "rollback/(stored|codec/generated)/registered-", null, "A registered codec also writes maps."),
-        new([Main4], "log/.*/category", null, "Log lines have the library's categories."),
-        new([Main4], "lifecycle/later stops/handler-runs", null, "A subscriber stops in its place among the services."),
-
         new([Main5], "json/other-case/|(upgrade/)?stored/other-case", null, "Case is ignored with any options."),
         new([Main5], "generated/other-case/custom", "whole", "Case is ignored with any options."),
         new([Main5], "json/whole/", null, "A value that can arrive whole is sent."),
@@ -34,20 +22,18 @@ internal sealed partial record IntendedDifference(string[] Releases, string Prob
         new([Main5], "upgrade/codec/unsigned", "[5]", "Values from before a registered codec stay readable."),
         new([Main5], "configuration/empty-retention/value", null, "An empty variable never shortens retention."),
         new([Main5], "timer/50ms", null, "Akka's timers are precise."),
+        new([Main5], "json/resolver-subclass", """{"User":"ada"}""", "A resolver decides what is written."),
+        new([Main5], "configuration/empty-.*/warns", "True", "An empty variable erases no value silently."),
+        new([Main5], "configuration/quoted-topic/warns", "True", "A name in quotation marks matches no topic."),
+        new([Main5], "lifecycle/handles-start", "True", "A handler's position is taken when the node starts."),
+        new([Main5], "rule/", "valid", "Topic rules accept the spellings of other settings."),
+        new([Main5], "(upgrade/)?codec/resolver", "[17, 99.5, null]", "A removed password stays removed."),
+        new([Main5], "rollback/codec/(generated/\\w+-)?resolver", null, "A resolver decides what is written."),
 
-        new([Main4, Main5], "json/resolver-subclass", """{"User":"ada"}""", "A resolver decides what is written."),
-        new([Main4, Main5], "configuration/empty-.*/warns", "True", "An empty variable erases no value silently."),
-        new([Main4, Main5], "configuration/quoted-topic/warns", "True", "A name in quotation marks matches no topic."),
-        new([Main4, Main5], "lifecycle/handles-start", "True", "A handler's position is taken when the node starts."),
-        new([Main4, Main5], "rule/", "valid", "Topic rules accept the spellings of other settings."),
-        new([Main4, Main5], "(upgrade/)?codec/resolver", "[17, 99.5, null]", "A removed password stays removed."),
-        new([Main4, Main5], "rollback/codec/(generated/\\w+-)?resolver", null, "A resolver decides what is written."),
-
-        new([Main4, Main6], "(upgrade/)?codec/cents", "[9.95, null]", "The registered converter reads 995 cents."),
-        new([Main4, Main6], "(upgrade/)?codec/newtonsoft", "[c17, null]", "The registered codec reads its own names."),
-        new([Main4, Main6], "codec/unsigned", "undecodable", "A codec's refusal of a current node's message stands."),
-        new([Main4, Main6], "json/case-sensitive-web", "[1, 0]", "Web options can be made case-sensitive."),
-
+        new([Main6], "(upgrade/)?codec/cents", "[9.95, null]", "The registered converter reads 995 cents."),
+        new([Main6], "(upgrade/)?codec/newtonsoft", "[c17, null]", "The registered codec reads its own names."),
+        new([Main6], "codec/unsigned", "undecodable", "A codec's refusal of a current node's message stands."),
+        new([Main6], "json/case-sensitive-web", "[1, 0]", "Web options can be made case-sensitive."),
         new([Main6], "configuration/empty-peer/warns", "True", "An empty element erases no value silently."),
     ];
 
