@@ -76,6 +76,44 @@ public sealed class ReplacementTests : IAsyncLifetime
         Assert.Equal(LinkEnd.OtherFlood, Assert.IsType<PeerRefused>(await outcome.Task.WaitAsync(Limit)).Cause);
     }
 
+    [Fact]
+    public async Task Successor_of_the_only_peer_gets_what_was_published_after_that_peer_left()
+    {
+        var (first, second) = (CreateSystem(isListed: true), CreateSystem(isListed: true));
+        var (discovered, old) = (StartWithQuickLookups(first), Start(second));
+        var publisher = discovered.Flood;
+        await Task.WhenAll(publisher.WhenCaughtUpAsync(), old.WhenCaughtUpAsync()).WaitAsync(Limit);
+        await old.LeaveAsync();
+        await DeregisterAsync(second, discovered);
+        for (var n = 0; n < 1000; n++) await publisher.AppendAsync($"{n}");
+        Assert.False((await publisher.FlushAsync()).IsComplete);
+
+        var received = 0;
+        Start(CreateSystem(isListed: true), e => received += e is MessageReceived ? 1 : 0);
+        await Eventually.Holds(() => Volatile.Read(ref received) == 1000, "the successor has every message");
+    }
+
+    [Fact]
+    public async Task Configured_peer_is_linked_after_the_lookup_has_dropped_its_address()
+    {
+        var peer = CreateSystem(isListed: true);
+        var node = StartWithQuickLookups(CreateSystem(isListed: true), AddressOf(peer));
+        await Eventually.HoldsAsync(async () => (await node.ViewAsync()).Suspects.Count == 1, "discovery has dialled");
+        await DeregisterAsync(peer, node);
+        await Flood.Get(peer).WhenConnectedAsync().WaitAsync(Limit);
+    }
+
+    private static DiscoveredFlood StartWithQuickLookups(ActorSystem system, params string[] peers) =>
+        DiscoveredFlood.Start(
+            system, null, settings => settings with { Peers = peers },
+            discovery => discovery with { Interval = TimeSpan.FromMilliseconds(100), Grace = TimeSpan.Zero });
+
+    private Task DeregisterAsync(ActorSystem system, DiscoveredFlood observer)
+    {
+        _registry.Deregister(AddressOf(system));
+        return Eventually.HoldsAsync(async () => (await observer.ViewAsync()).Neighbours.Count == 0, "it is dropped");
+    }
+
     private static string AddressOf(ActorSystem system) =>
         $"127.0.0.1:{((ExtendedActorSystem)system).Provider.DefaultAddress.Port}";
 

@@ -40,18 +40,27 @@ internal sealed class DiscoveryOverlay
     /// <summary>Records a successful lookup, and dials the new neighbours.</summary>
     public void OnFound(IReadOnlySet<string> addresses)
     {
-        (_listed, Failure, _nextCheckAt) = (PathsOf(addresses), null, 0);
+        (_listed, Failure) = (PathsOf(addresses), null);
         Peers.OnFound(addresses, _node.At.Now);
         _dialer.Expected.OnLookup(_listed);
-        Tick();
+        Reconcile();
+    }
+
+    /// <summary>Checks the links once a second, and requests a lookup if a decision waits for one.</summary>
+    public void Tick()
+    {
+        if (_node.At.Now < _nextCheckAt) return;
+        _nextCheckAt = _node.At.Now + CheckIntervalMs;
+        Reconcile();
+        var isLookupNeeded = _dialer.Expected.NeedsLookup || (IsListed && _dialer.Expected.Unreached.NeedsLookup);
+        if (isLookupNeeded && Failure is null) _requestLookup();
     }
 
     /// <summary>Dials the missing neighbours, and releases the addresses that are no longer neighbours.</summary>
-    public void Tick()
+    private void Reconcile()
     {
+        if (_node.IsLeaving) return;
         var (now, expected) = (_node.At.Now, _dialer.Expected);
-        if (now < _nextCheckAt || _node.IsLeaving) return;
-        _nextCheckAt = now + CheckIntervalMs;
         if (_node.Settings.Seeds.Count == 0) _members.Refresh(hasSeed: true);
         // HOST:PORT cannot address a member whose actor system has another name.
         Peers.OnMembers(HostPortsOf(_members.Addresses, address => address.System == _node.Address.System), now);
@@ -65,7 +74,6 @@ internal sealed class DiscoveryOverlay
         foreach (var address in PathsOf(dial))
             if (_dialer.Want(PeerSource.Discovery, address) is { } refused)
                 _members.ReportOnce(address, refused.Reason);
-        if (Failure is null && (expected.NeedsLookup || (IsListed && expected.Unreached.NeedsLookup))) _requestLookup();
     }
 
     private HashSet<string> PathsOf(IEnumerable<string> hostPorts) => [.. hostPorts.Select(

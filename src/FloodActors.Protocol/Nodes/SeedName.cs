@@ -50,6 +50,14 @@ internal sealed class SeedName(NodeContext node, Dialer dialer, SeedAliases alia
     /// <summary>The addresses that the seed stands for.</summary>
     public IEnumerable<string> Addresses => DialsAddresses ? _listedAt.Keys : [seed.Text];
 
+    /// <summary>
+    /// True if the name is dialled besides its addresses, because those fail. A single seed may accept only its name,
+    /// as when its certificate is validated. A replica assumes that only after a TLS error.
+    /// </summary>
+    public bool FallsBackToName => !HasListedSelf && Listed.Select(dialer.Find).Any(
+        target => target is { Answer.Outcome: DialOutcome.Failed or DialOutcome.Refused, Current: { } dial }
+            && (!node.Driver.IsReplica || node.Driver.DiagnoseUnreachable(dial).IsFault));
+
     /// <summary>Starts a lookup if one is due, and learns the form in which the name's nodes are addressed.</summary>
     /// <param name="linked">The addresses whose links are up.</param>
     /// <param name="isJoining">True if a link or the initial sync waits for an answer.</param>

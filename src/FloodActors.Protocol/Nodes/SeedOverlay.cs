@@ -139,6 +139,7 @@ internal sealed class SeedOverlay
         foreach (var name in _names)
         {
             if (name.Listed.Any()) _seeds.UnionWith(Members.FreedAddresses);
+            if (!linked.Overlaps(name.Replicas) && name.FallsBackToName) _seeds.Add(name.Seed.Text);
             if (name.FindProblem() is { } problem) Members.ReportOnce(name.Seed.Text, problem, isUnusableSeed: true);
         }
         var self = _node.Address;

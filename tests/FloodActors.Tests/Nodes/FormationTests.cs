@@ -121,6 +121,20 @@ public sealed class FormationTests
         Assert.Contains(member.Events, e => e is PeerRefused or PeerUnreachable { MayBeStarting: false });
     }
 
+    [Theory]
+    [InlineData("member.invalid"), InlineData("192.0.2.2"), InlineData(null)]
+    public void Late_seed_with_two_addresses_is_linked_if_its_certificate_has_only_its_name(string? memberHost)
+    {
+        _network.ValidatesHostNames = true;
+        List(1, 9);
+        var member = _network.StartReplica(2, Shop, memberHost);
+        _network.Advance(8);
+        _network.StartReplica(1, Shop, ServiceName);
+        _network.Advance(5);
+        Assert.Equal([1], member.Linked);
+        Assert.Empty(member.Awaited);
+    }
+
     [Fact]
     public void Failed_lookup_does_not_confirm_a_new_process_at_a_listed_address()
     {

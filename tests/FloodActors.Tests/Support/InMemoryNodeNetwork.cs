@@ -39,6 +39,9 @@ internal sealed class InMemoryNodeNetwork(int seed)
     /// <summary>The DNS search domain of the nodes that start from now on.</summary>
     public string SearchDomain { get; set; } = "";
 
+    /// <summary>Whether each connection to an IP address fails, as with certificates that have only a name.</summary>
+    public bool ValidatesHostNames { get; set; }
+
     /// <summary>Whether a node's probe of its own address never ends.</summary>
     public bool DropsProbes { get; set; }
 
@@ -205,7 +208,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
             Raised(refused);
         }
 
-        public (string? Hint, bool IsFault) DiagnoseUnreachable(Link link) => (null, IsMisaddressed(link.Address!));
+        public (string? Hint, bool IsFault) DiagnoseUnreachable(Link link) =>
+            (null, IsMisaddressed(link.Address!) || FailsTls(link.Address!));
 
         public DialAnswer AnswerOf(Link link)
         {
@@ -213,6 +217,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
             if (!((Endpoint)link.Driver).HasTried) return default;
             if (Reach(id) is not { } remote)
                 return new(_network.Refusing.Contains(id) && !IsCutFrom(id) ? DialOutcome.Refused : DialOutcome.Failed);
+            if (FailsTls(address)) return new(DialOutcome.Failed);
             var outcome = address.Host == $"{IpOf(Id)}" ? DialOutcome.AnsweredBySelf : DialOutcome.Answered;
             return new(outcome, IsMisaddressed(address) ? remote.Address : null);
         }
@@ -240,6 +245,9 @@ internal sealed class InMemoryNodeNetwork(int seed)
             var id = ids.FirstOrDefault(each => Reach(each) is not null, ids.FirstOrDefault());
             return _network.Balancers.GetValueOrDefault(id, id);
         }
+
+        public bool FailsTls(FloodAddress address) =>
+            _network.ValidatesHostNames && IPAddress.IsValid(address.Host) && Reach(IdOf(address)) is not null;
 
         public bool IsCutFrom(int id) => _network.CutOff.Contains(id) != _network.CutOff.Contains(Id);
 
@@ -364,6 +372,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
                 Node.OnDialUnanswered(link, network.At);
             }
             if (owner.Reach(owner.IdOf(link.Address!)) is not { } remote || owner.Silenced.Contains(remote)) return;
+            if (owner.FailsTls(link.Address!)) return;
             if (!owner.IsMisaddressed(link.Address!))
                 remote.Node.OnHello(new Hello(setup.Session, LinkMessage.Version, setup.Self), this, network.At);
             else if (!setup.VerifiesAddress) owner.Silenced.Add(remote);
