@@ -4,7 +4,7 @@
 apiVersion: v1
 kind: Service
 metadata:
-  name: shop
+  name: shop-flood
 spec:
   # The name must resolve to the address of every pod, ready or not.
   clusterIP: None
@@ -22,6 +22,9 @@ metadata:
   name: shop
 spec:
   replicas: 3
+  # A new pod must stay ready this long before an old one stops, so that an image that soon crashes cannot replace
+  # every copy of the data.
+  minReadySeconds: 10
   strategy:
     # An old pod stops only after its replacement has the data.
     rollingUpdate:
@@ -37,12 +40,22 @@ spec:
     spec:
       # Handlers get up to 30 s (HostOptions.ShutdownTimeout), and the node then leaves within 4 s.
       terminationGracePeriodSeconds: 45
+      # Prefer different machines, so that a failed machine does not take every copy of the data.
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: shop
+          # Count only the pods of one revision, because a rollout removes the others. Needs Kubernetes 1.27.
+          matchLabelKeys: [pod-template-hash]
       containers:
         - name: shop
           image: shop
           env:
             - name: Flood__Seeds
-              value: shop:4053
+              value: shop-flood:4053
             # Give each environment its own label.
             - name: Flood__Label
               value: shop-production
