@@ -3,8 +3,8 @@ using System.Globalization;
 namespace FloodActors.Deployments;
 
 /// <summary>
-/// Checks the sample, or the seeds and <see cref="ContainerScenario.Named"/> scenarios in <c>FLOOD_DEPLOYMENTS</c>,
-/// such as <c>17,5000-5199,five</c>.
+/// Checks the sample, or the seeds, named scenarios and drawn variants of named scenarios in <c>FLOOD_DEPLOYMENTS</c>,
+/// such as <c>17,5000-5199,five,late:1-30</c>.
 /// </summary>
 [Trait("Tier", "Integration")]
 public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<DeploymentPool>
@@ -30,21 +30,33 @@ public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<Deploym
     private static List<string> Sample()
     {
         var names = Scenario.Sample().Select(scenario => $"{scenario.Seed}").ToList();
-        foreach (var (index, name) in ContainerScenario.Named.Keys.Index()) names.Insert(5 * index, name);
+        var named = ContainerScenario.Named.Keys.Concat(HostNameScenario.Named.Keys).ToList();
+        var spacing = (names.Count / named.Count) + 1;
+        foreach (var (index, name) in named.Index()) names.Insert(spacing * index, name);
         return names;
     }
 
-    private static Runner CreateRunner(string name) =>
-        ContainerScenario.Named.TryGetValue(name, out var named) ? new ContainerRunner(named)
-        : IsContainer(name) ? new ContainerRunner(ContainerScenario.Draw(Parse(name)))
-        : new ScenarioRunner(Scenario.Draw(Parse(name)));
+    private static Runner CreateRunner(string name)
+    {
+        var (key, random) = name.Split(':') is [var prefix, var seed]
+            ? (prefix, RandomExtensions.FromSeed(Parse(seed)))
+            : (name, null);
+        if (HostNameScenario.Named.TryGetValue(key, out var hosts))
+            return new HostNameRunner(random is null ? hosts : hosts.Vary(random));
+        if (ContainerScenario.Named.TryGetValue(key, out var service))
+            return new ContainerRunner(random is null ? service : service.Vary(random));
+        return IsContainer(name)
+            ? new ContainerRunner(ContainerScenario.Draw(Parse(name)))
+            : new ScenarioRunner(Scenario.Draw(Parse(name)));
+    }
 
-    private static bool IsContainer(string name) =>
-        ContainerScenario.Named.ContainsKey(name) || ContainerScenario.IsDrawnBy(Parse(name));
+    private static bool IsContainer(string name) => char.IsLetter(name[0]) || ContainerScenario.IsDrawnBy(Parse(name));
 
-    private static IEnumerable<string> ParseRange(string range) => range.Split('-') is [var first, var last]
-        ? Enumerable.Range(Parse(first), Parse(last) - Parse(first) + 1).Select(seed => $"{seed}")
-        : [range];
+    private static IEnumerable<string> ParseRange(string range) =>
+        range.Split(':') is [var name, var seeds] ? ParseRange(seeds).Select(seed => $"{name}:{seed}")
+        : range.Split('-') is [var first, var last]
+            ? Enumerable.Range(Parse(first), Parse(last) - Parse(first) + 1).Select(seed => $"{seed}")
+            : [range];
 
     private static int Parse(string seed) => int.Parse(seed, CultureInfo.InvariantCulture);
 }

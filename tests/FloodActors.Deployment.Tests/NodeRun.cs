@@ -46,6 +46,9 @@ internal sealed class NodeRun
     /// <inheritdoc cref="Report.Keys"/>
     public string[]? Keys { get; private set; }
 
+    /// <summary>The latest description of the check <c>flood-ready</c>.</summary>
+    public string Health { get; private set; } = "";
+
     public int CompletedBursts { get; private set; }
 
     /// <summary>If the process was killed, the time from the last settled state to its death.</summary>
@@ -59,7 +62,14 @@ internal sealed class NodeRun
 
     public ConcurrentQueue<Publish> Published { get; } = [];
 
+    public ConcurrentQueue<(string Recipient, Order Order, long At)> SentActorMessages { get; } = [];
+
+    public ConcurrentQueue<Order> ReceivedActorMessages { get; } = [];
+
     public ConcurrentQueue<string> Warnings { get; } = [];
+
+    /// <summary>The warnings that <see cref="Warnings"/> omits, because Akka logs them while a node is down.</summary>
+    public ConcurrentQueue<string> OutageWarnings { get; } = [];
 
     public ConcurrentQueue<string> Violations { get; } = [];
 
@@ -82,7 +92,11 @@ internal sealed class NodeRun
     {
         if (line.Split(' ') is not ["@", var timestamp, .. var words])
         {
-            if (s_expectedWarnings.Any(line.Contains)) return;
+            if (s_expectedWarnings.Any(line.Contains))
+            {
+                OutageWarnings.Enqueue(line);
+                return;
+            }
             Warnings.Enqueue(line);
             Log.Enqueue((Stopwatch.GetTimestamp(), line));
             return;
@@ -99,6 +113,15 @@ internal sealed class NodeRun
                 return;
             case ["handled", var name, var publisher, var number, var digest, var isLate]:
                 Find(name).Calls.Enqueue(new(ParseOrder(publisher, number), at, bool.Parse(isLate), digest));
+                return;
+            case ["sent", var recipient, var sender, var number]:
+                SentActorMessages.Enqueue((recipient, ParseOrder(sender, number), at));
+                return;
+            case ["received", var sender, var number]:
+                ReceivedActorMessages.Enqueue(ParseOrder(sender, number));
+                return;
+            case ["health", .. var text]:
+                Health = string.Join(' ', text);
                 return;
             case ["violation", .. var text]:
                 Violations.Enqueue(string.Join(' ', text));

@@ -67,7 +67,7 @@ internal abstract class Runner(string description) : IAsyncDisposable
 
     protected void Note(string text) => _timeline.Add((Stopwatch.GetTimestamp(), text));
 
-    private async Task WaitAsync(Func<IEnumerable<string>> findObstacles)
+    protected async Task WaitAsync(Func<IEnumerable<string>> findObstacles, TimeSpan? timeout = null)
     {
         var waiting = Stopwatch.StartNew();
         while (true)
@@ -76,7 +76,8 @@ internal abstract class Runner(string description) : IAsyncDisposable
             if (Processes.Find(process => process.HasCrashed) is { } crashed)
                 throw new DeploymentStalledException($"{crashed.Run.Name} ended with code {crashed.ExitCode}.");
             if (isDone) return;
-            if (waiting.Elapsed > s_timeout) throw new DeploymentStalledException(string.Join('\n', findObstacles()));
+            if (waiting.Elapsed > (timeout ?? s_timeout))
+                throw new DeploymentStalledException(string.Join('\n', findObstacles()));
             // The ledger grows while the checker waits, so the checker consults it less and less often.
             await Task.Delay(TimeSpan.FromMilliseconds(50) + (waiting.Elapsed / 20));
         }

@@ -153,11 +153,11 @@ internal sealed class SubscriberLedger(Ledger ledger, string name, List<Subscrib
     private IEnumerable<SubscriberRun> CounterpartsIn(NodeRun run) =>
         run.Subscribers.Where(one => one.Subscriber.Name == _subscriber.Name);
 
-    /// <summary>Omits the last messages of a killed process, unless another process has seen them.</summary>
+    /// <summary>Omits the last messages of a killed process, unless a survivor has seen them.</summary>
     private IEnumerable<Publish> SurvivingPublishes(NodeRun run)
     {
         if (run.Kill is not { } kill) return PublishedBy(run);
-        var replicated = OrdersHandledBy(ledger.Runs.Where(other => other != run).SelectMany(CounterpartsIn));
+        var replicated = OrdersHandledBy(ledger.Runs.Where(other => other.Kill != kill).SelectMany(CounterpartsIn));
         return PublishedBy(run).Where(publish => publish.At < kill.From || replicated.Contains(publish.Order));
     }
 

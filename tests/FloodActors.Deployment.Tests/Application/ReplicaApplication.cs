@@ -8,50 +8,59 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.Deployments;
 
 /// <summary>
-/// A service in a container, with a subscriber, a consumer group, a singleton and a map. All its settings come from
-/// the environment. It publishes while it is ready, as if a load balancer sent it requests.
+/// A service in a container, with a subscriber and a map. With a store, it also has a consumer group and a singleton.
+/// All its settings come from the environment. It publishes while it is ready, as if a load balancer sent it requests.
 /// </summary>
 internal static class ReplicaApplication
 {
-    private static readonly Flow[] s_flows = [FlowOf("news", Consumption.Plain), FlowOf("jobs", Consumption.Group)];
+    /// <summary>The topic to which each replica writes its name as a key when it becomes ready.</summary>
+    public const string ReplicasTopic = "replicas";
 
-    public static IEnumerable<Subscriber> Subscribers =>
-        s_flows.Select(flow => new Subscriber(flow.Name, flow.Topic, flow.Form, flow.Start));
+    public static IEnumerable<Subscriber> SubscribersOf(bool hasStore) =>
+        FlowsOf(hasStore).Select(flow => new Subscriber(flow.Name, flow.Topic, flow.Form, flow.Start));
 
     public static async Task RunAsync(HostApplicationBuilder builder, string name)
     {
-        var receivers = Subscribers.Select(subscriber => new Receiver(subscriber)).ToList();
         builder.Configuration.AddEnvironmentVariables();
+        var section = builder.Configuration.GetSection("Flood");
+        var hasStore = section["Store:Path"] is not null;
+        var receivers = SubscribersOf(hasStore).Select(subscriber => new Receiver(subscriber)).ToList();
         builder.Logging.AddFilter(typeof(HealthCheckService).Namespace, LogLevel.None);
         var services = builder.Services.AddSingleton(receivers);
-        services.AddFloodNode(builder.Configuration.GetSection("Flood")).AddHealthChecks();
+        if (builder.Configuration[ActorTraffic.HostVariable] is { } own) ActorTraffic.AddTo(services, section, own);
+        else services.AddFloodNode(section);
+        services.AddHealthChecks();
         services.AddHostedService<NodeStartReporter>();
         foreach (var receiver in receivers) ((Registered)receiver.Subscriber.Form).Register(services, receiver);
-        services.AddHostedService<SingletonService>();
+        if (hasStore) services.AddHostedService<SingletonService>();
 
         using var host = builder.Build();
         await host.StartAsync();
-        await ServeAsync(host.Services, name);
+        await ServeAsync(host.Services, name, FlowsOf(hasStore));
         await host.StopAsync();
     }
+
+    private static Flow[] FlowsOf(bool hasStore) =>
+        hasStore ? [.. FlowsOf(false), FlowOf("jobs", Consumption.Group)] : [FlowOf("news", Consumption.Plain)];
 
     private static Flow FlowOf(string name, Consumption consumption) => new(
         name, SendingForm.PublishWithHeaders, ReceivingForms.Of(HandlerKind.Class, consumption), StartTime.InService,
         Neighbour.None);
 
     /// <summary>Probes readiness and publishes, until SIGTERM or the end of the checker's process.</summary>
-    private static async Task ServeAsync(IServiceProvider services, string name)
+    private static async Task ServeAsync(IServiceProvider services, string name, Flow[] flows)
     {
         var (flood, health) = (services.GetRequiredService<Flood>(), services.GetRequiredService<HealthCheckService>());
         var stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
-        var publishers = s_flows.Select(flow => new OrderPublisher(name, flow.Name, flow)).ToList();
+        var publishers = flows.Select(flow => new OrderPublisher(name, flow.Name, flow)).ToList();
         var (endOfInput, wasReady) = (Program.ReadLineAsync(), (bool?)null);
         var clock = new TrafficClock();
         for (var turn = 0; !stopping.IsCancellationRequested && !endOfInput.IsCompleted; turn++)
         {
             var probe = (await health.CheckHealthAsync(check => check.Name == "flood-ready")).Entries.Single().Value;
+            Report.Health(probe.Description);
             var isReady = probe.Status == HealthStatus.Healthy;
-            if (isReady && wasReady != true) await AnnounceAsync(flood.Topic<string>("replicas"), name);
+            if (isReady && wasReady != true) await AnnounceAsync(flood.Topic<string>(ReplicasTopic), name);
             if (!isReady && wasReady != false) Report.Unready(probe.Description);
             wasReady = isReady;
             if (isReady) await publishers[turn % publishers.Count].PublishAsync(flood);

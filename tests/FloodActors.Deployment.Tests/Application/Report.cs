@@ -16,6 +16,8 @@ internal static class Report
 
     public static void Unready(string? reason) => Write($"unready {reason}");
 
+    public static void Health(string? description) => Write($"health {description}");
+
     public static void Stopping() => Write("stopping");
 
     public static void Singleton(bool isRunning) => Write(isRunning ? "singleton started" : "singleton stopped");
@@ -32,6 +34,10 @@ internal static class Report
     public static void Handled(
         string subscriber, OrderBody body, IReadOnlyDictionary<string, string> headers, bool isLate) =>
         Write($"handled {subscriber} {body.Publisher} {body.Number} {body.Digest(headers)} {isLate}");
+
+    public static void SentActorMessage(string recipient, string message) => Write($"sent {recipient} {message}");
+
+    public static void ReceivedActorMessage(string message) => Write($"received {message}");
 
     public static void Notice(string subscriber, object notice) => Write($"notice {subscriber} {notice}");
 

@@ -39,7 +39,8 @@ internal sealed class CachingDnsServer(Func<string, IPAddress[]> resolve, TimeSp
         return [.. query[..2], .. flags, .. counts, .. query[HeaderLength..(end + 5)], .. records];
     }
 
-    private IPAddress[] Lookup(string name)
+    /// <summary>Returns a name's addresses, and caches them. Calls must not overlap with queries.</summary>
+    public IPAddress[] Lookup(string name)
     {
         if (!_cache.TryGetValue(name, out var cached) || Stopwatch.GetElapsedTime(cached.At) >= cacheFor)
             _cache[name] = cached = (Stopwatch.GetTimestamp(), resolve(name));

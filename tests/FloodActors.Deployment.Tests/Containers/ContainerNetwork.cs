@@ -51,6 +51,9 @@ internal sealed class ContainerNetwork(bool isIPv6) : IAsyncDisposable
         "container",
     ];
 
+    /// <summary>Drops all packets from and to a container, so that no peer sees its connections close.</summary>
+    public Task UnplugAsync(int host) => RunAtBridgeAsync($"ip link set host{host} nomaster");
+
     /// <summary>Frees an ended container's address, unless the kernel has already removed its namespace.</summary>
     public Task ReleaseAsync(int host) =>
         RunAtBridgeAsync($"ip link delete host{host} || test -z \"$(ip link show host{host})\"");

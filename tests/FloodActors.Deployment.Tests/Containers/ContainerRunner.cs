@@ -6,28 +6,25 @@ namespace FloodActors.Deployments;
 
 /// <summary>Plays the orchestrator of a <see cref="ContainerScenario"/>, and consults the ledger after each event.
 /// </summary>
-internal sealed class ContainerRunner(ContainerScenario scenario) : Runner($"{scenario}")
+internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunner($"{scenario}", scenario.IPv6)
 {
     private const string Production = "production", Staging = "staging", ClusterDomain = "svc.cluster.test";
+    private const int FirstOldHost = 100;
 
     private readonly ServiceTemplate _template = ServiceTemplate.Read(scenario.Orchestrator);
-    private readonly ContainerNetwork _network = new(scenario.IPv6);
     private readonly ConcurrentQueue<Replica> _replicas = [];
     private readonly Ledger _staging = new();
-
-    public override async ValueTask DisposeAsync()
-    {
-        await base.DisposeAsync();
-        await _network.DisposeAsync();
-    }
+    private readonly ConcurrentQueue<Replica> _lost = [];
 
     protected override IEnumerable<string> FindViolations() =>
         base.FindViolations().Concat(ServiceRules.FindViolations(Ledger, _staging));
 
     protected override async Task RunEventsAsync()
     {
-        await _network.StartAsync(new CachingDnsServer(Resolve, TimeSpan.FromSeconds(scenario.DnsCacheSeconds)));
-        for (var node = 0; node < scenario.Replicas; node++) Start(Production, node);
+        var dns = new CachingDnsServer(Resolve, TimeSpan.FromSeconds(scenario.DnsCacheSeconds));
+        await Network.StartAsync(dns);
+        if (scenario.IsAdoption) await AdoptAsync(dns);
+        else for (var node = 0; node < scenario.Replicas; node++) Start(Production, node);
         var owner = await SettleServiceAsync();
         foreach (var one in scenario.Events)
         {
@@ -35,6 +32,7 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : Runner($"{sc
             Note($"{one}");
             if (one is ContainerEvent.Kill or ContainerEvent.ReuseAfterKill) await KillAsync(owner, period);
             else if (one == ContainerEvent.ReuseAfterStop) await ReplaceAsync(owner);
+            else if (one == ContainerEvent.LostMachine) await LoseMachineAsync(period);
             else foreach (var replica in Running(Production).Reverse()) await ReplaceAsync(replica);
             if (one is ContainerEvent.ReuseAfterKill or ContainerEvent.ReuseAfterStop) await ReuseAddressAsync(owner);
             owner = await SettleServiceAsync();
@@ -45,12 +43,57 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : Runner($"{sc
     /// <summary>Returns the replica that runs the singleton, once the service has settled.</summary>
     private async Task<Replica> SettleServiceAsync()
     {
+        await AwaitProgressAsync();
         await SettleAsync();
         Replica? owner = null;
         await WaitAsync(
             () => (owner = Running(Production).FirstOrDefault(one => one.Run.RunsSingleton)) is not null,
             "a replica runs the singleton");
         return owner!;
+    }
+
+    /// <summary>Replaces pods that run no node. Each stays until its successor is ready.</summary>
+    private async Task AdoptAsync(CachingDnsServer dns)
+    {
+        for (var node = 0; node < scenario.Replicas; node++) await StartIdleHostAsync(FirstOldHost + node);
+        // Another client fills the cache, so that the first answers omit the new pod.
+        dns.Lookup($"{_template.ServiceName}.{Production}.{ClusterDomain}");
+        for (var node = 0; node < scenario.Replicas; node++)
+        {
+            Start(Production, node);
+            await AwaitProgressAsync();
+            await StopIdleHostAsync(FirstOldHost + node);
+        }
+
+        var first = Ledger.Runs[0];
+        await WaitAsync(
+            () => first.Warnings.Count(line => line.Contains("refused every connection")) == 1,
+            $"{first.Name} has warned exactly once of the old pods");
+    }
+
+    private async Task LoseMachineAsync(Period period)
+    {
+        await BeginFailureAsync(period);
+        var (survivor, lost) = (Running(Production).First().Run, Running(Production).Skip(1).ToList());
+        lost.ForEach(_lost.Enqueue);
+        foreach (var replica in lost) await Network.UnplugAsync(replica.Host);
+        await KillTogetherAsync(lost);
+        var addresses = lost.ConvertAll(replica => $"{Network.AddressOf(replica.Host)}");
+        await WaitAsync(() => addresses.SelectMany(FindMissingReports));
+        // The reports and the readiness must outlast several lookups and redials.
+        await Task.Delay(TimeSpan.FromSeconds(15));
+        await WaitAsync(() => addresses.SelectMany(FindMissingReports));
+        lost.ForEach(replica => StartSuccessor(replica));
+        await AwaitProgressAsync();
+        if (survivor.Readiness.Last().From > period.From) survivor.Violations.Enqueue("The survivor became unready.");
+
+        IEnumerable<string> FindMissingReports(string address)
+        {
+            if (!survivor.Warnings.Any(line => line.Contains(address) && line.Contains("is unreachable")))
+                yield return $"{survivor.Name} has not warned that {address} is unreachable.";
+            if (survivor.Health.Split("lost peers:") is not [_, var peers] || !peers.Contains(address))
+                yield return $"{survivor.Name} does not list {address} as lost: {survivor.Health}";
+        }
     }
 
     private async Task ReplaceAsync(Replica replica)
@@ -68,19 +111,33 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : Runner($"{sc
         await replica.Process.SignalAsync("TERM");
         await WaitAsync(() => replica.Process.Exited.IsCompleted, $"{replica.Run.Name} has stopped");
         if (stopping.Elapsed > _template.GracePeriod) replica.Run.Violations.Enqueue("The grace period expired.");
-        await _network.ReleaseAsync(replica.Host);
+        await Network.ReleaseAsync(replica.Host);
     }
 
     private async Task KillAsync(Replica replica, Period period)
     {
+        await BeginFailureAsync(period);
+        await KillTogetherAsync([replica]);
+        StartSuccessor(replica);
+    }
+
+    private async Task BeginFailureAsync(Period period)
+    {
         Ledger.Failures.Add(period);
         // A group may repeat what it finished just before a failure, so those messages must lie within the period.
         await Task.Delay(TimeSpan.FromMilliseconds(500));
-        Note($"Killing {replica.Run.Name}");
-        await replica.Process.KillAsync();
-        replica.Run.Kill = (SettledAt, Stopwatch.GetTimestamp());
-        await _network.ReleaseAsync(replica.Host);
-        StartSuccessor(replica);
+    }
+
+    private async Task KillTogetherAsync(List<Replica> replicas)
+    {
+        Note($"Killing {string.Join(" and ", replicas.Select(replica => replica.Run.Name))}");
+        await Task.WhenAll(replicas.Select(replica => replica.Process.KillAsync()));
+        var kill = (SettledAt, Stopwatch.GetTimestamp());
+        foreach (var replica in replicas)
+        {
+            replica.Run.Kill = kill;
+            await Network.ReleaseAsync(replica.Host);
+        }
     }
 
     /// <summary>Starts another flood at a free address, and lets it publish for several redial intervals.</summary>
@@ -106,22 +163,17 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : Runner($"{sc
         var host = reusedHost ?? 10 + ((_replicas.Count + 1) * 37 % 89);
         var ledger = stage == Production ? Ledger : _staging;
         var name = $"{stage}{node}.{ledger.Runs.Count(run => run.Node == node) + 1}";
-        var disk = Directory.CreateDirectory(Path.Combine(Folder, $"{stage}{node}")).FullName;
+        var disk = DiskOf($"{stage}{node}");
         var environment = new Dictionary<string, string>(_template.Environment);
         environment["Flood__Store__Path"] = Path.Combine(disk, Path.GetFileName(environment["Flood__Store__Path"]));
         // Only the label guards against a stale DNS answer. Without a cache, the floods must stay apart regardless.
         if (stage == Staging && scenario.DnsCacheSeconds > 0) environment["Flood__Label"] += $"-{Staging}";
-        string[] command =
-        [
-            .. _network.CommandOf(host, $"{_template.ServiceName}-{node}", $"{stage}.{ClusterDomain}"),
-            "env", .. environment.Select(variable => $"{variable.Key}={variable.Value}"),
-            .. Worker.Command, nameof(ReplicaApplication), name,
-        ];
+        var container = Network.CommandOf(host, $"{_template.ServiceName}-{node}", $"{stage}.{ClusterDomain}");
+        var run = new NodeRun(node, name, ReplicaApplication.SubscribersOf(hasStore: true));
 
-        Note($"Starting {name} at {_network.AddressOf(host)}");
-        var replica = new Replica(stage, host, new(new(node, name, ReplicaApplication.Subscribers), command, disk));
+        Note($"Starting {name} at {Network.AddressOf(host)}");
+        var replica = new Replica(stage, host, StartReplica(run, container, environment, disk));
         _replicas.Enqueue(replica);
-        Processes.Add(replica.Process);
         ledger.Runs.Add(replica.Run);
         return replica;
     }
@@ -131,9 +183,12 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : Runner($"{sc
 
     private IPAddress[] Resolve(string name) =>
         name.Split('.', 3) is [var service, var stage, ClusterDomain] && service == _template.ServiceName
-            ? [.. Running(stage).Where(one => _template.ListsUnready || one.Run.IsReady)
-                .Select(one => _network.AddressOf(one.Host))]
+            ? [.. ListedHosts(stage).Select(Network.AddressOf)]
             : [];
+
+    private IEnumerable<int> ListedHosts(string stage) => Running(stage)
+        .Where(one => _template.ListsUnready || one.Run.IsReady).Select(one => one.Host)
+        .Union(stage == Production ? [.. IdleHosts, .. _lost.Select(one => one.Host)] : []);
 
     private sealed record Replica(string Stage, int Host, NodeProcess Process)
     {

@@ -16,6 +16,9 @@ internal enum ContainerEvent
 
     /// <summary>A replica is replaced gracefully, and a replica of another flood gets its address.</summary>
     ReuseAfterStop,
+
+    /// <summary>All replicas but one go silent, and DNS lists them even after they have been replaced.</summary>
+    LostMachine,
 }
 
 /// <summary>A service whose replicas have the settings of a template, and find each other by a DNS name.</summary>
@@ -32,9 +35,14 @@ internal sealed record ContainerScenario(
         ["copied"] = new(Orchestrator.Deployment, 1, 0, ContainerEvent.ReuseAfterStop),
         ["stateful"] =
             new(Orchestrator.StatefulSet, 2, 30, ContainerEvent.Rollout, ContainerEvent.Kill) { IPv6 = true },
+        ["adoption"] = new(Orchestrator.Deployment, 2, 5) { IsAdoption = true },
+        ["lost"] = new(Orchestrator.Deployment, 3, 0, ContainerEvent.LostMachine),
     };
 
     public bool IPv6 { get; init; }
+
+    /// <summary>Whether the first replicas replace pods of a version without the library.</summary>
+    public bool IsAdoption { get; init; }
 
     /// <summary>Returns true for the seeds that draw containers instead of a <see cref="Scenario"/>.</summary>
     public static bool IsDrawnBy(int seed) => seed > Scenario.LastRegressionSeed && seed % 10 == 0;
@@ -47,12 +55,20 @@ internal sealed record ContainerScenario(
         var replicas = random.Pick(orchestrator == Orchestrator.StatefulSet ? 2 : 1, 2, 3, 5);
         var other = replicas == 1
             ? random.Pick(ContainerEvent.Rollout, ContainerEvent.ReuseAfterStop)
-            : random.Pick<ContainerEvent>();
+            : random.Pick(Enum.GetValues<ContainerEvent>()[..(int)ContainerEvent.LostMachine]);
         ContainerEvent[] events = [ContainerEvent.Rollout, other];
         random.Shuffle(events);
         return new(orchestrator, replicas, random.Pick(0, 5, 30), events) { IPv6 = random.Pick(false, false, true) };
     }
 
+    /// <summary>Draws the network of a named scenario, and the size of an adoption.</summary>
+    public ContainerScenario Vary(Random random) => this with
+    {
+        DnsCacheSeconds = random.Pick(0, 5, 30),
+        IPv6 = random.Pick(false, false, true),
+        Replicas = IsAdoption ? random.Pick(1, 2, 3, 5) : Replicas,
+    };
+
     public override string ToString() => $"{Orchestrator} of {Replicas}, DNS cache of {DnsCacheSeconds} s, "
-        + $"{(IPv6 ? "IPv6" : "IPv4")}: {string.Join(", ", Events)}";
+        + $"{(IPv6 ? "IPv6" : "IPv4")}{(IsAdoption ? ", first adoption" : "")}: {string.Join(", ", Events)}";
 }

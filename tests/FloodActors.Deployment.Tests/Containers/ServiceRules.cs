@@ -12,6 +12,32 @@ internal static class ServiceRules
         .. service.FindCrossings(other), .. other.FindCrossings(service),
     ];
 
+    /// <summary>
+    /// Finds running replicas that are not ready, or not linked. A replica is linked with another, directly or through
+    /// relays, once it has handled a message that the other published after <paramref name="since"/>.
+    /// </summary>
+    public static IEnumerable<string> FindStalls(this Ledger ledger, long since)
+    {
+        var running = ledger.Runs.FindAll(run => run.ExitedAt is null);
+        foreach (var run in running)
+        {
+            var handled = run.Subscribers.SelectMany(one => one.Calls).Select(call => call.Order).ToHashSet();
+            if (!run.IsReady) yield return $"{run.Name} is not ready: {run.Health}";
+            foreach (var other in running.Where(other => other != run && run.IsReady && other.IsReady))
+                if (!other.Published.Any(publish => publish.At > since && handled.Contains(publish.Order)))
+                    yield return $"{run.Name} is not linked with {other.Name}.";
+        }
+    }
+
+    /// <summary>Finds the application's actor messages that have not reached their recipient.</summary>
+    public static IEnumerable<string> FindMissingActorMessages(this Ledger ledger, long sentBefore) =>
+        from run in ledger.Runs
+        let missing = ledger.Runs.SelectMany(sender => sender.SentActorMessages)
+            .Where(sent => sent.Recipient == run.Name && sent.At < sentBefore)
+            .Select(sent => sent.Order).Except(run.ReceivedActorMessages).ToList()
+        where missing.Count > 0
+        select $"The actor of {run.Name} did not receive {Order.Describe(missing)}.";
+
     /// <summary>Finds the graceful moments at which a replica ceased to be ready, and no other was.</summary>
     private static IEnumerable<string> FindOutages(this Ledger ledger) =>
         from run in ledger.Runs

@@ -21,9 +21,34 @@ public sealed class ServiceRulesTests
     [InlineData("a ready, c keys", "without the key a")]
     public void Replicas_are_judged_together(string history, string? problem)
     {
+        var (ledger, other) = Replay(history);
+        AssertFinds(problem, ServiceRules.FindViolations(ledger, other));
+    }
+
+    [Theory]
+    [InlineData("b exits", null)]
+    [InlineData("b health isolated", "b is not ready: isolated")]
+    [InlineData("b ready, b published news b 1 digest", "a is not linked with b")]
+    [InlineData("b ready, b published news b 1 digest, a handled news b 1 digest False", null)]
+    public void Running_replicas_must_be_ready_and_linked(string history, string? problem)
+    {
+        var (ledger, _) = Replay(
+            $"c exits, a ready, a published news a 1 digest, b handled news a 1 digest False, {history}");
+        AssertFinds(problem, ledger.FindStalls(since: 0));
+    }
+
+    [Theory]
+    [InlineData("a sent b a 1, b received a 1", null)]
+    [InlineData("a sent b a 1, a sent c a 1, c received a 1", "The actor of b")]
+    public void Actor_messages_must_reach_their_recipient(string history, string? problem) =>
+        AssertFinds(problem, Replay(history).Service.FindMissingActorMessages(sentBefore: long.MaxValue));
+
+    private static (Ledger Service, Ledger Other) Replay(string history)
+    {
+        var subscribers = ReplicaApplication.SubscribersOf(hasStore: true);
         var (ledger, other) = (new Ledger(), new Ledger());
         var runs = "abcx".ToDictionary(name => name, name =>
-            new NodeRun(name, $"{name}", ReplicaApplication.Subscribers) { StartedAt = name == 'c' ? 100 : 0 });
+            new NodeRun(name, $"{name}", subscribers) { StartedAt = name == 'c' ? 100 : 0 });
         foreach (var (name, run) in runs) (name == 'x' ? other : ledger).Runs.Add(run);
 
         foreach (var (at, step) in history.Split(", ").Index())
@@ -36,8 +61,12 @@ public sealed class ServiceRulesTests
                 case var line: runs[step[0]].Record($"@ {at} {line}"); break;
             }
         }
+        return (ledger, other);
+    }
 
-        if (problem is null) Assert.Empty(ServiceRules.FindViolations(ledger, other));
-        else Assert.Contains(problem, Assert.Single(ServiceRules.FindViolations(ledger, other)));
+    private static void AssertFinds(string? problem, IEnumerable<string> found)
+    {
+        if (problem is null) Assert.Empty(found);
+        else Assert.Contains(problem, Assert.Single(found));
     }
 }
