@@ -12,6 +12,8 @@ services:
       Flood__Label: shop-production
       Flood__Hostname: "*"
       Flood__Port: "4053"
+      # A replica that has joined stays in service when it loses all its peers.
+      Flood__StayReady: "true"
       # Only for consumer groups, singleton tasks and durable subscriptions.
       Flood__Store__Path: /data/flood.db
     # An anonymous volume, because replicas cannot share a store. The image's user must own /data.

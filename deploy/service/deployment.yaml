@@ -63,6 +63,9 @@ spec:
               value: "*"
             - name: Flood__Port
               value: "4053"
+            # A replica that has joined stays in service when it loses all its peers.
+            - name: Flood__StayReady
+              value: "true"
             # Only for consumer groups, singleton tasks and durable subscriptions.
             - name: Flood__Store__Path
               value: /data/flood.db
