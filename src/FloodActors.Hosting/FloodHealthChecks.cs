@@ -70,7 +70,7 @@ internal static class FloodHealthChecks
         }
         var lost = stats.LostPeers.Length > 0 ? $"; lost peers: {stats.LostPeers}" : "";
         // A node with seeds or discovery has caught up without a peer only if it needs no other member. That satisfies
-        // the default of ReadyPeers. A higher value holds for every node except the first seed.
+        // the default of ReadyPeers. It satisfies a higher value only on the first seed.
         var isReadyAlone = stats is { Peers: 0, IsCaughtUp: true } && (options.ReadyPeers <= 1 || stats.MayRunAlone);
         if ((settings.AloneAfter > TimeSpan.Zero && stats.IsCaughtUp) || (settings.Seeds.Count > 0 && isReadyAlone))
             return HealthCheckResult.Healthy(

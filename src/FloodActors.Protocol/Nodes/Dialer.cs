@@ -21,7 +21,7 @@ internal sealed class Dialer(NodeContext node)
     /// </summary>
     public const string ReleaseReason = "no longer neighbours among the members";
 
-    /// <summary>Also has the texts that discovery and clustering send in earlier releases.</summary>
+    /// <summary>The close reasons that mean a release. Earlier versions send a different one for each source.</summary>
     private static readonly string[] ReleaseReasons =
         [ReleaseReason, "no longer neighbours", "no longer neighbours in the cluster"];
 
@@ -143,7 +143,8 @@ internal sealed class Dialer(NodeContext node)
         if (target.Sources != PeerSource.None) return;
         Remove(other => other == target, ReleaseReason);
         if (target.Current is { } link) LinkTable.End(link, LinkEnd.Disconnected, ReleaseReason);
-        // Stop retaining messages for a lost peer. Seeds also release an address that only waits for another turn.
+        // Stop retaining messages for a lost peer. Seeds are exempt, because they also release an address temporarily,
+        // to limit the number of dials.
         if (source != PeerSource.Seeds
             && node.State.Peers.FirstOrDefault(peer => !peer.Connected && peer.Id == target.LinkedAs) is { } lost)
             node.State.Forget(lost);

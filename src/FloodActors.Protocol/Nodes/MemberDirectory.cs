@@ -120,10 +120,10 @@ internal sealed class MemberDirectory
             WriteAddress(TopicCodecAndKey.Of(FreedTopic, "text"), TimeSpan.FromMilliseconds(SeedName.CacheMs));
     }
 
-    /// <summary>Reports why a member is not dialled. Each problem is reported for the first member only.</summary>
+    /// <summary>Reports why a member is not dialled. A warning is reported for the first member only.</summary>
     public void ReportOnce(string member, string problem, bool isUnusableSeed = false)
     {
-        if (!_reportedProblems.Add(problem)) return;
+        if (!_reportedProblems.Add(isUnusableSeed ? $"{member}: {problem}" : problem)) return;
         var refused = new PeerRefused(member, $"{problem}. Further occurrences are not reported", LinkEnd.Failure);
         _node.State.Events.Raise(refused, _node.State.Log.Next);
         if (isUnusableSeed) _node.Driver.OnUnusableSeed(refused);

@@ -6,7 +6,7 @@ namespace FloodActors.Nodes;
 /// Maps each alias of a seed to the address that the seed advertises, because Akka accepts no other address. An alias
 /// is an address that reaches the seed without being advertised, such as <c>localhost</c> for 127.0.0.1.
 /// </summary>
-internal sealed class SeedAliases(NodeContext node, Dialer dialer)
+internal sealed class SeedAliases(NodeContext node, List<DialledAddress> targets)
 {
     private readonly Dictionary<string, string> _advertised = [];
 
@@ -37,17 +37,16 @@ internal sealed class SeedAliases(NodeContext node, Dialer dialer)
     {
         foreach (var alias in _advertised.Keys)
             if (!seeds.Contains(alias) || linked.Contains(alias)) _advertised.Remove(alias);
-        foreach (var target in dialer.Targets.Where(each => HasOutcome(each) && seeds.Contains(each.Address.Text)))
+        var tried = targets.FindAll(target => target.Answer.Outcome != DialOutcome.Unknown);
+        foreach (var target in tried.Where(target => seeds.Contains(target.Address.Text)))
         {
             if (UsableAddress(node, target) is { } advertised) _advertised[target.Address.Text] = advertised;
             else _advertised.Remove(target.Address.Text);
         }
         // An alias is asked again while its advertised address fails, because another process may answer there now.
-        var doubted = _advertised.Where(pair => !linked.Contains(pair.Value) && HasOutcome(dialer.Find(pair.Value)));
-        return [.. seeds.Select(Resolve), .. doubted.Select(pair => pair.Key)];
+        var failing = tried.Select(target => target.Address.Text).Except(linked).ToHashSet();
+        return [.. seeds.Select(Resolve), .. _advertised.Keys.Where(alias => failing.Contains(Resolve(alias)))];
     }
-
-    private static bool HasOutcome(DialledAddress? target) => target is { Answer.Outcome: not DialOutcome.Unknown };
 
     private static bool IsAddressOf(NodeContext node, string seed, FloodAddress address) =>
         FloodAddress.TryResolve(seed, node.Address, out var resolved, out _) && resolved.Equals(address);

@@ -49,7 +49,7 @@ internal sealed class SeedOverlay
     /// <summary>Joins the overlay. Called when the node starts.</summary>
     public SeedOverlay(NodeContext node, Dialer dialer)
     {
-        (_node, _dialer, _aliases) = (node, dialer, new SeedAliases(node, dialer));
+        (_node, _dialer, _aliases) = (node, dialer, new SeedAliases(node, dialer.Targets));
         // Either neighbour dials at once, because a seed that has just returned knows no address.
         _neighbours = new NeighbourSelector(node.Address.Text, Shape) { IsKnown = false };
         foreach (var seed in node.Settings.Seeds)
@@ -146,8 +146,8 @@ internal sealed class SeedOverlay
         if (literals.Find(seed => seed != self.Text && _aliases.Resolve(seed) == self.Text) is not { } alias) return;
         Members.ReportOnce(
             alias,
-            $"that seed is this node, which announces itself as {self.ShortName(self.Path)}: write that, because "
-                + "flood.peers and earlier releases accept no other address");
+            $"that seed is this node, which announces itself as {self.ShortName(self.Path)}: write that in "
+                + "flood.seeds, because nodes of earlier releases cannot join through any other address");
     }
 
     /// <summary>

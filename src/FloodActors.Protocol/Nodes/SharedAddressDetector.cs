@@ -10,6 +10,7 @@ namespace FloodActors.Nodes;
 internal sealed class SharedAddressDetector(NodeContext node, MemberDirectory members)
 {
     private const long ProbeIntervalMs = 15_000;
+    private const int MaxProbes = 16;
 
     private readonly HashSet<string> _probing = [];
     private long _nextProbeAt;
@@ -34,13 +35,13 @@ internal sealed class SharedAddressDetector(NodeContext node, MemberDirectory me
     {
         if (!addresses.Any(local.Contains)) return;
         foreach (var host in addresses.Except(local).Where(host => !IPAddress.IsLoopback(host)))
-            if (_probing.Count < SeedOverlay.MaxDials && _probing.Add($"{host}"))
+            if (_probing.Count < MaxProbes && _probing.Add($"{host}"))
                 node.Driver.ProbeOwnAddress($"{host}");
     }
 
     /// <summary>
     /// Reports a shared address. If the name leads only to the other node, this node still becomes ready: the other one
-    /// may be a single seed's previous process, which a rolling update stops only then.
+    /// may be a single seed's previous process, which a rolling update stops only after this node is ready.
     /// </summary>
     public void OnProbed(string host, bool isShared)
     {

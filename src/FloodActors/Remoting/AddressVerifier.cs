@@ -80,7 +80,7 @@ internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            log.Warning("Cannot probe addresses, so write each seed as it announces itself: {Reason}", e.Message);
+            log.Warning("Cannot probe addresses, so each seed must be listed as advertised: {Reason}", e.Message);
             return null;
         }
     }

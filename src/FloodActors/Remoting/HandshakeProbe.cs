@@ -74,12 +74,12 @@ internal sealed class HandshakeProbe(Transport tcp, Address own, ILoggingAdapter
             if (reply is not { IsCompleted: true, Result: ({ } advertised, var uid) })
                 throw new InvalidAssociationException(
                     $"{address.Host}:{address.Port} accepted the connection, but did not answer Akka's handshake");
-            // Akka logs a warning about a connection that ends without this notice.
-            connection.Write(AkkaPdu.Shutdown);
             return (advertised, uid == _uid || uid == (ulong)AddressUidExtension.Uid(tcp.System));
         }
         finally
         {
+            // Akka logs a warning about a connection that ends without this notice.
+            connection.Write(AkkaPdu.Shutdown);
             connection.Disassociate("the probe has ended", log);
         }
     }

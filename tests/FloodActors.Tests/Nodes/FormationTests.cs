@@ -63,6 +63,9 @@ public sealed class FormationTests
         Assert.True(pod.HasLoggedError && !pod.Node.HasCaughtUp);
         Assert.Equal("192.0.2.9:4053", Assert.Single(Refusals(pod)).Peer);
         Assert.Contains("Flood__AloneAfter=30s", Refusals(pod)[0].Reason, StringComparison.Ordinal);
+        List(1, 7);
+        _network.Advance(70, tickMs: 1000);
+        Assert.Equal("192.0.2.7:4053", Refusals(pod)[^1].Peer);
 
         _network.Leave(1);
         pod = Start(1, usesDiscovery, Shop with { AloneAfter = TimeSpan.FromSeconds(30) });

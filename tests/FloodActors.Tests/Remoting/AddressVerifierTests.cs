@@ -78,7 +78,7 @@ public sealed class AddressVerifierTests : IDisposable
         File.WriteAllBytes(path, certificate.Export(X509ContentType.Pfx, "secret"));
         return $$"""
             akka.remote.dot-netty.tcp {
-              enable-ssl = on
+              enable-ssl = on, connection-timeout = 2m
               ssl { suppress-validation = on, certificate { path = "{{path}}", password = secret } }
             }
             """;
