@@ -13,6 +13,8 @@ internal sealed class SeedAliases(NodeContext node, List<DialledAddress> targets
     /// <summary>The addresses with which the aliases have answered.</summary>
     public IEnumerable<string> Advertised => _advertised.Values;
 
+    private IEnumerable<DialledAddress> Tried => targets.Where(target => target.Answer.Outcome != DialOutcome.Unknown);
+
     /// <summary>Returns the address with which an alias has answered, or null if the node must not use it.</summary>
     public static string? UsableAddress(NodeContext node, DialledAddress alias)
     {
@@ -32,19 +34,26 @@ internal sealed class SeedAliases(NodeContext node, List<DialledAddress> targets
     /// <summary>Returns the advertised address for an alias, and any other address unchanged.</summary>
     public string Resolve(string address) => _advertised.GetValueOrDefault(address, address);
 
-    /// <summary>Learns from the latest answers of the seeds, and returns the addresses to dial for them.</summary>
-    public List<string> Update(IReadOnlySet<string> seeds, IReadOnlySet<string> linked)
+    /// <summary>
+    /// Learns from the latest answers at the given addresses. An address of a DNS name must come from a lookup that is
+    /// newer than its answer, because a stranger may have taken the address since an earlier lookup.
+    /// </summary>
+    public void Learn(ICollection<string> addresses)
     {
-        foreach (var alias in _advertised.Keys)
-            if (!seeds.Contains(alias) || linked.Contains(alias)) _advertised.Remove(alias);
-        var tried = targets.FindAll(target => target.Answer.Outcome != DialOutcome.Unknown);
-        foreach (var target in tried.Where(target => seeds.Contains(target.Address.Text)))
+        foreach (var target in Tried.Where(target => addresses.Contains(target.Address.Text)))
         {
             if (UsableAddress(node, target) is { } advertised) _advertised[target.Address.Text] = advertised;
             else _advertised.Remove(target.Address.Text);
         }
+    }
+
+    /// <summary>Forgets the aliases that are no longer seeds, and returns the addresses to dial.</summary>
+    public List<string> Update(IReadOnlySet<string> seeds, IReadOnlySet<string> linked)
+    {
+        foreach (var alias in _advertised.Keys)
+            if (!seeds.Contains(alias) || linked.Contains(alias)) _advertised.Remove(alias);
         // An alias is asked again while its advertised address fails, because another process may answer there now.
-        var failing = tried.Select(target => target.Address.Text).Except(linked).ToHashSet();
+        var failing = Tried.Select(target => target.Address.Text).Except(linked).ToHashSet();
         return [.. seeds.Select(Resolve), .. _advertised.Keys.Where(alias => failing.Contains(Resolve(alias)))];
     }
 

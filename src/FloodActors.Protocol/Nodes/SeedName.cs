@@ -54,9 +54,9 @@ internal sealed class SeedName(NodeContext node, Dialer dialer, SeedAliases alia
     /// True if the name is dialled besides its addresses, because those fail. A single seed may accept only its name,
     /// as when its certificate is validated. A replica assumes that only after a TLS error.
     /// </summary>
-    public bool FallsBackToName => !HasListedSelf && Listed.Select(dialer.Find).Any(
-        target => target is { Answer.Outcome: DialOutcome.Failed or DialOutcome.Refused, Current: { } dial }
-            && (!node.Driver.IsReplica || node.Driver.DiagnoseUnreachable(dial).IsFault));
+    public bool FallsBackToName => !HasListedSelf && Listed.Select(dialer.Find).Any(target => IsSilent(target)
+        || (target is { Answer.Outcome: DialOutcome.Failed or DialOutcome.Refused, Current: { } dial }
+            && (!node.Driver.IsReplica || node.Driver.DiagnoseUnreachable(dial).IsFault)));
 
     /// <summary>Starts a lookup if one is due, and learns the form in which the name's nodes are addressed.</summary>
     /// <param name="linked">The addresses whose links are up.</param>
@@ -91,7 +91,8 @@ internal sealed class SeedName(NodeContext node, Dialer dialer, SeedAliases alia
     public string? FindProblem()
     {
         if (_hasFoundMember || _ownIp is null || !DialsAddresses || ListsSelf) return null;
-        var isBalanced = _answer.Any(address => node.Address.Equals(dialer.Find(address)?.Answer.Advertised));
+        var isBalanced = _answer.Any(
+            address => dialer.Find(address)?.Answer == new DialAnswer(DialOutcome.Answered, node.Address));
         if (!isBalanced && (node.State.CatchUp.HasCaughtUp || node.At.Now - _startedAt < CacheMs)) return null;
         return $"the seed name '{seed.Host}' resolves neither to this node ({node.Address.ShortName(seed.Path)}) nor "
             + "to a member. If it names a single seed, start that node. If it names a service, each replica must "
@@ -106,9 +107,14 @@ internal sealed class SeedName(NodeContext node, Dialer dialer, SeedAliases alia
         HasListedSelf |= nodes.Contains(node.Address.Text);
         _hasFoundMember |= running.Contains(seed.Text) || running.Overlaps(nodes);
         // A connection to the name reaches only one of its addresses. If that is not the seed, each address is asked.
-        var answer = dialer.Find(seed.Text)?.Answer ?? default;
-        var missesSeed = answer.Advertised is not null || (answer.Outcome == DialOutcome.Failed && nodes.Count > 1);
+        var target = dialer.Find(seed.Text);
+        var missesSeed = target?.Answer.Advertised is not null || (IsSilent(target) && !_hasFoundMember)
+            || (target?.Answer.Outcome == DialOutcome.Failed && nodes.Count > 1);
         if (running.Contains(seed.Text) && !HasListedSelf) _dialsAddresses = false;
         else if (running.Overlaps(nodes) || missesSeed) _dialsAddresses = true;
     }
+
+    /// <summary>With a custom transport, a long silence is the only sign that the other form may apply.</summary>
+    private bool IsSilent(DialledAddress? target) =>
+        target?.Answer.Outcome == DialOutcome.Unverifiable && node.At.Now - _startedAt >= IntervalMs;
 }

@@ -83,10 +83,14 @@ internal sealed class SeedOverlay
         var names = _names.FindAll(name => name.Seed.Host == host);
         foreach (var name in names) name.OnResolved(addresses);
         if (names.Exists(name => name.Seed.Equals(_node.Address))) SharedAddress.OnResolved(addresses, local);
-        var listed = names.SelectMany(name => name.Listed).ToHashSet();
-        if (names.Exists(name => name.ListsSelf)) listed.Add(_node.Address.Text);
         // A failed lookup confirms nothing.
-        if (addresses.Count > 0) _dialer.Expected.OnLookup(listed);
+        if (addresses.Count > 0)
+        {
+            var listed = names.SelectMany(name => name.Listed).ToHashSet();
+            _aliases.Learn(listed);
+            if (names.Exists(name => name.ListsSelf)) listed.Add(_node.Address.Text);
+            _dialer.Expected.OnLookup(listed);
+        }
         (_nextCheckAt, _settledUntil) = (0, 0);
         Tick();
     }
@@ -134,6 +138,7 @@ internal sealed class SeedOverlay
         foreach (var name in _names)
             name.Tick(linked, isJoining: !_node.State.CatchUp.HasCaughtUp || _dialer.Expected.NeedsLookup);
         var literals = _configured.Except(_names.Select(name => name.Seed.Text)).ToList();
+        _aliases.Learn(literals);
         _seeds.Clear();
         _seeds.UnionWith(_aliases.Update(literals.Concat(_names.SelectMany(n => n.Addresses)).ToHashSet(), linked));
         foreach (var name in _names)

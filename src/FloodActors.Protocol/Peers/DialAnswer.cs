@@ -3,8 +3,11 @@ namespace FloodActors.Peers;
 /// <summary>How the transport's latest attempt to connect to an address has ended.</summary>
 internal enum DialOutcome
 {
-    /// <summary>No attempt has ended yet, or the transport does not report its attempts.</summary>
+    /// <summary>No attempt has ended yet.</summary>
     Unknown,
+
+    /// <summary>The node has a custom transport, which reports nothing.</summary>
+    Unverifiable,
 
     /// <summary>The machine refused the connection, so no process listens on the port.</summary>
     Refused,

@@ -20,7 +20,7 @@ public sealed partial class FloodActor
 
     void INodeDriver.Resolve(string host) => ResolveAsync(host).PipeTo(Self);
 
-    void INodeDriver.ProbeOwnAddress(string host) => AddressVerifier.Of(Context.System).IsSharedAsync(host).PipeTo(
+    void INodeDriver.ProbeOwnAddress(string host) => _verifier.IsSharedAsync(host).PipeTo(
         Self, success: isShared => new FloodCommand.Call((node, now) => node.OnOwnAddressProbed(host, isShared, now)));
 
     ulong INodeDriver.Random() => RandomId.Next();

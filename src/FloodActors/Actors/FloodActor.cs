@@ -32,6 +32,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
     private readonly EscapingLogger _log = EscapingLogger.For(Context);
     private readonly Dictionary<IActorRef, Link> _links = [];
     private readonly DialledAddressRegistrations _dials = new(DialResultRegistry.Of(Context.System));
+    private readonly AddressVerifier _verifier = AddressVerifier.Of(Context.System);
     private readonly PreciseTimer _timer;
     private readonly StoreWorker? _storeWorker;
     private ICancelable? _validatorWatchdog;

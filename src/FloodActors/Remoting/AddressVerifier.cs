@@ -1,7 +1,10 @@
+using System.Collections.Concurrent;
 using System.Net;
 using Akka.Actor;
 using Akka.Event;
+using Akka.Remote;
 using FloodActors.Remoting.Sockets;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Remoting;
 
@@ -16,32 +19,63 @@ internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
     private readonly EscapingLogger _log = EscapingLogger.For(system, typeof(FloodTransport));
     private readonly Lazy<Task<HandshakeProbe?>> _probe = new(() => Task.Run(() => CreateProbeAsync(system)));
 
+    // Only for Akka's own transport: until when an address needs no probe, in Environment.TickCount64.
+    private readonly ConcurrentDictionary<Address, long> _associatedUntil = new();
+
     public static AddressVerifier Of(ActorSystem system) =>
         system.WithExtension<AddressVerifier, AddressVerifierProvider>();
 
     /// <summary>
     /// Returns true if Akka may send to the address, and records the finding in the <see cref="DialResultRegistry"/>.
     /// </summary>
-    public async Task<bool> VerifyAsync(Address address) =>
-        (IsKnownToMatch(address) || await ProbeAsync(address).ConfigureAwait(false))
-        && (_dials.Preconnect?.Invoke(address) is not { } preconnect || await preconnect.ConfigureAwait(false));
+    public async Task<bool> VerifyAsync(Address address)
+    {
+        if (!await PreconnectAsync(address).ConfigureAwait(false)) return false;
+        // The probe uses up the open connection, so Akka needs another.
+        return IsKnownToMatch(address) || (await ProbeAsync(address).ConfigureAwait(false)
+            && await PreconnectAsync(address).ConfigureAwait(false));
+    }
 
     /// <inheritdoc cref="HandshakeProbe.IsSharedAsync"/>
     public async Task<bool> IsSharedAsync(string host) => await _probe.Value.ConfigureAwait(false) is { } probe
         && await probe.IsSharedAsync(host).ConfigureAwait(false);
 
+    /// <summary>
+    /// Tracks the associations of Akka's own transport. An associated system is not probed, because it may be reachable
+    /// only through its own connection. Neither is one that is shutting down, which would log an aborted TLS handshake.
+    /// </summary>
+    public void OnAssociationEvent(AssociationEvent ev)
+    {
+        var (address, now) = (ev.RemoteAddress, Environment.TickCount64);
+        foreach (var ended in _associatedUntil.Where(entry => entry.Value < now)) _associatedUntil.TryRemove(ended);
+        if (ev is AssociatedEvent && (ev.IsInbound || HasMatched(address) == true))
+            _associatedUntil[address] = long.MaxValue;
+        else if (ev is DisassociatedEvent)
+            _associatedUntil.TryUpdate(
+                address, now + (long)RemoteConnectionRegistry.ShutdownTime.TotalMilliseconds, long.MaxValue);
+    }
+
     private bool IsKnownToMatch(Address address)
     {
         if (address.HasLocalScope || address.Equals(system.Provider.DefaultAddress)) return true;
-        // Akka's own transport reports no failure, so an earlier finding may be out of date.
-        if (!_fastPath.HasTransport) return false;
-        return _dials.Find(address) is { Announced: not null } last
-            ? !last.IsNonCanonical(address) : _fastPath.Connections.Find(address) is not null;
+        return _fastPath.HasTransport
+            ? HasMatched(address) ?? _fastPath.Connections.Find(address) is not null
+            : _associatedUntil.GetValueOrDefault(address) > Environment.TickCount64;
     }
+
+    /// <summary>Whether the latest answer had the dialled address; null if the latest attempt got none.</summary>
+    private bool? HasMatched(Address address) =>
+        _dials.Find(address) is { Announced: not null } last ? !last.IsNonCanonical(address) : null;
+
+    private Task<bool> PreconnectAsync(Address address) => _dials.Preconnect?.Invoke(address) ?? Task.FromResult(true);
 
     private async Task<bool> ProbeAsync(Address address)
     {
-        if (await _probe.Value.ConfigureAwait(false) is not { } probe) return true;
+        if (await _probe.Value.ConfigureAwait(false) is not { } probe)
+        {
+            _dials.Set(address, last => last with { IsUnverifiable = true });
+            return true;
+        }
         try
         {
             var (advertised, isSelf) = await probe.AskAsync(address).ConfigureAwait(false);
@@ -89,5 +123,13 @@ internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
 /// <inheritdoc cref="AddressVerifier"/>
 internal sealed class AddressVerifierProvider : ExtensionIdProvider<AddressVerifier>
 {
-    public override AddressVerifier CreateExtension(ExtendedActorSystem system) => new(system);
+    public override AddressVerifier CreateExtension(ExtendedActorSystem system)
+    {
+        var verifier = new AddressVerifier(system);
+        if (TransportFastPath.Of(system).HasTransport) return verifier;
+        system.EventStream.Subscribe(
+            new InlineActorRef(system.DeadLetters, ev => verifier.OnAssociationEvent((AssociationEvent)ev)),
+            typeof(AssociationEvent));
+        return verifier;
+    }
 }

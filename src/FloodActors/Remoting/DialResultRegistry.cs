@@ -28,7 +28,11 @@ internal sealed record DialResult(string? Problem, Address? Announced, bool IsTl
     /// <summary>True if this system answered, and the dialled host is this machine.</summary>
     public bool IsOwnListener { get; init; }
 
-    private bool HasFailedHandshake => Problem?.StartsWith(TlsFailure, StringComparison.Ordinal) == true;
+    /// <summary>True if the system's transport cannot be probed.</summary>
+    public bool IsUnverifiable { get; init; }
+
+    public static bool IsTlsFailure(string? problem) =>
+        problem?.StartsWith(TlsFailure, StringComparison.Ordinal) == true;
 
     /// <summary>Returns the state of this address after one more connection attempt has failed.</summary>
     public DialResult ThenFailed(string problem)
@@ -36,8 +40,7 @@ internal sealed record DialResult(string? Problem, Address? Announced, bool IsTl
         // Do not count one failure twice. Callers that awaited the same connection attempt report the same string
         // instance.
         if (ReferenceEquals(problem, Problem)) return this;
-        var next = new DialResult(problem, null);
-        return next with { IsTlsMismatch = HasFailedHandshake && next.HasFailedHandshake };
+        return new DialResult(problem, null, IsTlsFailure(Problem) && IsTlsFailure(problem));
     }
 
     /// <summary>

@@ -42,6 +42,7 @@ internal sealed class DialledAddressRegistrations(DialResultRegistry dials)
     public DialAnswer AnswerOf(IActorRef link, string path)
     {
         if (!_byLink.TryGetValue(link, out var dialled) || dials.Find(dialled) is not { } dial) return default;
+        if (dial.IsUnverifiable) return new(DialOutcome.Unverifiable);
         if (dial.Problem is not null) return new(dial.IsRefused ? DialOutcome.Refused : DialOutcome.Failed);
         if (dial.Announced?.WithProtocol(dialled.Protocol) is not { } announced) return default;
         var advertised = dial.IsNonCanonical(dialled) && FloodAddress.TryParse($"{announced}", path, out var parsed)

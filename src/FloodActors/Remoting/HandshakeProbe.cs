@@ -22,6 +22,9 @@ internal sealed class HandshakeProbe(Transport tcp, Address own, ILoggingAdapter
     /// <summary>The system name that marks a handshake as a probe. Akka allows no such name.</summary>
     public const string SystemName = "_flood-probe";
 
+    /// <summary>DotNetty can hold the first frame after a TLS handshake until more data arrives.</summary>
+    private static readonly TimeSpan HeartbeatInterval = TimeSpan.FromMilliseconds(250);
+
     private readonly TimeSpan _timeout = tcp.Config.GetTimeSpan("connection-timeout", TimeSpan.FromSeconds(15));
     private readonly ulong _uid = RandomId.Next();
 
@@ -46,7 +49,8 @@ internal sealed class HandshakeProbe(Transport tcp, Address own, ILoggingAdapter
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             log.Debug("No node answers at this node's port on {Host}: {Reason}", host, e.Message);
-            return false;
+            // A node whose certificate has only the shared name fails the validation under its IP address.
+            return IPAddress.IsValid(host) && !IPAddress.IsValid(own.Host) && DialResult.IsTlsFailure(e.Message);
         }
     }
 
@@ -70,7 +74,11 @@ internal sealed class HandshakeProbe(Transport tcp, Address own, ILoggingAdapter
             connection.ReadHandlerSource.TrySetResult(listener);
             connection.Write(AkkaPdu.Handshake(Origin, _uid));
             var reply = listener.Reply.Task;
-            await ((Task)reply.WaitAsync(_timeout)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            for (var waited = TimeSpan.Zero; waited < _timeout && !reply.IsCompleted; waited += HeartbeatInterval)
+            {
+                if (waited > TimeSpan.Zero) connection.Write(AkkaPdu.Heartbeat);
+                await ((Task)reply.WaitAsync(HeartbeatInterval)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
             if (reply is not { IsCompleted: true, Result: ({ } advertised, var uid) })
                 throw new InvalidAssociationException(
                     $"{address.Host}:{address.Port} accepted the connection, but did not answer Akka's handshake");

@@ -138,6 +138,31 @@ public sealed class FormationTests
         Assert.Empty(member.Awaited);
     }
 
+    [Theory]
+    [InlineData(ServiceName, "192.0.2.2"), InlineData("192.0.2.1", "member.invalid")]
+    public void Node_with_a_custom_transport_tries_the_other_form_of_a_silent_seed(string seedHost, string memberHost)
+    {
+        _network.HasCustomTransport = true;
+        List(1, 9);
+        _network.StartReplica(1, Shop, seedHost);
+        var member = _network.StartReplica(2, Shop, memberHost);
+        _network.Advance(7);
+        Assert.Equal([1], member.Linked);
+    }
+
+    [Fact]
+    public void Stranger_that_advertises_a_name_at_a_killed_replicas_address_is_not_linked()
+    {
+        Start(1);
+        Start(2);
+        _network.Advance(10);
+        _network.Kill(2);
+        _network.Dns = (node, host) => host == ServiceName ? [node.Id] : [2];
+        var stranger = _network.StartReplica(2, Shop, "stranger.invalid");
+        _network.Advance(60);
+        Assert.Empty(stranger.Events.OfType<PeerConnected>());
+    }
+
     [Fact]
     public void Failed_lookup_does_not_confirm_a_new_process_at_a_listed_address()
     {

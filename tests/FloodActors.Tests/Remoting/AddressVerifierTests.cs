@@ -1,3 +1,5 @@
+using System.Net;
+using System.Net.Sockets;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Event;
@@ -55,6 +57,41 @@ public sealed class AddressVerifierTests : IDisposable
         await using var other = TestNode.Start("other", HoconOf(transport));
         Assert.True((await FailToVerifyAsync(node, AddressOf(node).WithHost("localhost"))).IsOwnListener);
         Assert.False((await FailToVerifyAsync(node, AddressOf(other).WithHost("localhost"))).IsOwnListener);
+    }
+
+    [Fact]
+    public async Task System_that_is_reachable_only_through_its_own_connection_is_linked_on_Akkas_transport()
+    {
+        var closed = FreePort.Next();
+        await using var hidden = TestNode.Start("hidden", $"akka.remote.dot-netty.tcp.public-port = {closed}");
+        await using var node = TestNode.Start("node", configure: s => s with { Seeds = [$"127.0.0.1:{closed}"] });
+        await node.Flood.StatsAsync();
+        await hidden.System.ActorSelection($"{AddressOf(node)}/user").ResolveOne(Eventually.DefaultTimeout);
+        await node.Flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
+    }
+
+    [Fact]
+    public async Task Probe_sends_heartbeats_until_it_is_answered()
+    {
+        await using var node = TestNode.Start("node", HoconOf("sockets"));
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var verifying = FailToVerifyAsync(node, AddressOf(node).WithPort(((IPEndPoint)listener.LocalEndpoint).Port));
+        using (var connection = await listener.AcceptTcpClientAsync().WaitAsync(Eventually.DefaultTimeout))
+        {
+            await ReadFrameAsync(connection.GetStream());
+            Assert.Equal(AkkaPdu.Heartbeat.ToByteArray(), await ReadFrameAsync(connection.GetStream()));
+        }
+        await verifying;
+
+        static async Task<byte[]> ReadFrameAsync(Stream stream)
+        {
+            var length = new byte[sizeof(int)];
+            await stream.ReadExactlyAsync(length);
+            var frame = new byte[BitConverter.ToInt32(length)];
+            await stream.ReadExactlyAsync(frame);
+            return frame;
+        }
     }
 
     private static async Task<DialResult> FailToVerifyAsync(TestNode node, Address address)

@@ -42,6 +42,9 @@ internal sealed class InMemoryNodeNetwork(int seed)
     /// <summary>Whether each connection to an IP address fails, as with certificates that have only a name.</summary>
     public bool ValidatesHostNames { get; set; }
 
+    /// <summary>Whether the transport reports nothing about its dials.</summary>
+    public bool HasCustomTransport { get; set; }
+
     /// <summary>Whether a node's probe of its own address never ends.</summary>
     public bool DropsProbes { get; set; }
 
@@ -215,6 +218,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
         {
             var (address, id) = (link.Address!, IdOf(link.Address!));
             if (!((Endpoint)link.Driver).HasTried) return default;
+            if (_network.HasCustomTransport) return new(DialOutcome.Unverifiable);
             if (Reach(id) is not { } remote)
                 return new(_network.Refusing.Contains(id) && !IsCutFrom(id) ? DialOutcome.Refused : DialOutcome.Failed);
             if (FailsTls(address)) return new(DialOutcome.Failed);
