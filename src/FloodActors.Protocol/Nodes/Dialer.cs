@@ -163,6 +163,7 @@ internal sealed class Dialer(NodeContext node)
     public bool OnDialUnanswered(Link link)
     {
         if (link.Target is not { UnreachableReport: not UnreachableAddressLogState.Warned } target) return false;
+        if (link.HasEnded) return false;
         var (hint, isFault) = node.Driver.DiagnoseUnreachable(link);
         ReadAnswer(target);
         // A seed that advertises another address is no fault if the node dials that address instead.

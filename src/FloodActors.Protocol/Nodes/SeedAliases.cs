@@ -20,14 +20,17 @@ internal sealed class SeedAliases(NodeContext node, List<DialledAddress> targets
     {
         if (!alias.IsWantedBy(PeerSource.Seeds) || alias.Answer.Advertised is not { } advertised
             || advertised.System != alias.Address.System) return null;
+        var isConfigured = node.Settings.Seeds.Any(seed => IsAddressOf(node, seed, advertised));
+        // Replicas advertise the addresses that DNS lists, so any other answer comes from a stranger or a balancer.
+        if (node.Driver.IsReplica && alias.IsLearned && !isConfigured) return null;
         var isLoopback = HostPatterns.IsLoopback(advertised.Host);
         var isAliasLoopback = HostPatterns.IsLoopback(alias.Address.Host);
         // A load balancer, or localhost in the seeds, leads the nodes of several machines to themselves. Each of them
         // would start a flood if it took itself for the seed.
         var isUsable = advertised.Equals(node.Address)
             ? alias.Answer.Outcome == DialOutcome.AnsweredBySelf && (alias.IsLearned || isLoopback || !isAliasLoopback)
-            : (isAliasLoopback || !isLoopback) && (HostPatterns.Allow(node.Settings.MemberHosts, advertised.Host)
-                || node.Settings.Seeds.Any(seed => IsAddressOf(node, seed, advertised)));
+            : (isAliasLoopback || !isLoopback)
+                && (isConfigured || HostPatterns.Allow(node.Settings.MemberHosts, advertised.Host));
         return isUsable ? advertised.Text : null;
     }
 

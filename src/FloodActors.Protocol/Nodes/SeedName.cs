@@ -91,8 +91,8 @@ internal sealed class SeedName(NodeContext node, Dialer dialer, SeedAliases alia
     public string? FindProblem()
     {
         if (_hasFoundMember || _ownIp is null || !DialsAddresses || ListsSelf) return null;
-        var isBalanced = _answer.Any(
-            address => dialer.Find(address)?.Answer == new DialAnswer(DialOutcome.Answered, node.Address));
+        var isBalanced = _answer.Count == 1 && dialer.Find(_answer.Single()) is { Answer.Advertised: not null } only
+            && SeedAliases.UsableAddress(node, only) is null;
         if (!isBalanced && (node.State.CatchUp.HasCaughtUp || node.At.Now - _startedAt < CacheMs)) return null;
         return $"the seed name '{seed.Host}' resolves neither to this node ({node.Address.ShortName(seed.Path)}) nor "
             + "to a member. If it names a single seed, start that node. If it names a service, each replica must "

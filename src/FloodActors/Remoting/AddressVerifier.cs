@@ -14,13 +14,19 @@ namespace FloodActors.Remoting;
 /// </summary>
 internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
 {
+    /// <summary>
+    /// How long a match outlasts failed connections. Behind a balancer with a dead backend, the probes could otherwise
+    /// use up every connection that succeeds.
+    /// </summary>
+    private const long MatchLifetimeMs = 10_000;
+
     private readonly TransportFastPath _fastPath = TransportFastPath.Of(system);
     private readonly DialResultRegistry _dials = DialResultRegistry.Of(system);
     private readonly EscapingLogger _log = EscapingLogger.For(system, typeof(FloodTransport));
     private readonly Lazy<Task<HandshakeProbe?>> _probe = new(() => Task.Run(() => CreateProbeAsync(system)));
 
-    // Only for Akka's own transport: until when an address needs no probe, in Environment.TickCount64.
-    private readonly ConcurrentDictionary<Address, long> _associatedUntil = new();
+    // Until when an address needs no probe, in Environment.TickCount64.
+    private readonly ConcurrentDictionary<Address, long> _trustedUntil = new();
 
     public static AddressVerifier Of(ActorSystem system) =>
         system.WithExtension<AddressVerifier, AddressVerifierProvider>();
@@ -47,20 +53,27 @@ internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
     public void OnAssociationEvent(AssociationEvent ev)
     {
         var (address, now) = (ev.RemoteAddress, Environment.TickCount64);
-        foreach (var ended in _associatedUntil.Where(entry => entry.Value < now)) _associatedUntil.TryRemove(ended);
         if (ev is AssociatedEvent && (ev.IsInbound || HasMatched(address) == true))
-            _associatedUntil[address] = long.MaxValue;
+            Trust(address, long.MaxValue);
         else if (ev is DisassociatedEvent)
-            _associatedUntil.TryUpdate(
+            _trustedUntil.TryUpdate(
                 address, now + (long)RemoteConnectionRegistry.ShutdownTime.TotalMilliseconds, long.MaxValue);
     }
 
     private bool IsKnownToMatch(Address address)
     {
         if (address.HasLocalScope || address.Equals(system.Provider.DefaultAddress)) return true;
-        return _fastPath.HasTransport
-            ? HasMatched(address) ?? _fastPath.Connections.Find(address) is not null
-            : _associatedUntil.GetValueOrDefault(address) > Environment.TickCount64;
+        // Akka's own transport reports no failure, so its latest answer may be out of date.
+        if (_fastPath.HasTransport && HasMatched(address) is { } hasMatched) return hasMatched;
+        return _fastPath.Connections.Find(address) is not null
+            || _trustedUntil.GetValueOrDefault(address) > Environment.TickCount64;
+    }
+
+    private void Trust(Address address, long until)
+    {
+        foreach (var entry in _trustedUntil)
+            if (entry.Value < Environment.TickCount64) _trustedUntil.TryRemove(entry);
+        _trustedUntil.AddOrUpdate(address, until, (_, earlier) => Math.Max(earlier, until));
     }
 
     /// <summary>Whether the latest answer had the dialled address; null if the latest attempt got none.</summary>
@@ -81,7 +94,9 @@ internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
             var (advertised, isSelf) = await probe.AskAsync(address).ConfigureAwait(false);
             var result = new DialResult(null, advertised) { IsOwnListener = isSelf && IsThisMachine(address.Host!) };
             _dials.Set(address, _ => result);
-            return !result.IsNonCanonical(address);
+            if (result.IsNonCanonical(address)) return false;
+            Trust(address, Environment.TickCount64 + MatchLifetimeMs);
+            return true;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

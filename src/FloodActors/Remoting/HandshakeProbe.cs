@@ -49,8 +49,9 @@ internal sealed class HandshakeProbe(Transport tcp, Address own, ILoggingAdapter
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             log.Debug("No node answers at this node's port on {Host}: {Reason}", host, e.Message);
-            // A node whose certificate has only the shared name fails the validation under its IP address.
-            return IPAddress.IsValid(host) && !IPAddress.IsValid(own.Host) && DialResult.IsTlsFailure(e.Message);
+            // DotNetty validates a certificate against the dialled IP address, so a node with the shared name fails.
+            return tcp is not SocketTransport && IPAddress.IsValid(host) && !IPAddress.IsValid(own.Host)
+                && DialResult.IsTlsFailure(e.Message);
         }
     }
 
@@ -59,15 +60,19 @@ internal sealed class HandshakeProbe(Transport tcp, Address own, ILoggingAdapter
     public async Task<bool> ReachesAnotherAsync(string? host = null)
     {
         var address = EndpointResolver.AddressOf(own.Protocol, own.System, host ?? own.Host!, own.Port!.Value);
-        var (advertised, isSelf) = await AskAsync(address).ConfigureAwait(false);
+        var connecting = tcp is SocketTransport sockets ? sockets.Associate(own, address.Host) : tcp.Associate(address);
+        var (advertised, isSelf) = await AskAsync(address, connecting).ConfigureAwait(false);
         return !isSelf && own.Equals(advertised.WithProtocol(own.Protocol));
     }
 
     /// <summary>Returns the address that the system at an address advertises, and whether it is this system.</summary>
     /// <exception cref="Exception">The connection failed, or no actor system answered.</exception>
-    public async Task<(Address Advertised, bool IsSelf)> AskAsync(Address address)
+    public Task<(Address Advertised, bool IsSelf)> AskAsync(Address address) =>
+        AskAsync(address, tcp.Associate(address.WithProtocol(own.Protocol)));
+
+    private async Task<(Address Advertised, bool IsSelf)> AskAsync(Address address, Task<AssociationHandle> connecting)
     {
-        var connection = await tcp.Associate(address.WithProtocol(own.Protocol)).ConfigureAwait(false);
+        var connection = await connecting.ConfigureAwait(false);
         try
         {
             var listener = new ReplyListener();

@@ -150,14 +150,15 @@ public sealed class FormationTests
         Assert.Equal([1], member.Linked);
     }
 
-    [Fact]
-    public void Stranger_that_advertises_a_name_at_a_killed_replicas_address_is_not_linked()
+    [Theory]
+    [InlineData("192.0.2.1", 1), InlineData(null, 1, 2)]
+    public void Stranger_that_advertises_a_name_at_a_reused_address_is_not_linked(string? ownHost, params int[] answer)
     {
-        Start(1);
+        _network.StartReplica(1, Shop, ownHost);
         Start(2);
         _network.Advance(10);
         _network.Kill(2);
-        _network.Dns = (node, host) => host == ServiceName ? [node.Id] : [2];
+        _network.Dns = (node, host) => host == ServiceName && node.Id == 1 ? answer : [2];
         var stranger = _network.StartReplica(2, Shop, "stranger.invalid");
         _network.Advance(60);
         Assert.Empty(stranger.Events.OfType<PeerConnected>());

@@ -71,6 +71,21 @@ public sealed class AddressVerifierTests : IDisposable
     }
 
     [Fact]
+    public async Task Probe_of_an_IP_address_validates_the_certificate_against_the_advertised_name()
+    {
+        var hocon = $$"""
+            {{HoconOf("sockets")}}
+            {{HoconOf("akka-tls")}}
+            akka.remote.dot-netty.tcp { public-hostname = localhost, ssl.validate-certificate-hostname = on }
+            """;
+        await using var owner = TestNode.Start("owner", hocon);
+        await using var twin = TestNode.Start(
+            "twin", $"{hocon}\nakka.remote.dot-netty.tcp.public-port = {AddressOf(owner).Port}");
+        Assert.False(await TransportFastPath.Of(owner.System).Probe!.ReachesAnotherAsync("127.0.0.1"));
+        Assert.True(await TransportFastPath.Of(twin.System).Probe!.ReachesAnotherAsync("127.0.0.1"));
+    }
+
+    [Fact]
     public async Task Probe_sends_heartbeats_until_it_is_answered()
     {
         await using var node = TestNode.Start("node", HoconOf("sockets"));

@@ -43,7 +43,7 @@ internal sealed class SocketTransport : Transport
     private SocketTransport(ActorSystem system, Config config, bool isClient)
     {
         (System, Config, _isClient) = (system, config, isClient);
-        _preconnector = new Preconnector(Dial);
+        _preconnector = new Preconnector(remote => Dial(remote, remote.Host));
         // A client runs beside Akka's own transport, which applies the settings and reports their problems.
         ILoggingAdapter log = isClient ? NoLogger.Instance : EscapingLogger.For(system, typeof(SocketTransport));
         _settings = SocketSettings.Read(
@@ -115,10 +115,13 @@ internal sealed class SocketTransport : Transport
     /// <inheritdoc cref="Preconnector.Discard"/>
     public void DiscardPreconnected(Address remoteAddress) => _preconnector.Discard(remoteAddress);
 
-    public override async Task<AssociationHandle> Associate(Address remoteAddress)
+    public override Task<AssociationHandle> Associate(Address remoteAddress) => Associate(remoteAddress, null);
+
+    /// <summary>Connects to a system, optionally at one IP address of its host name. TLS validates the name.</summary>
+    public async Task<AssociationHandle> Associate(Address remoteAddress, string? ip)
     {
-        var (connection, stream) =
-            _preconnector.Take(remoteAddress) ?? await Dial(remoteAddress).ConfigureAwait(false);
+        var (connection, stream) = (ip is null ? _preconnector.Take(remoteAddress) : null)
+            ?? await Dial(remoteAddress, ip ?? remoteAddress.Host).ConfigureAwait(false);
         SocketAssociation association;
         try
         {
@@ -159,13 +162,13 @@ internal sealed class SocketTransport : Transport
         return timeout;
     }
 
-    private async Task<DialledConnection> Dial(Address remote)
+    private async Task<DialledConnection> Dial(Address remote, string host)
     {
         using var timeout = CreateDialTimeout(remote);
         NetworkStream? connection = null;
         try
         {
-            connection = await Connect(remote, timeout.Token).ConfigureAwait(false);
+            connection = await Connect(remote.WithHost(host), timeout.Token).ConfigureAwait(false);
             var stream = _tls is null
                 ? connection
                 : await _tls.Dial(connection, remote, timeout.Token).ConfigureAwait(false);
