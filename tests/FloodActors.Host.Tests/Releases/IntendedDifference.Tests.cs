@@ -42,6 +42,12 @@ internal sealed partial record IntendedDifference
             "Baggage above 255 bytes was dropped."),
         new([Main6], "FlowControlTests.Frozen_peer_delays_an_adapter", "Assert.InRange",
             "An adapter stopped waiting for a stalled link, and lost the rest of its burst."),
+        new([Main7], "ReplicaTests.Shared_public_host_name_is_remembered", "Assert.False",
+            "A stale address of the seed's name, at which no node ran, counted as a shared name."),
+
+        // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
+        new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",
+            "Assert.", "The release's fake driver lacks INodeDriver.AnswerOf and ProbeOwnAddress(host)."),
 
         // These tests record an inventory, to which later builds add.
         new([Main5], "ApiSurfaceTests.Entry_point_types_stay", "Flood shows", "Flood has gained members."),

@@ -11,6 +11,7 @@ internal sealed partial record IntendedDifference(string[] Releases, string Prob
 {
     private const string Main5 = "0.2.0-main.5";
     private const string Main6 = "0.2.0-main.6";
+    private const string Main7 = "0.2.0-main.7";
 
     /// <summary>Remove the entries of a release when it is no longer one of the last three.</summary>
     public static IReadOnlyList<IntendedDifference> All { get; } =
