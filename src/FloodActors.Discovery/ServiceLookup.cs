@@ -24,7 +24,7 @@ internal sealed class ServiceLookup(ServiceDiscovery? method, DiscoverySettings 
     public string Self { get; } = Normalize(own.Host, own.Port ?? 0);
 
     /// <summary>Formats an address as a lower-case <c>HOST:PORT</c>, so that addresses can be compared.</summary>
-    public static string Normalize(string host, int port) =>
+    private static string Normalize(string host, int port) =>
         new HostPort(host.Trim('[', ']').ToLowerInvariant(), port).ToString();
 
     /// <exception cref="TimeoutException">There was no answer in time.</exception>

@@ -66,7 +66,7 @@ internal sealed class Dialer(NodeContext node)
             Refuse(text, LinkEnd.Failure, $"cannot dial '{UntrustedTextSanitizer.Escape(text)}': {problem}", answer);
             return;
         }
-        var target = _targets.Find(t => t.Address.Equals(address));
+        var target = Find(address.Text);
         if (target is null)
         {
             if (address.Equals(node.Address))

@@ -64,8 +64,7 @@ internal sealed class DiscoveryOverlay
         if (_node.Settings.Seeds.Count == 0) _members.Refresh(hasSeed: true);
         // HOST:PORT cannot address a member whose actor system has another name.
         Peers.OnMembers(HostPortsOf(_members.Addresses, address => address.System == _node.Address.System), now);
-        var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where);
-        var (dial, release) = Peers.Reconcile(HostPortsOf(linked, _ => true), now);
+        var (dial, release) = Peers.Reconcile(HostPortsOf(_node.Links.UpAddresses, _ => true), now);
         var isOnly = IsListed && _listed.Except(expected.Unreached.Vacant).Count() == 1
             && !Peers.Others.Except(Peers.Suspects(now)).Any();
         expected.ExpectsPeers = null; // the view replaces what was assumed before discovery started

@@ -103,8 +103,7 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         }
         if (!listed.Contains(node.Address.Text)) return;
         var isWaiting = !_hasJoined && !node.State.CatchUp.HasCaughtUp && !IsCopyingData && AloneAfter == TimeSpan.Zero;
-        var linked = node.Links.All.Where(link => link.IsUp).Select(link => link.Where);
-        Unreached.OnListed(isWaiting ? listed.Except(linked).ToHashSet() : [], Directory!);
+        Unreached.OnListed(isWaiting ? listed.Except(node.Links.UpAddresses).ToHashSet() : [], Directory!);
     }
 
     /// <summary>Records that a link has come up, or that its peer has left gracefully.</summary>

@@ -41,6 +41,9 @@ internal sealed class LinkTable(
     /// <summary>The number of links that are up.</summary>
     public int UpCount => All.Count(link => link.IsUp);
 
+    /// <summary>The addresses of the peers whose links are up.</summary>
+    public IEnumerable<string> UpAddresses => All.Where(link => link.IsUp).Select(link => link.Where);
+
     /// <summary>The memory budget for partly received messages, shared by all links.</summary>
     public ReassemblyBudget Memory { get; } = new(settings.ReassemblyBytes);
 

@@ -104,7 +104,7 @@ internal sealed class SeedOverlay
         // _isSettled stays false here, so that the node keeps ticking until the postponed check has run.
         if (now < _settledUntil && CurrentStamp() == _settledStamp) return;
         _nextCheckAt = now + MinCheckIntervalMs;
-        var linked = _node.Links.All.Where(link => link.IsUp).Select(link => link.Where).ToHashSet();
+        var linked = _node.Links.UpAddresses.ToHashSet();
         RefreshSeeds(linked);
         if (_configured.Contains(_node.Address.Text)) SharedAddress.Tick();
         var isSeed = _seeds.Remove(_node.Address.Text);
