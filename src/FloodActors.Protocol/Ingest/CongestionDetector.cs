@@ -64,8 +64,10 @@ internal sealed class CongestionDetector
     public static int ExpectedTransitMs(Peer peer, int size) => (int)(PendingMessageTracker.MaxRequestDelayMs
         + (peer.Rtt.RoundTripMs * (2 + BitOperations.Log2((uint)(size / CongestionWindow.InitialBytes) + 1))));
 
-    /// <summary>True if the peer may be asked for all overdue messages.</summary>
-    public static bool IsUncongested(Peer peer, long now) => !peer.Rtt.IsFar || now < peer.Inbox.Wants.UncongestedUntil;
+    /// <summary>True if a request must wait, given the bytes that are requested or waiting ahead of it.</summary>
+    public bool Defers(Peer peer, long bytesAhead, long now) =>
+        peer.Rtt.IsFar && now >= peer.Inbox.Wants.UncongestedUntil
+            && (now < SuppressedUntil || bytesAhead >= InitialRequestBytes);
 
     /// <summary>Records the first announcement of a missing message.</summary>
     public void OnAnnounced(int size)

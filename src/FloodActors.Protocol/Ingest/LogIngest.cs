@@ -360,7 +360,7 @@ internal sealed class LogIngest(
         // Do not count a duplicate if this very copy is the one in the log. It was added ahead of its link's order,
         // when another peer announced its id.
         if (isCarrier && log.MetadataOf(known).OrderedBy != from.Slot) return;
-        if (entry.Type == RecordType.Answer) pending.OnUnnecessaryRequest();
+        if (entry.Type == RecordType.Answer) pending.Schedule.OnUnnecessaryRequest();
         CountDuplicate(from);
         if (isCarrier || IsInitialSyncResponse(entry, from)) return;
         if (isInLog) routes.OnDuplicate(from, known, entry.Hops);

@@ -66,6 +66,9 @@ internal sealed class PendingMessage
 /// </summary>
 internal struct AnnouncedMessageFetchState
 {
+    /// <summary>The <see cref="RequestAt"/> of a message that an announcer can no longer supply.</summary>
+    public const long Immediately = 0;
+
     /// <summary>The number of peers whose inbound queue still contains an announcement of the id.</summary>
     public int StreamCount;
 

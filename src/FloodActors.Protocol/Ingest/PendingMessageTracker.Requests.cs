@@ -1,10 +1,9 @@
 using System.Diagnostics.CodeAnalysis;
 using FloodActors.Peers;
-using FloodActors.Scheduling;
 
 namespace FloodActors.Ingest;
 
-/// <content>Decides when to request a missing message, and from which peer.</content>
+/// <content>Finds the missing messages that <see cref="RequestSchedule"/> makes due, and requests them.</content>
 internal sealed partial class PendingMessageTracker
 {
     /// <summary>
@@ -13,10 +12,8 @@ internal sealed partial class PendingMessageTracker
     /// </summary>
     private const int LookAheadIds = 16;
 
-    private readonly InboundBacklogDetector _backlog = new();
     private bool _isScanUnfinished; // the last scan ended before the end of a queue
     private bool _mustRestartScans;
-    private long _lastPushedAt; // when a frame from a peer last added messages to the log
 
     /// <summary>For tests: the number of ids that the scans for overdue messages have examined.</summary>
     public long ScannedIdCount { get; private set; }
@@ -24,9 +21,7 @@ internal sealed partial class PendingMessageTracker
     /// <inheritdoc cref="InboundBacklogDetector.OnPushed"/>
     public void OnPushed(long frameBytes, long logBytes, long maxLag, long now)
     {
-        if (frameBytes > 0) _lastPushedAt = now;
-        _backlog.OnPushed(frameBytes, now);
-        if (_backlog.OnLogGrown(logBytes, maxLag, now)) NextRequestAt = 0;
+        if (Schedule.OnPushed(frameBytes, logBytes, maxLag, now)) NextRequestAt = 0;
     }
 
     /// <summary>Requests messages that have been missing for too long.</summary>
@@ -67,10 +62,11 @@ internal sealed partial class PendingMessageTracker
             if (!IsRequestable(id, inbox, out var message)) continue;
             ref var announced = ref message.Announced;
             var (weight, before) = (OutOfOrderWeight(size), inbox.Wants.PendingBytes + waitingBytes);
-            if (!IsDue(ref announced, now) || IsDeferredByCongestion(announced, peer, before, now))
+            var dueAt = Schedule.DueAt(ref announced, peer, before, IsLargeMessageArriving?.Invoke() == true, now);
+            if (dueAt > now)
             {
                 waitingBytes += weight;
-                ReconsiderWait(ref announced, peer, now);
+                NextRequestAt = Math.Min(NextRequestAt, dueAt);
                 continue;
             }
             // The first message in the queue is requested even without space, or the queue could never move.
@@ -80,20 +76,6 @@ internal sealed partial class PendingMessageTracker
         }
         if (waitingBytes == 0) inbox.ScanStart = inbox.End;
         return true;
-    }
-
-    /// <summary>
-    /// Checks a long wait once no message has arrived for a second. The wait may rest on estimates from a time when a
-    /// process was busy, which look like those of a distant peer or a slow path. A peer that seems distant is therefore
-    /// probed again, and a nearby one is asked without waiting for the transit time.
-    /// </summary>
-    private void ReconsiderWait(ref AnnouncedMessageFetchState announced, Peer peer, long now)
-    {
-        if (announced.Attempts > 0 || IsLargeMessageArriving?.Invoke() == true) return;
-        var checkAt = Math.Max(_lastPushedAt, announced.Since) + CongestionDetector.BrokenRouteMs;
-        if (now >= checkAt && peer.Rtt.IsNear) announced.RequestAt = Math.Min(announced.RequestAt, now);
-        if (now >= checkAt && peer.Rtt.IsFar) peer.Rtt.ProbeSoon(now);
-        NextRequestAt = Math.Min(NextRequestAt, now < checkAt ? checkAt : now + RequestRetryMs);
     }
 
     /// <summary>Scans every queue from its head, because a message that a scan has passed is missing again.</summary>
@@ -127,49 +109,10 @@ internal sealed partial class PendingMessageTracker
     private bool HasSpaceForResponse(PeerHoldBackQueue inbox, long weight) =>
         inbox.Wants.PendingBytes + inbox.OutOfOrderBytes + weight <= maxOutOfOrderBytes;
 
-    private bool IsDue(ref AnnouncedMessageFetchState announced, long now)
-    {
-        // Extend the timeout while the peer is still serving earlier requests, because it responds in order.
-        if (announced is { GoneCount: 0, LastRequestedFrom: { Connected: true } last })
-        {
-            var turn = last.Inbox.Wants.LastProgressBefore(announced.RequestNumber) + RequestTimeoutMs(announced);
-            announced.RequestAt = Math.Max(
-                announced.RequestAt, Math.Min(turn, announced.RequestedAt + TransitTimeEstimator.MaxRequestTimeoutMs));
-        }
-        // Postpone the request while a large message is arriving, because this message may be that one or be queued
-        // behind it. RequestAt = 0 forces the request anyway.
-        if (announced.RequestAt > 0 && announced.RequestAt <= now && IsLargeMessageArriving?.Invoke() == true
-            && now - Math.Max(announced.Since, announced.RequestedAt) < TransitTimeEstimator.MaxMsFor(
-                announced.Size)) announced.RequestAt = now + MinRequestDelayMs;
-        var dueAt = RequestTimeOf(announced, now);
-        if (dueAt <= now) return true;
-        NextRequestAt = Math.Min(NextRequestAt, dueAt);
-        return false;
-    }
-
-    // History, which has no size here, is not on its way over another link.
-    private long RequestTimeOf(in AnnouncedMessageFetchState announced, long now) =>
-        announced is { RequestAt: > 0, Size: > 0, Attempts: 0 }
-            ? _backlog.RequestTimeOf(announced, now) : announced.RequestAt;
-
-    /// <summary>True if congestion control defers the request. See <see cref="CongestionDetector"/>.</summary>
-    /// <param name="announced">The announced message.</param>
-    /// <param name="peer">The peer that would be asked.</param>
-    /// <param name="before">The bytes requested from the peer, plus those that wait ahead of this message.</param>
-    /// <param name="now">Milliseconds of the monotonic clock.</param>
-    private bool IsDeferredByCongestion(in AnnouncedMessageFetchState announced, Peer peer, long before, long now)
-    {
-        if (announced.ExpectedTransitMs == 0 || announced.RequestAt == 0 || CongestionDetector.IsUncongested(peer, now))
-            return false;
-        if (now >= _congestion.SuppressedUntil && before < CongestionDetector.InitialRequestBytes) return false;
-        NextRequestAt = Math.Min(NextRequestAt, Math.Max(_congestion.SuppressedUntil, now + MinRequestDelayMs));
-        return true;
-    }
-
     private void SendRequest(
         ref AnnouncedMessageFetchState announced, in MessageId id, long weight, Peer peer, long now)
     {
-        announced.RequestAt = now + RequestTimeoutMs(announced) + TransitTimeEstimator.MsFor(weight, peer.Paths.In);
+        announced.RequestAt = RequestSchedule.ExpectedResponse(announced, weight, peer, now);
         (announced.LastRequestedFrom, announced.RequestedAt, announced.Size) =
             (peer, now, (int)Math.Min(weight, int.MaxValue));
         announced.RequestNumber = peer.Inbox.Wants.Add(id, weight, comparer);
@@ -177,7 +120,4 @@ internal sealed partial class PendingMessageTracker
         NextRequestAt = Math.Min(NextRequestAt, announced.RequestAt);
         peer.Outbox.Wants.Add(id);
     }
-
-    private static long RequestTimeoutMs(in AnnouncedMessageFetchState announced) =>
-        RequestRetryMs << Math.Min(announced.Attempts, 5);
 }

@@ -60,10 +60,10 @@ internal sealed partial class PendingMessageTracker(
     internal const int OutOfOrderOverhead = 192;
 
     private readonly Dictionary<MessageId, PendingMessage> _messages = new(comparer);
-    private readonly CongestionDetector _congestion = new();
     private MessageId[] _recent = [];
     private int _held; // the number of buffered copies
-    private long _requestDelayMs = MinRequestDelayMs;
+
+    public RequestSchedule Schedule { get; } = new();
 
     /// <summary>
     /// The limit, for each peer, on the bytes of messages that are buffered outside the peer's inbox. Responses that
@@ -83,7 +83,7 @@ internal sealed partial class PendingMessageTracker(
     public int Count => AnnouncedCount + _held;
 
     /// <summary>True if <see cref="Tick"/> has nothing to do.</summary>
-    public bool IsIdle => _messages.Count == 0 && _requestDelayMs == MinRequestDelayMs;
+    public bool IsIdle => _messages.Count == 0 && Schedule.IsIdle;
 
     /// <summary>
     /// The number of messages that have been held back for causal order so far. It also serves as the serial number of
@@ -147,14 +147,13 @@ internal sealed partial class PendingMessageTracker(
         ref var announced = ref FindOrAdd(id).Announced;
         if (announced.StreamCount++ == 0)
         {
-            var transit = size <= TransitTimeEstimator.SmallMessageBytes
-                ? 0 : TransitTimeEstimator.MsFor(size, SlowestPath());
-            (announced.Since, announced.RequestAt, announced.Size) = (now, now + _requestDelayMs + transit, size);
+            (announced.Since, announced.Size) = (now, size);
+            announced.RequestAt = Schedule.ExpectedArrival(size, SlowestPath, now);
             AnnouncedCount++;
-            _congestion.OnAnnounced(size);
+            Schedule.Congestion.OnAnnounced(size);
         }
         if (isOffer && announced.Attempts == 0)
-            announced.RequestAt = Math.Min(announced.RequestAt, now + _requestDelayMs - MinRequestDelayMs);
+            announced.RequestAt = Math.Min(announced.RequestAt, Schedule.ExpectedArrivalOfOffered(now));
         if (size > 0 && peer.Rtt.IsFar) announced.ExpectedTransitMs = Math.Max(
             announced.ExpectedTransitMs, CongestionDetector.ExpectedTransitMs(peer, size));
         if (size > 0) peer.Inbox.Wants.NewestAnnounced = id;
@@ -203,7 +202,7 @@ internal sealed partial class PendingMessageTracker(
         if (_messages.Count == 0 || !_messages.Remove(id, out var message)) return null;
         if (message.Announced.StreamCount > 0) AnnouncedCount--;
         if (!message.Announced.IsAnswered)
-            _congestion.OnArrived(
+            Schedule.Congestion.OnArrived(
                 message.Announced, message.Announced.Since, message.Copy.HasArrived ? message.Copy.Since : now);
         if (message.Copy.HasArrived) ReleaseAccounting(message.Copy);
         if (message.Copy.Weight > 0) Resume();
@@ -258,7 +257,7 @@ internal sealed partial class PendingMessageTracker(
         {
             message.Announced.IsAnswered |= !message.Copy.HasArrived;
             if (message.Announced.LastRequestedFrom == peer && peer.Rtt.IsFar)
-                _congestion.OnResponse(message.Announced, peer.Inbox.Wants, now);
+                Schedule.Congestion.OnResponse(message.Announced, peer.Inbox.Wants, now);
         }
         if (!peer.Inbox.Wants.Received(id, now)) return false;
         Resume();
@@ -279,9 +278,6 @@ internal sealed partial class PendingMessageTracker(
         RequestNewest(peer, now);
     }
 
-    /// <summary>Increases the request delay, because a requested message arrived over another link first.</summary>
-    public void OnUnnecessaryRequest() => _requestDelayMs = Math.Min(MaxRequestDelayMs, (_requestDelayMs * 5 / 4) + 1);
-
     /// <summary>Continues the scans for overdue messages, after a queue has moved or buffer space was freed.</summary>
     public void Resume()
     {
@@ -294,7 +290,7 @@ internal sealed partial class PendingMessageTracker(
     /// </summary>
     public void Tick(long now)
     {
-        _requestDelayMs = Math.Max(MinRequestDelayMs, _requestDelayMs - (_requestDelayMs / 32));
+        Schedule.Tick();
         var before = _held;
         // Dictionary allows removal during enumeration.
         foreach (var (id, message) in _messages)
@@ -317,8 +313,7 @@ internal sealed partial class PendingMessageTracker(
         foreach (var (id, _, _) in peer.Inbox.PendingIds())
         {
             if (!TryFindAnnounced(id, out var message)) continue;
-            // Request the message from another announcer immediately.
-            message.Announced.RequestAt = 0;
+            message.Announced.RequestAt = AnnouncedMessageFetchState.Immediately;
             Skip(id, message, peer);
         }
         NextRequestAt = 0;
@@ -331,7 +326,8 @@ internal sealed partial class PendingMessageTracker(
     private void OnUnavailable(in MessageId id)
     {
         if (TryFindAnnounced(id, out var message))
-            (message.Announced.GoneCount, message.Announced.RequestAt) = (message.Announced.GoneCount + 1, 0);
+            (message.Announced.GoneCount, message.Announced.RequestAt) =
+                (message.Announced.GoneCount + 1, AnnouncedMessageFetchState.Immediately);
         NextRequestAt = 0;
     }
 

@@ -1,0 +1,101 @@
+using FloodActors.Links;
+using FloodActors.Peers;
+using FloodActors.Scheduling;
+
+namespace FloodActors.Ingest;
+
+/// <summary>
+/// Decides when a missing message is requested. A message that is only late must not be requested, because the request
+/// adds a duplicate to a busy path and changes the broadcast tree. <see cref="DueAt"/> has all the rules, and the other
+/// members collect what those rules need. Times are milliseconds of the monotonic clock.
+/// </summary>
+internal sealed class RequestSchedule
+{
+    private const long MinDelayMs = PendingMessageTracker.MinRequestDelayMs;
+    private const long RetryMs = PendingMessageTracker.RequestRetryMs;
+
+    private readonly InboundBacklogDetector _backlog = new();
+    private long _delayMs = MinDelayMs;
+    private long _lastPushedAt; // when a frame from a peer last added messages to the log
+
+    public CongestionDetector Congestion { get; } = new();
+
+    /// <summary>True if <see cref="Tick"/> has nothing to do.</summary>
+    public bool IsIdle => _delayMs == MinDelayMs;
+
+    /// <summary>
+    /// Returns a time that has passed if the message must be requested from the peer now, and otherwise the time at
+    /// which to decide again.
+    /// </summary>
+    /// <param name="announced">The message. Its <c>RequestAt</c> keeps an extension or a shortening of the wait.</param>
+    /// <param name="peer">The peer that would be asked.</param>
+    /// <param name="bytesAhead">The bytes requested from the peer, plus those that wait ahead of this message.</param>
+    /// <param name="isLargeArriving">Whether a link is receiving a message that spans several frames.</param>
+    /// <param name="now">The current time.</param>
+    public long DueAt(
+        ref AnnouncedMessageFetchState announced, Peer peer, long bytesAhead, bool isLargeArriving, long now)
+    {
+        // The wait begins as the expected arrival of the message, or of the response to the last request.
+        ref var requestAt = ref announced.RequestAt;
+
+        // It is extended while that request's peer is still serving earlier ones, because a peer responds in order.
+        if (announced is { GoneCount: 0, LastRequestedFrom: { Connected: true } last })
+        {
+            var turn = last.Inbox.Wants.LastProgressBefore(announced.RequestNumber) + TimeoutMs(announced);
+            requestAt = Math.Max(
+                requestAt, Math.Min(turn, announced.RequestedAt + TransitTimeEstimator.MaxRequestTimeoutMs));
+        }
+        if (requestAt == AnnouncedMessageFetchState.Immediately) return now;
+
+        // It is extended while a large message is arriving, which may be this one or be ahead of it.
+        if (requestAt <= now && isLargeArriving
+            && now - Math.Max(announced.Since, announced.RequestedAt) < TransitTimeEstimator.MaxMsFor(announced.Size))
+            requestAt = now + MinDelayMs;
+
+        // A first request waits while a backlog arrives. History, which has no size here, is in no backlog.
+        var dueAt = announced is { Size: > 0, Attempts: 0 }
+            ? _backlog.RequestTimeOf(announced, now) : requestAt;
+
+        // A request to a distant peer waits while the path may be saturated.
+        if (dueAt <= now && announced.ExpectedTransitMs > 0 && Congestion.Defers(peer, bytesAhead, now))
+            dueAt = Math.Max(Congestion.SuppressedUntil, now + MinDelayMs);
+        if (dueAt <= now || announced.Attempts > 0 || isLargeArriving) return dueAt;
+
+        // A wait is checked once no message has arrived for a second, because it may rest on estimates from a time when
+        // a process was busy. A nearby peer is then asked, and one that seems distant is measured again.
+        var checkAt = Math.Max(_lastPushedAt, announced.Since) + CongestionDetector.BrokenRouteMs;
+        if (now < checkAt) return Math.Min(dueAt, checkAt);
+        if (peer.Rtt.IsNear) requestAt = Math.Min(requestAt, now);
+        if (peer.Rtt.IsFar) peer.Rtt.ProbeSoon(now);
+        return Math.Min(dueAt, now + RetryMs);
+    }
+
+    /// <summary>When a message that is announced now should have arrived over another link.</summary>
+    public long ExpectedArrival(int size, Func<BandwidthLatencyEstimate> slowestPath, long now) => now + _delayMs
+        + (size > TransitTimeEstimator.SmallMessageBytes ? TransitTimeEstimator.MsFor(size, slowestPath()) : 0);
+
+    /// <summary>Like <see cref="ExpectedArrival"/>, for an offer, whose sender has already waited.</summary>
+    public long ExpectedArrivalOfOffered(long now) => now + _delayMs - MinDelayMs;
+
+    /// <summary>When the response to a request that is sent now should have arrived.</summary>
+    public static long ExpectedResponse(in AnnouncedMessageFetchState announced, long weight, Peer peer, long now) =>
+        now + TimeoutMs(announced) + TransitTimeEstimator.MsFor(weight, peer.Paths.In);
+
+    /// <summary>Counts the bytes that a frame has added to the log. Returns true if a wait may have ended.</summary>
+    public bool OnPushed(long frameBytes, long logBytes, long maxLag, long now)
+    {
+        if (frameBytes > 0) _lastPushedAt = now;
+        _backlog.OnPushed(frameBytes, now);
+        return _backlog.OnLogGrown(logBytes, maxLag, now);
+    }
+
+    /// <summary>Increases the delay, because a requested message arrived over another link first.</summary>
+    public void OnUnnecessaryRequest() =>
+        _delayMs = Math.Min(PendingMessageTracker.MaxRequestDelayMs, (_delayMs * 5 / 4) + 1);
+
+    /// <summary>Gradually shortens the delay.</summary>
+    public void Tick() => _delayMs = Math.Max(MinDelayMs, _delayMs - (_delayMs / 32));
+
+    private static long TimeoutMs(in AnnouncedMessageFetchState announced) =>
+        RetryMs << Math.Min(announced.Attempts, 5);
+}
