@@ -37,6 +37,7 @@ internal static class ComparisonRun
         IEnumerable<SystemUnderTest> systems, DeploymentSize size, bool isColdOnly)
     {
         var running = new List<(Deployment Deployment, RunResult Result)>();
+        var bursts = size == DeploymentSize.Replicas ? s_bursts[..2] : s_bursts;
         try
         {
             foreach (var system in systems)
@@ -45,9 +46,9 @@ internal static class ComparisonRun
                 running.Add((deployment, []));
                 await MeasureColdAsync(deployment, running[^1].Result);
                 if (isColdOnly) continue;
-                running[^1].Result.WasCompiling = !await deployment.WarmUpAsync([.. s_bursts, s_steady]);
+                running[^1].Result.WasCompiling = !await deployment.WarmUpAsync([.. bursts, s_steady]);
             }
-            if (!isColdOnly) await MeasureWarmAsync(running);
+            if (!isColdOnly) await MeasureWarmAsync(running, bursts);
             foreach (var (deployment, result) in running) result.LostPercent = deployment.LostPercent;
             return [.. running.Select(one => one.Result)];
         }
@@ -65,9 +66,10 @@ internal static class ComparisonRun
         result["start-up CPU of a subscriber, s"] = cpuSeconds;
     }
 
-    private static async Task MeasureWarmAsync(List<(Deployment Deployment, RunResult Result)> running)
+    private static async Task MeasureWarmAsync(
+        List<(Deployment Deployment, RunResult Result)> running, WorkerCommand[] bursts)
     {
-        foreach (var (row, burst) in s_bursts.Index())
+        foreach (var (row, burst) in bursts.Index())
         {
             var size = burst.Bytes < 1000 ? $"{burst.Bytes} B" : $"{burst.Bytes / 1000} kB";
             var rates = running.ToDictionary(one => one.Deployment, _ => new List<double>());

@@ -15,6 +15,9 @@ internal sealed record DeploymentSize(int Publishers, int Subscribers, double Ma
     public static DeploymentSize Default { get; } = new(1, Deployment.SubscriberCount, 120);
 
     public static DeploymentSize Large { get; } = new(3, 9, 240);
+
+    /// <summary>The publishers are also the subscribers, as the replicas of one service are.</summary>
+    public static DeploymentSize Replicas { get; } = new(5, 5, 120);
 }
 
 /// <summary>One system's publishers, subscribers and broker. Disposing kills them.</summary>
@@ -43,8 +46,9 @@ internal sealed class Deployment : IAsyncDisposable
     {
         var address = broker?.Url ?? $"127.0.0.1:{FreePortFinder.Free(1)[0]}";
         (_broker, _size) = (broker, size);
-        _publishers = [.. Start("publisher", 1), .. Start("extra-publisher", size.Publishers - 1)];
-        _subscribers = [.. Start("subscriber", size.Subscribers)];
+        var publisher = size == DeploymentSize.Replicas ? "replica" : "publisher";
+        _publishers = [.. Start(publisher, 1), .. Start($"extra-{publisher}", size.Publishers - 1)];
+        _subscribers = size == DeploymentSize.Replicas ? _publishers : [.. Start("subscriber", size.Subscribers)];
 
         IEnumerable<WorkerProcess> Start(string role, int count) =>
             Enumerable.Range(0, count).Select(_ => new WorkerProcess(system, role, address));
@@ -56,7 +60,7 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>The largest working set that a publisher or a subscriber has had.</summary>
     public double PeakMiB => Workers.Max(worker => worker.Process.PeakWorkingSet64) / (1024.0 * 1024);
 
-    private IEnumerable<WorkerProcess> Workers => _subscribers.Concat(_publishers);
+    private IEnumerable<WorkerProcess> Workers => _subscribers.Union(_publishers);
 
     /// <summary>Publishes until every subscriber has a message, and returns their mean CPU time in seconds.</summary>
     public async Task<double> ConnectAsync()

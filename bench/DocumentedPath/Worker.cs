@@ -44,7 +44,7 @@ internal sealed class Worker(IOrderClient client)
     private long _delivered;
     private long _lastDeliveryAt;
 
-    public async Task RunAsync(bool isPublisher)
+    public async Task RunAsync(bool isPublisher, bool isSubscriber)
     {
         var builder = WebApplication.CreateBuilder(["--urls", "http://127.0.0.1:0"]);
         builder.Logging.SetMinimumLevel(LogLevel.Error)
@@ -52,8 +52,8 @@ internal sealed class Worker(IOrderClient client)
         client.Configure(builder);
         var app = builder.Build();
         await app.StartAsync();
-        await (isPublisher
-            ? client.StartPublisherAsync(app.Services) : client.StartSubscriberAsync(app.Services, OnDelivered));
+        if (isPublisher) await client.StartPublisherAsync(app.Services);
+        if (isSubscriber) await client.StartSubscriberAsync(app.Services, OnDelivered);
         await client.WhenConnectedAsync(app.Services);
         // Reading the console blocks, so it must not occupy a thread of the pool.
         await Task.Factory.StartNew(
