@@ -9,7 +9,7 @@ namespace FloodActors.Nodes;
 /// Passes record batches received from peers to the node's replication state, and notifies each link when its batch has
 /// been processed.
 /// </summary>
-internal sealed class InboundBatchDispatcher(NodeContext node, PauseRequests pauseRequests)
+internal sealed class InboundBatchDispatcher(NodeContext node, FlowController flow)
 {
     private readonly List<(Link Link, ReceivedBatch Batch)> _unconfirmed = [];
 
@@ -19,11 +19,12 @@ internal sealed class InboundBatchDispatcher(NodeContext node, PauseRequests pau
         var (state, isProcessed) = (node.State, true);
         if (link.Peer is { } peer && link.IsUp)
         {
+            link.LastBatchAt = node.At.Now;
             var before = state.Log.Next;
             if (peer.IsStream && node.Settings.Validator is not null) Stamp(batch);
-            pauseRequests.OnReceiving(peer, batch);
+            flow.OnReceiving(peer, batch);
             isProcessed = state.Receive(peer, batch, node.At);
-            pauseRequests.OnReceived(peer, before);
+            flow.OnReceived(peer, before);
             node.ReportReceivedFrom(before);
             // Check the flow-control window. The check is unnecessary if the batch had no control records and was
             // processed immediately.

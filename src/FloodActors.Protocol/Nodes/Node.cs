@@ -56,7 +56,7 @@ internal sealed partial class Node
         PendingCalls = new PendingApiCalls(_context, Dialer);
         GracefulLeave = new GracefulLeave(_context, AppendProcessor, WriteScheduler, Dialer, PendingCalls);
         LinkLifecycle = new LinkLifecycle(_context, Dialer, PendingCalls, GracefulLeave);
-        Inbound = new InboundBatchDispatcher(_context, Flow.Requests);
+        Inbound = new InboundBatchDispatcher(_context, Flow);
         Outbound = new OutboundBatchDispatcher(_context, AppendProcessor);
         State.Deadlines.AddPolled(() => Dialer.IdleUntil);
         State.Deadlines.TickWhile(() => State.StoredLog.HasStore || _context.IsLeaving || AppendProcessor.AreHeld);
@@ -267,6 +267,7 @@ internal sealed partial class Node
     {
         HasEnded = true;
         AppendProcessor.Refuse(why);
+        _context.Driver.Pause(PublisherKind.Bulk, 0);
         _stopReason = why.Message;
         PendingCalls.FailAll(why.Message);
         GracefulLeave.FailAll(why.Message);

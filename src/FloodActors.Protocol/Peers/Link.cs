@@ -90,6 +90,9 @@ internal class Link
     /// <summary>When the peer's first message arrived, in milliseconds of the monotonic clock.</summary>
     public long HeardAt { get; set; }
 
+    /// <summary>When the peer's latest batch arrived, in milliseconds of the monotonic clock.</summary>
+    public long LastBatchAt { get; set; }
+
     /// <summary>
     /// The peer's verified address: the one that this node dialled, or the one from which the handshake came and to
     /// which the reply went. An address that a peer merely claims is not used. Null for an external stream.

@@ -76,6 +76,12 @@ internal class SubscriberBatchDemand
         set => Volatile.Write(ref _dueTicks, value);
     }
 
+    /// <summary>
+    /// The total time that the application has spent on the subscriber's batches, without the time for scheduling and
+    /// decoding. Null if the driver does not measure it; all time then counts as the application's.
+    /// </summary>
+    public virtual long? HandlerMs => null;
+
     /// <summary>The error from the last failed attempt at the current message, or null.</summary>
     public string? LastError
     {

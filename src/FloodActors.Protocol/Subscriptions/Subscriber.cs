@@ -208,6 +208,9 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>A value that changes whenever the subscriber finishes a batch or, with callbacks, a message.</summary>
     public (long Batches, long Handled) Progress => (_demandCount, _latest?.Handled ?? 0);
 
+    /// <inheritdoc cref="SubscriberBatchDemand.HandlerMs"/>
+    public long? HandlerMs => _latest?.HandlerMs;
+
     /// <summary>
     /// The number of messages, eviction notifications and events that the subscriber skipped and has not been told of
     /// yet.

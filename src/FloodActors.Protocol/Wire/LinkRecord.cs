@@ -130,6 +130,12 @@ internal enum RecordType : byte
     /// </summary>
     Pause = 60,
 
+    /// <summary>
+    /// Lists the nodes that are starved of CPU time or bandwidth, and replaces the previous list. Each entry has 9
+    /// bytes: a node's incarnation, and the number of links that the entry may cross, including this one.
+    /// </summary>
+    Starved = 61,
+
     /// <summary>A digest of the sender's key table, or a request for one. See <see cref="KeyDigestRecord"/>.</summary>
     KeyDigest = 49,
 
@@ -172,6 +178,9 @@ internal static class RecordTypeExtensions
 /// <summary>An outgoing record: a message, or the body of a control record.</summary>
 internal readonly record struct LinkRecord(RecordType Type, FloodMessage? Message, ReadOnlyMemory<byte> Control)
 {
+    /// <summary>The size of an entry of a <see cref="RecordType.Starved"/> record.</summary>
+    public const int StarvedNodeSize = sizeof(ulong) + 1;
+
     /// <summary>The maximum number of ids in one record.</summary>
     public const int MaxIds = 2880;
 

@@ -65,6 +65,9 @@ internal enum LinkFeatures : ulong
 
     /// <summary>The node accepts message headers with an extension.</summary>
     HeaderExtensions = 1 << 23,
+
+    /// <summary>The node reports starved nodes, and slows its publishers for them.</summary>
+    StarvationReports = 1 << 26,
 }
 
 /// <summary>
@@ -102,6 +105,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.Have => Has(LinkFeatures.KeyIds),
         RecordType.Addressed => Has(LinkFeatures.Addressed),
         RecordType.Pause => Has(LinkFeatures.PauseRequests),
+        RecordType.Starved => Has(LinkFeatures.StarvationReports),
         RecordType.HeaderExtension => Has(LinkFeatures.HeaderExtensions),
         RecordType.ValueRoutes => Has(LinkFeatures.ValueRoutes),
         RecordType.KeyDigest => Has(LinkFeatures.KeyDigests),

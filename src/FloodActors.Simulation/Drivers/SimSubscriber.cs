@@ -79,7 +79,7 @@ internal class SimSubscriber(
 
     protected SimNode Owner => owner;
 
-    protected SubscriberBatchDemand Demand { get; } = new();
+    protected SubscriberBatchDemand Demand { get; init; } = new();
 
     public virtual void Start()
     {

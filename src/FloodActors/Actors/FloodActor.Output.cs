@@ -63,7 +63,7 @@ public sealed partial class FloodActor
     void INodeDriver.ReceivedKey(FloodMessage message) => _diagnostics.Delivered(message);
 
     void INodeDriver.Pause(PublisherKind publishers, long durationMs) =>
-        (publishers == PublisherKind.Paced ? _shared.PacedGate : _shared.LinkBoundGate).CloseFor(durationMs);
+        _shared.Throttle.GateOf(publishers).CloseFor(durationMs);
 
     void INodeDriver.WakeAt(long time) => _timer.Set(time - Now.Now);
 

@@ -88,10 +88,14 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         _node.State.Subscribers.Durable.DeadLetters.LogWarning = _node.Flow.LogWarning =
             warning => _log.Warning("{Text}", warning);
         _node.State.Subscribers.LogWarning = _node.State.Gaps.LogWarning = _node.Flow.LogWarning;
+        _node.Flow.LogInformation = text => _log.Info("{Text}", text);
         shared.Subscribers = _node.State.Subscribers;
         if (validator is not null) validator.Counters = _node.State.Counters;
         _diagnostics = shared.Diagnostics =
-            new NodeDiagnostics(Self.Path.Name, _node, shared.RejectedAppends, shared.GroupLags, validator, _log);
+            new NodeDiagnostics(Self.Path.Name, _node, shared.RejectedAppends, shared.GroupLags, validator, _log)
+            {
+                Throttle = shared.Throttle,
+            };
     }
 
     /// <inheritdoc/>

@@ -40,11 +40,7 @@ internal sealed record FloodSharedState(
     /// <summary>The node's diagnostics; null until the actor runs.</summary>
     public NodeDiagnostics? Diagnostics { get; set; }
 
-    /// <summary>The gate for <see cref="PublisherKind.Paced"/> publishers.</summary>
-    public PublisherGate PacedGate { get; } = new();
-
-    /// <summary>The gate for <see cref="PublisherKind.LinkBound"/> publishers.</summary>
-    public PublisherGate LinkBoundGate { get; } = new();
+    public PublisherThrottle Throttle { get; } = new();
 
     /// <summary>
     /// Called on the thread pool after a link has come up or ended. Unlike a subscriber with callbacks, the observer is

@@ -32,6 +32,10 @@ internal sealed class ReceivedBatchMessage : ReceivedBatch, INodeInternalMessage
 internal sealed class SubscriberBatchRequest(SubscriberDeliverySink sink) : SubscriberBatchDemand, INodeInternalMessage
 {
     public SubscriberDeliverySink Sink => sink;
+
+    public HandlerStopwatch HandlerTime { get; } = new();
+
+    public override long? HandlerMs => HandlerTime.ElapsedMs;
 }
 
 /// <summary>

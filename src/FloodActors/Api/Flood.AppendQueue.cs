@@ -13,13 +13,15 @@ public sealed partial class Flood
     private readonly DurableAppendBatcher _durableAppends;
 
     /// <summary>The gate at which <see cref="FlowController"/> paces every awaited message.</summary>
-    internal PublisherGate PacedGate => _shared.PacedGate;
+    internal PublisherGate PacedGate => Throttle.GateOf(PublisherKind.Paced);
+
+    internal PublisherThrottle Throttle => _shared.Throttle;
 
     /// <summary>
     /// Completes when no link is falling behind. An adapter awaits this after each publish, so that its bursts also
     /// arrive whole over a link that is slower than a paced publisher.
     /// </summary>
-    internal Task LinkPause => _shared.LinkBoundGate.Opened;
+    internal Task LinkPause => Throttle.GateOf(PublisherKind.LinkBound).Opened;
 
     /// <summary>Returns the point at which a subscription starts that is requested now.</summary>
     internal SubscriptionStartPoint CreateStartPoint()
@@ -47,7 +49,7 @@ public sealed partial class Flood
     /// pause that begins meanwhile delays the caller's next append.
     /// </remarks>
     internal Task<AppendResult> AppendAsync(in PreparedAppend append, CancellationToken cancellation) =>
-        FloodDiagnostics.IsTraced || !PacedGate.Opened.IsCompleted
+        FloodDiagnostics.IsTraced || !Throttle.IsOpen
             ? (Task<AppendResult>)SubmitAsync(append, mayAccept: false, cancellation)!
             : EnqueueAsync(Traced(append)).WaitAsync(cancellation);
 
@@ -67,9 +69,8 @@ public sealed partial class Flood
             if (!mayAccept || append.Rejection is not null || !TryAccept(append.Request))
                 result = await EnqueueAsync(append).WaitAsync(cancellation).ConfigureAwait(false);
             else if (span is not null) result = new Appended(append.Request.ContentId, true);
-            if (PacedGate.Opened.IsCompleted || result is Rejected || !append.IsPaced) return result;
-            // The message is published, so the call succeeds however its pause ends.
-            await PacedGate.WaitOnePauseAsync(cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (!Throttle.IsOpen && result is not Rejected && append.IsPaced)
+                await Throttle.WaitAsync(append.Request, cancellation).ConfigureAwait(false);
             return result;
         }
         finally
@@ -83,7 +84,7 @@ public sealed partial class Flood
     /// <see cref="SubmitAsync"/>. Returns false if the caller must use that method.
     /// </summary>
     internal bool TrySubmit(in PreparedAppend append) =>
-        !FloodDiagnostics.IsTraced && !Settings.Trace && PacedGate.Opened.IsCompleted && append.Rejection is null
+        !FloodDiagnostics.IsTraced && !Settings.Trace && Throttle.IsOpen && append.Rejection is null
             && TryAccept(append.Request);
 
     /// <summary>Traces an append and queues it, without waiting. Returns the rejection, or null.</summary>

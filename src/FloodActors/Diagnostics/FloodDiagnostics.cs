@@ -127,6 +127,9 @@ public static class FloodDiagnostics
             "flood.baggage.dropped", () => Each(node => node.BaggageDropped()), "{message}",
             "Messages published or forwarded without the members of their trace baggage that did not fit.");
         Meter.CreateObservableCounter(
+            "flood.publish.wait_time", () => Nodes.Keys.SelectMany(node => node.PublishWaitTime()), "s",
+            "Time that publishers have waited for slow readers, summed over all calls.");
+        Meter.CreateObservableCounter(
             "flood.appends.rejected", () => Each(node => node.RejectedAppends()), "{message}",
             "Appends not accepted, by reason.");
         return

@@ -159,6 +159,10 @@ internal sealed class NodeDiagnostics(
             message.Origin, message.Topic, type, reason);
     }
 
+    public PublisherThrottle? Throttle { get; init; }
+
+    public IEnumerable<Measurement<double>> PublishWaitTime() => [new(Throttle?.Waited.TotalSeconds ?? 0, _tags)];
+
     public IEnumerable<Measurement<long>> Mismatched() => [new(Volatile.Read(ref _mismatched), _tags)];
 
     public CodecFallbackReporter CodecFallbacks =>

@@ -55,6 +55,7 @@ internal sealed class SubscriberCallbackRunner(SubscriberDeliverySink sink, Mess
         // batch, which may have been delivered only in part.
         if (sink.IsClosed || !sink.EndBatch()) return;
         var batch = sink.Batch;
+        batch.HandlerTime.Stop();
         batch.Notices.Clear();
         var deliveredChange = batch.Version;
         Interlocked.Exchange(ref _isIdle, 1);

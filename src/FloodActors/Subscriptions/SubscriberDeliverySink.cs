@@ -128,6 +128,16 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     /// </summary>
     internal static Task? CallerStopping => Awaited.Value?.Sink.Stopping;
 
+    /// <summary>The stopwatch of the subscription that this thread is serving, or null.</summary>
+    internal static HandlerStopwatch? CurrentStopwatch => s_calling?.Batch.HandlerTime;
+
+    /// <summary>
+    /// Counts a publish, and returns true if it is one of the first few of a non-durable handler's call. Such publishes
+    /// follow the handler's input, which is already slowed, and a pause would only make the handler skip messages.
+    /// </summary>
+    internal static bool TryCountReaction() =>
+        Awaited.Value is { Sink.Name: null } call && call.Publishes++ < HandlerCallIdentity.MaxReactions;
+
     /// <summary>
     /// True inside this subscription's running handler call. Background work left over from an earlier call is outside.
     /// </summary>
@@ -187,6 +197,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     /// <summary>Asks the node for the next batch, which also acknowledges the previous one.</summary>
     public void SignalDemand()
     {
+        Batch.HandlerTime.Stop();
         Batch.Notices.Clear();
         NodeActor.Tell(Batch, ActorRefs.NoSender);
     }
@@ -212,6 +223,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
                 _busy = true; // makes Close wait for this batch
             }
             DeliveredCount = 0;
+            batch.HandlerTime.Start();
         }
         s_calling = this;
         var outside = SynchronizationContext.Current;
@@ -412,6 +424,10 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     /// <summary>The identity of one asynchronous handler call.</summary>
     private sealed class HandlerCallIdentity(SubscriberDeliverySink sink)
     {
+        public const int MaxReactions = 8;
+
         public SubscriberDeliverySink Sink => sink;
+
+        public long Publishes { get; set; }
     }
 }

@@ -1,5 +1,7 @@
+using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using FloodActors.Subscriptions;
 using FloodActors.Topics;
 
 namespace FloodActors.Actors;
@@ -48,6 +50,16 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <summary>Decodes a message. The value of a tombstone is the type's default.</summary>
     /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
     public T Decode(FloodMessage message)
+    {
+        if (SubscriberDeliverySink.CurrentStopwatch is not { MeasuresDecoding: true } handlerTime)
+            return DecodeUntimed(message);
+        var startedAt = Stopwatch.GetTimestamp();
+        var value = DecodeUntimed(message);
+        handlerTime.ExcludeDecoding(startedAt);
+        return value;
+    }
+
+    private T DecodeUntimed(FloodMessage message)
     {
         var writer = codec;
         if (message.Header != _checkedHeader)

@@ -50,6 +50,23 @@ public sealed class FloodDiagnosticsTests
     }
 
     [Fact]
+    public async Task Waiting_time_of_a_paced_publisher_is_counted()
+    {
+        using var collector = new NodeMetricsCollector();
+        await using var node = TestNode.Start("paced");
+        await node.Flood.AppendAsync("not paced");
+        Assert.Equal(0, collector.Observe("flood.publish.wait_time", "paced"));
+
+        node.Flood.PacedGate.CloseFor(3_600_000);
+        var publish = node.Flood.Topic<int>("t").PublishAsync(1);
+        await Task.Delay(100);
+        node.Flood.PacedGate.CloseFor(0);
+        await publish.Soon();
+
+        Assert.InRange(collector.Observe("flood.publish.wait_time", "paced") ?? 0, 0.05, 60);
+    }
+
+    [Fact]
     public async Task Every_counter_is_in_the_stats_and_in_the_metrics()
     {
         using var collector = new NodeMetricsCollector();

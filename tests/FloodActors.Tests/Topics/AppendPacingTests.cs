@@ -1,3 +1,8 @@
+using System.Buffers;
+using System.Diagnostics;
+using FloodActors.Nodes;
+using FloodActors.Subscriptions;
+
 namespace FloodActors.Tests.Topics;
 
 public sealed class AppendPacingTests
@@ -25,5 +30,62 @@ public sealed class AppendPacingTests
 
         flood.PacedGate.CloseFor(0);
         Assert.All(await Task.WhenAll(paced).Soon(), result => Assert.IsType<Appended>(result));
+    }
+
+    [Fact]
+    public async Task Overload_holds_a_bulk_publisher_but_neither_a_light_one_nor_the_reply_of_a_handler()
+    {
+        await using var local = new LocalOnlyActorSystem();
+        var flood = Flood.Get(local.System);
+        var (bulk, light) = (flood.Topic<string>("bulk"), flood.Topic<string>("light"));
+        var reply = new TaskCompletionSource<bool>();
+        await light.SubscribeAsync(_ => Task.FromResult(reply.TrySetResult(bulk.PublishAsync("reply").IsCompleted)));
+        var gate = flood.Throttle.GateOf(PublisherKind.Bulk);
+        gate.CloseFor(3_600_000);
+
+        // One large message uses up the topic's allowance.
+        await bulk.PublishAsync(new string('x', 3 << 20)).Soon();
+        var held = bulk.PublishAsync("held");
+        Assert.True(light.PublishAsync("request").IsCompletedSuccessfully);
+        Assert.False(held.IsCompleted);
+        Assert.True(await reply.Task.Soon());
+
+        gate.CloseFor(0);
+        await held.Soon();
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Handler_time_counts_what_the_handler_awaits_but_not_decoding(bool isHandlerSlow)
+    {
+        const int count = 10, delayMs = 100;
+        await using var local = new LocalOnlyActorSystem();
+        var flood = Flood.Start(local.System, configure: s => s with { ListenerBatch = 1 });
+        var topic = flood.Topic("t", new DelayingCodec(isHandlerSlow ? 0 : delayMs));
+        var last = new TaskCompletionSource<long>();
+        await topic.SubscribeAsync(context =>
+        {
+            if (context.Value == count) last.SetResult(SubscriberDeliverySink.CurrentStopwatch!.ElapsedMs);
+            return Task.Delay(isHandlerSlow ? delayMs : 0);
+        });
+
+        var total = Stopwatch.StartNew();
+        for (byte i = 0; i <= count; i++) await topic.PublishAsync(i);
+
+        var handlerMs = await last.Task.Soon();
+        Assert.True((isHandlerSlow ? handlerMs : total.ElapsedMilliseconds - handlerMs) >= (count - 1) * delayMs);
+    }
+
+    private sealed class DelayingCodec(int delayMs) : IFloodCodec<byte>
+    {
+        public string Name => "delaying";
+
+        public void Encode(byte value, IBufferWriter<byte> into) => into.Write([value]);
+
+        public byte Decode(ReadOnlyMemory<byte> body)
+        {
+            Thread.Sleep(delayMs);
+            return body.Span[0];
+        }
     }
 }

@@ -7,7 +7,8 @@ namespace FloodActors.Nodes;
 /// <para>
 /// A reader falls behind when its lag has grown by an eighth of <c>max-lag</c>, and recovers at half of that. The lag
 /// with which it joined or returned from a stall does not count, so a reader that is catching up slows nobody. A reader
-/// at three quarters of <c>max-lag</c> cannot keep up even with a paced publisher, and is ignored.
+/// at three quarters of <c>max-lag</c> cannot keep up even with a paced publisher, and is ignored unless the flood
+/// is overloaded.
 /// </para>
 /// </summary>
 /// <param name="initialLag">The lag with which the reader joined, in accounted bytes.</param>
@@ -23,6 +24,17 @@ internal sealed class ReaderProgress(long initialLag)
     private long _frames;
     private long? _skippedBeforeNearLoss;
     private bool _wasIdle;
+
+    /// <summary>The accounted bytes that wait, or <see cref="long.MaxValue"/> if some have left the log.</summary>
+    public long Lag { get; private set; }
+
+    /// <summary>The part of <see cref="Lag"/> that counts as falling behind; 0 while the reader is ignored.</summary>
+    public long NewLag { get; private set; }
+
+    /// <summary>False if the store serves the reader once it is <c>max-lag</c> behind.</summary>
+    public bool MayLoseMessages { get; set; }
+
+    public ReaderStarvation Starvation { get; } = new();
 
     /// <summary>When the reader last finished a message or a batch.</summary>
     public long AdvancedAt { get; private set; }
@@ -67,7 +79,8 @@ internal sealed class ReaderProgress(long initialLag)
         (_handled, _frames, _wasIdle) = (handled, frames, lag == 0);
         var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= maxLag / 4 * 3;
         _toleratedLag = Math.Min(maxLag / 2, isIgnored ? lag : Math.Min(lag, _toleratedLag));
-        var isBehind = !isIgnored && lag - _toleratedLag > maxLag / (BehindSince is null ? 8 : 16);
+        (Lag, NewLag) = (lag, isIgnored ? 0 : lag - _toleratedLag);
+        var isBehind = NewLag > maxLag / (BehindSince is null ? 8 : 16);
         BehindSince = isBehind ? BehindSince ?? now : null;
     }
 }

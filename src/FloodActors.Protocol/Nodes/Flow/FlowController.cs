@@ -3,6 +3,7 @@ using System.Text;
 using FloodActors.Core;
 using FloodActors.Peers;
 using FloodActors.Subscriptions;
+using FloodActors.Wire;
 
 namespace FloodActors.Nodes;
 
@@ -14,18 +15,23 @@ internal enum PublisherKind
 
     /// <summary>An adapter that also waits for slow links, such as the SignalR backplane.</summary>
     LinkBound,
+
+    /// <summary>A caller of <c>PublishAsync</c> that exceeds what <see cref="LightPublisherFilter"/> allows.</summary>
+    Bulk,
 }
 
 /// <summary>
 /// Slows publishers for the readers, peers and subscribers, that are falling behind. Encoding a message is cheaper than
-/// decoding it, so a tight loop would otherwise outrun every handler. There are three policies:
+/// decoding it, so a tight loop would otherwise outrun every handler. There are four policies:
 /// <list type="bullet">
 /// <item><c>PublishAsync</c> is paced by a token bucket, down to 10,000 messages or 12.5 MiB per second. Readers on
 /// other nodes count too, through <see cref="PauseRequests"/>.</item>
+/// <item>Several publishing nodes share that floor, and an overload suspends it (see
+/// <see cref="OverloadController"/>).</item>
 /// <item>Adapters wait for a slow link without that floor, and for a stalled one that would lose messages.</item>
 /// <item>With <c>on-lag = wait</c>, appends wait for a reader until it exceeds <c>lag-timeout</c>.</item>
 /// </list>
-/// The first two delay only the caller, never the message. They otherwise ignore a reader that makes no progress, and
+/// The first three delay only the caller, never the message. They otherwise ignore a reader that makes no progress, and
 /// their pause ends when the backlog does.
 /// </summary>
 internal sealed class FlowController
@@ -40,11 +46,10 @@ internal sealed class FlowController
     /// </summary>
     internal const long LinkTimeoutMs = 15_000;
 
-    /// <summary>The floor of the pacing, in accounted bytes per millisecond.</summary>
-    private const long BytesPerMs = (25 << 20) / 2000;
+    /// <summary>The longest <see cref="PublisherKind.Bulk"/> pause of one call.</summary>
+    internal const long MaxBulkPauseMs = 10_000;
 
-    /// <summary>What a small message counts, because a reader's cost for it does not depend on its size.</summary>
-    private const long MinMessageBytes = BytesPerMs / 10;
+    internal const long PauseLogIntervalMs = 60_000;
 
     /// <summary>The longest pause for small messages. Appends that are not paced must not add to it forever.</summary>
     private const long MaxPauseMs = 100;
@@ -62,21 +67,32 @@ internal sealed class FlowController
     private long _nextScanAt;
     private long _nextBlockingCheckAt;
     private bool _isAnyBehind;
-    private bool _isPacingForReader;
+    private object? _pacedFor; // a reader on this node that needs pacing
     private bool _mayAnyBlock;
     private long _tokens; // in bytes; negative during a pause
     private long _refilledAt = int.MinValue; // the bucket starts full
     private long _pacedUntil;
     private long _linkBoundUntil;
+    private long _bulkUntil;
+    private long _nextPauseLogAt;
 
     public FlowController(NodeContext node)
     {
         (_node, _state) = (node, node.State);
         Requests = new PauseRequests(_state);
-        _state.Deadlines.TickWhile(() => _isAnyBehind || !Requests.IsIdle);
+        Overload = new OverloadController(_state, Requests);
+        _state.Deadlines.TickWhile(() => !IsIdle);
     }
 
     public PauseRequests Requests { get; }
+
+    public OverloadController Overload { get; }
+
+    /// <summary>True if no reader, here or on another node, slows a publisher.</summary>
+    public bool IsIdle => !_isAnyBehind && Requests.IsIdle && Overload.IsIdle && _bulkUntil <= Now;
+
+    /// <summary>Logs the reader for which publishers are paused.</summary>
+    public Action<string>? LogInformation { get; set; }
 
     /// <summary>Logs a warning about a reader that has blocked appends for a long time.</summary>
     public Action<string>? LogWarning { get; set; }
@@ -85,20 +101,46 @@ internal sealed class FlowController
 
     private long Now => _node.At.Now;
 
+    /// <summary>Notes a peer's requests and reports. Call this before the batch is processed.</summary>
+    public void OnReceiving(Peer from, ReceivedBatch batch)
+    {
+        Requests.OnReceiving(from, batch);
+        Overload.Reports.OnReceiving(from, batch);
+    }
+
+    /// <summary>Counts the messages with which a peer's batch has extended the log from a position.</summary>
+    public void OnReceived(Peer from, long position)
+    {
+        Requests.OnReceived(from, position);
+        Overload.Reports.OnReceived(from, position);
+        Overload.Rates.Add(_state.Log, position, Now);
+    }
+
     /// <summary>Counts local appends, and pauses their callers if they exceed the floor while a reader lags.</summary>
     public void OnAppended(int count, long bytes)
     {
-        if (count == 0 || !Requests.MustPace) return;
-        var cost = Math.Max(bytes, count * MinMessageBytes);
-        // A full bucket allows a burst of max-lag / 16 in messages of this size. A brief backlog, such as that of a
-        // subscriber whose node has just caught up, therefore does not pause a steady publisher.
-        var bucket = Math.Max(MaxLag / 16 * (cost / bytes), 20 * BytesPerMs);
-        _tokens = Math.Min(bucket, _tokens + ((Now - _refilledAt) * BytesPerMs));
+        if (count == 0) return;
+        Overload.OnAppended(count, bytes);
+        PauseBulk();
+        if (Requests.MustPace) Pace(count, bytes);
+        if (Math.Max(_pacedUntil, _bulkUntil) <= Now || Now < _nextPauseLogAt) return;
+        if ((Overload.SlowReader ?? _pacedFor ?? Requests.Requester) is not { } reader) return;
+        _nextPauseLogAt = Now + PauseLogIntervalMs;
+        var readers = reader is Peer ? $"{Describe(reader)}, or a reader that it serves," : Describe(reader);
+        LogInformation?.Invoke(
+            $"Publishers are being slowed, because {readers} is falling behind. The metric flood.publish.wait_time "
+            + "counts their waiting time");
+    }
+
+    private void Pace(int count, long bytes)
+    {
+        var (cost, bucket) = (PacingFloor.CostOf(count, bytes), PacingFloor.BurstOf(count, bytes, MaxLag));
+        _tokens = Math.Min(bucket, _tokens + ((Now - _refilledAt) * PacingFloor.CostPerMs));
         _refilledAt = Now;
         // A caller can miss the start of a pause, and then pays for two large messages at once.
-        var maxDebt = (MaxPauseMs * BytesPerMs) + (2 * bytes / count);
+        var maxDebt = (MaxPauseMs * PacingFloor.CostPerMs) + (2 * bytes / count);
         _tokens = Math.Max(-maxDebt, _tokens - cost);
-        Pause(PublisherKind.Paced, ref _pacedUntil, Now - (_tokens / BytesPerMs));
+        Pause(PublisherKind.Paced, ref _pacedUntil, Now - (_tokens / PacingFloor.CostPerMs));
     }
 
     /// <summary>Starts and ends pauses after the log or a reader has advanced, or time has passed.</summary>
@@ -107,9 +149,9 @@ internal sealed class FlowController
     {
         // Readers that keep up are examined only as the log grows, so a message's cost is independent of their number.
         if (_state.Log.TotalBytes - _scannedBytes >= Math.Max(MaxLag / 64, PauseRequests.MinBytes)
-            || (_isAnyBehind && Now >= _nextScanAt))
+            || (Now >= _nextScanAt && (_isAnyBehind || _bulkUntil > Now)) || (Now > _nextScanAt && !IsIdle))
             Scan();
-        var hasRecords = Requests.Update(_isPacingForReader);
+        var hasRecords = Requests.Update(_pacedFor is not null) | Overload.Reports.Send();
         if (Requests.MustPace || _tokens >= 0) return hasRecords;
         _tokens = 0;
         Pause(PublisherKind.Paced, ref _pacedUntil, Now);
@@ -171,7 +213,7 @@ internal sealed class FlowController
     private void Scan()
     {
         (_readers, _previousReaders) = (_previousReaders, _readers);
-        (_isAnyBehind, _isPacingForReader) = (false, false);
+        (_isAnyBehind, _pacedFor) = (false, null);
         var linkBoundUntil = Now;
         foreach (var peer in _state.Peers)
         {
@@ -182,7 +224,7 @@ internal sealed class FlowController
             progress.Needed = _state.Retention.Backpressure.NeededBy(peer);
             if (Now - progress.BehindSince < LinkTimeoutMs)
                 linkBoundUntil = Math.Max(linkBoundUntil, progress.ActiveAt + ReaderProgress.StallTimeoutMs);
-            if (Now - progress.NearLossSince < LinkTimeoutMs && MayLoseMessages(peer))
+            if (Now - progress.NearLossSince < LinkTimeoutMs && progress.MayLoseMessages)
                 (_isAnyBehind, linkBoundUntil) = (true, Now + ReaderProgress.StallTimeoutMs);
         }
         foreach (var (subscriber, needed) in _state.Subscribers.Needs)
@@ -190,7 +232,12 @@ internal sealed class FlowController
         _previousReaders.Clear();
         (_scannedBytes, _nextScanAt) = (_state.Log.TotalBytes, Now + (_readers.Count / ReadersPerMs));
         Pause(PublisherKind.LinkBound, ref _linkBoundUntil, linkBoundUntil);
+        Overload.Update(_readers);
+        PauseBulk();
     }
+
+    private void PauseBulk() =>
+        Pause(PublisherKind.Bulk, ref _bulkUntil, Math.Min(Overload.PausedUntil, Now + MaxBulkPauseMs));
 
     [MethodImpl(Compilation.Untiered)]
     private ReaderProgress Examine(object reader, long position, (long, long) handled)
@@ -203,15 +250,13 @@ internal sealed class FlowController
         var (frames, skipped) = reader is Peer peer
             ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore) : default;
         progress.Update(lag, handled, frames, skipped, MaxLag, Now);
+        progress.MayLoseMessages = !_state.StoredLog.HasStore
+            || (_state.Retention.HasUnstoredTopics && reader is not Subscriber { Name: not null });
         if (progress.BehindSince is null) return progress;
         _isAnyBehind = true;
-        _isPacingForReader |= Now - progress.ActiveAt < PacingTimeoutMs && MayLoseMessages(reader);
+        if (Now - progress.ActiveAt < PacingTimeoutMs && progress.MayLoseMessages) _pacedFor = reader;
         return progress;
     }
-
-    /// <summary>False if the store serves the reader once it is <c>max-lag</c> behind.</summary>
-    private bool MayLoseMessages(object reader) => !_state.StoredLog.HasStore
-        || (_state.Retention.HasUnstoredTopics && reader is not Subscriber { Name: not null });
 
     /// <summary>Moves the end of a pause, and tells the driver if that changes anything.</summary>
     private void Pause(PublisherKind publishers, ref long endsAt, long until)

@@ -35,6 +35,9 @@ internal sealed class PauseRequests(FloodState state)
 
     public bool IsIdle => _received.Count + _sent.Count == 0;
 
+    /// <summary>A peer whose request is in force, or null.</summary>
+    public Peer? Requester => _received.Keys.FirstOrDefault();
+
     /// <summary>Notes a peer's requests. Call this before the batch is processed, because it may be reused.</summary>
     public void OnReceiving(Peer from, ReceivedBatch batch)
     {

@@ -1,0 +1,28 @@
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// Lets a few messages a second pass a <see cref="PublisherKind.Bulk"/> pause. Each topic has a small allowance. A bulk
+/// publisher uses it up and then waits, so the allowance is soon available again for other callers. Thread-safe.
+/// </summary>
+internal sealed class LightPublisherFilter
+{
+    private const long MsPerMessage = 20;
+    private const long BytesPerMs = 256;
+    private const long BurstMs = 200;
+
+    // When each allowance is full again. Topics share a fixed number of them, as in stochastic fair queueing.
+    private readonly long[] _fullAt = new long[64];
+
+    public bool TryPass(ReadOnlySpan<byte> topic, long bytes, long now)
+    {
+        var hash = 0u;
+        foreach (var letter in topic) hash = unchecked((hash * 31) + letter);
+        lock (_fullAt)
+        {
+            ref var fullAt = ref _fullAt[hash % _fullAt.Length];
+            if (fullAt - now >= BurstMs) return false;
+            fullAt = Math.Max(fullAt, now) + Math.Max(MsPerMessage, bytes / BytesPerMs);
+            return true;
+        }
+    }
+}

@@ -1,0 +1,58 @@
+using System.Runtime.CompilerServices;
+using FloodActors.Log;
+
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// Estimates how many nodes are publishing in bulk. Every node receives every message, so the nodes reach about the
+/// same estimate without exchanging it.
+/// </summary>
+internal sealed class PublisherRates
+{
+    private const long HalfLifeMs = 1000;
+
+    // The recent cost of each origin, by its route number. Origins share an entry only in a very large flood.
+    private readonly long[] _costs = new long[64];
+    private long _halvedAt;
+    private long _highest;
+
+    /// <summary>
+    /// The total rate as a multiple of the highest rate of one node. A bulk publisher that takes one such share of a
+    /// limit leaves the others what they use, so lighter publishers do not count in full.
+    /// </summary>
+    public int Shares { get; private set; } = 1;
+
+    /// <summary>True if an origin publishes at least half as much as any other.</summary>
+    public bool IsAmongHighest(int route) => _costs[route % _costs.Length] >= _highest / 2;
+
+    /// <summary>Counts the log's messages from a position on.</summary>
+    [MethodImpl(Compilation.Untiered)]
+    public void Add(FloodLog log, long position, long now)
+    {
+        for (position = Math.Max(position, log.First); position < log.Next;)
+        {
+            var (start, route) = (position++, log.MetadataOf(position - 1).Route);
+            while (position < log.Next && log.MetadataOf(position).Route == route) position++;
+            Add(route, PacingFloor.CostOf(position - start, log.BytesBetween(start, position)), now);
+        }
+    }
+
+    public void Add(int route, long cost, long now)
+    {
+        if ((now - _halvedAt) / HalfLifeMs is > 0 and var halvings)
+        {
+            foreach (ref var recent in _costs.AsSpan()) recent >>= (int)Math.Min(halvings, 63);
+            _halvedAt = now;
+        }
+        _costs[route % _costs.Length] += cost;
+    }
+
+    /// <summary>Recomputes <see cref="Shares"/>.</summary>
+    [MethodImpl(Compilation.Untiered)]
+    public void Update()
+    {
+        var (total, highest) = (0L, 1L);
+        foreach (var cost in _costs) (total, highest) = (total + cost, Math.Max(highest, cost));
+        (_highest, Shares) = (highest, (int)Math.Max(1, (total + (highest / 2)) / highest));
+    }
+}

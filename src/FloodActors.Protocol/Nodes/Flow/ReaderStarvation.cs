@@ -1,0 +1,48 @@
+namespace FloodActors.Nodes;
+
+/// <summary>How far a reader has come, as totals that only grow.</summary>
+/// <param name="At">The time, in milliseconds of the monotonic clock.</param>
+/// <param name="Position">The reader's log position.</param>
+/// <param name="Bytes">The accounted size of the log before that position.</param>
+/// <param name="HandlerMs">The time that the reader has spent in the application's code; 0 for a peer.</param>
+internal readonly record struct ReaderSample(long At, long Position, long Bytes, long HandlerMs);
+
+/// <summary>
+/// Detects that a reader is starved of CPU time or bandwidth: it has a backlog, it reads more slowly than the
+/// <see cref="PacingFloor"/>, and the application's handler is not the cause.
+/// </summary>
+internal sealed class ReaderStarvation
+{
+    /// <summary>A backlog for this long keeps a reader busy until waiting publishers have learned to resume.</summary>
+    private const long TargetBacklogMs = 500;
+
+    private ReaderSample? _periodStart;
+    private long _targetBytes;
+    private long _slowUntil;
+
+    public bool HasBacklog => _periodStart is not null;
+
+    public bool IsStarved { get; private set; }
+
+    /// <param name="backlog">The accounted bytes that wait for the reader.</param>
+    /// <param name="threshold">A backlog begins at this size, and ends at half of it.</param>
+    /// <param name="maxLag">The value of <c>max-lag</c>.</param>
+    /// <param name="sample">The reader's progress.</param>
+    public void Update(long backlog, long threshold, long maxLag, ReaderSample sample)
+    {
+        // Publishers at the floor must add only a small part of max-lag while the rate is measured.
+        var periodMs = Math.Clamp(maxLag / 8 / PacingFloor.CostPerMs, 50, 500);
+        _periodStart = backlog > (HasBacklog ? threshold / 2 : threshold) ? _periodStart ?? sample : null;
+        if (_periodStart is { } start && sample.At - start.At is var elapsedMs && elapsedMs >= periodMs)
+        {
+            var cost = PacingFloor.CostOf(sample.Position - start.Position, sample.Bytes - start.Bytes);
+            var isHandlerSlow = sample.HandlerMs - start.HandlerMs >= elapsedMs / 2;
+            // The result also applies to a backlog that soon returns, which would otherwise grow for another period.
+            _slowUntil = cost < elapsedMs * PacingFloor.CostPerMs && !isHandlerSlow
+                ? sample.At + StarvedNodes.MemoryMs : 0;
+            _targetBytes = Math.Min(maxLag / 8, (sample.Bytes - start.Bytes) * TargetBacklogMs / elapsedMs);
+            _periodStart = sample;
+        }
+        IsStarved = HasBacklog && backlog > _targetBytes && sample.At < _slowUntil;
+    }
+}

@@ -1,0 +1,119 @@
+using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using FloodActors.Core;
+using FloodActors.Peers;
+using FloodActors.Wire;
+
+namespace FloodActors.Nodes;
+
+/// <summary>
+/// Tells the publishers which nodes are starved. Like <see cref="PauseRequests"/>, a report goes to each peer that
+/// sends new messages, and travels back only as many links as they have crossed. Unlike a request, it is renewed even
+/// if no message arrives, because the publishers may have stopped for it.
+/// </summary>
+internal sealed class StarvationReports(FloodState state)
+{
+    private const int MaxEntries = 64;
+    private const int EntrySize = LinkRecord.StarvedNodeSize;
+    private const long RenewalMs = 200;
+
+    private readonly Dictionary<Peer, ReceivedReport> _received = [];
+    private readonly Dictionary<Peer, SentReport> _sent = [];
+    private readonly Dictionary<ulong, long> _reach = []; // how many links each reported node's entry may cross
+
+    public bool IsIdle => _received.Count + _sent.Count + _reach.Count == 0;
+
+    /// <summary>Notes a peer's report. Call this before the batch is processed, because it may be reused.</summary>
+    public void OnReceiving(Peer from, ReceivedBatch batch)
+    {
+        for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
+        {
+            if (batch.Entries[i] is not { Type: RecordType.Starved, Body: var body }) continue;
+            _received[from] = new ReceivedReport(
+                body[..Math.Min(body.Length, MaxEntries * EntrySize)].ToArray(),
+                state.Call.Now + StarvedNodes.MemoryMs);
+        }
+    }
+
+    /// <summary>Makes a peer a recipient of the report, after its batch has extended the log from a position.</summary>
+    [MethodImpl(Compilation.Untiered)]
+    public void OnReceived(Peer from, long position)
+    {
+        var log = state.Log;
+        position = Math.Max(position, log.First);
+        if (_reach.Count == 0 || position == log.Next || !from.Capabilities.Supports(RecordType.Starved)) return;
+        if (!_sent.TryGetValue(from, out var sent)) _sent[from] = sent = new SentReport();
+        for (; position < log.Next; position++) sent.Hops = Math.Max(sent.Hops, log[position].Hops);
+    }
+
+    /// <summary>Composes this node's report, and returns a peer that reports a starved node, or null.</summary>
+    /// <param name="foundHere">The nodes that this node has found starved.</param>
+    /// <param name="evidence">Receives the reported nodes that count toward an overload.</param>
+    /// <param name="hasOnePeer">Whether the node has no other peer to compare a report with.</param>
+    public Peer? Merge(HashSet<ulong> foundHere, StarvedNodes evidence, bool hasOnePeer)
+    {
+        _reach.Clear();
+        foreach (var node in foundHere) _reach[node] = byte.MaxValue;
+        Peer? reporter = null;
+        foreach (var (peer, (entries, expiresAt)) in _received)
+        {
+            if (entries.Length == 0 || state.Call.Now >= expiresAt || !peer.Connected)
+            {
+                _received.Remove(peer);
+                continue;
+            }
+            reporter = peer;
+            for (var entry = entries.AsSpan(); entry.Length >= EntrySize; entry = entry[EntrySize..])
+            {
+                var (node, reach) = (BinaryPrimitives.ReadUInt64BigEndian(entry), entry[EntrySize - 1] - 1);
+                if (reach > _reach.GetValueOrDefault(node)) _reach[node] = reach;
+                // This node judges its own peers, because a peer with a narrow uplink finds all of them starved.
+                if (node == peer.Incarnation || hasOnePeer || !IsSelfOrPeer(node)) evidence.Add(node);
+            }
+        }
+        return reporter;
+    }
+
+    /// <summary>Sends, renews or withdraws this node's report. Returns true if a record was queued.</summary>
+    [MethodImpl(Compilation.Untiered)]
+    public bool Send()
+    {
+        var hasQueued = false;
+        foreach (var (peer, sent) in _sent)
+        {
+            if (_reach.Count == 0 || !peer.Connected) _sent.Remove(peer);
+            else if (state.Call.Now < sent.RenewAt) continue;
+            if (!peer.Connected) continue;
+            peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Starved, null, Encode(sent.Hops)));
+            (sent.RenewAt, hasQueued) = (state.Call.Now + RenewalMs, true);
+        }
+        return hasQueued;
+    }
+
+    private bool IsSelfOrPeer(ulong node) =>
+        node == state.Self.Incarnation || state.Peers.Exists(peer => peer.Connected && peer.Incarnation == node);
+
+    private byte[] Encode(int maxHops)
+    {
+        var body = new byte[Math.Min(_reach.Count, MaxEntries) * EntrySize];
+        var entry = body.AsSpan();
+        foreach (var (node, reach) in _reach)
+        {
+            if (entry.IsEmpty) break;
+            BinaryPrimitives.WriteUInt64BigEndian(entry, node);
+            entry[EntrySize - 1] = (byte)Math.Min(reach, maxHops);
+            entry = entry[EntrySize..];
+        }
+        return body;
+    }
+
+    private sealed record ReceivedReport(byte[] Entries, long ExpiresAt);
+
+    private sealed class SentReport
+    {
+        /// <summary>The most links that a message from the peer has crossed.</summary>
+        public int Hops { get; set; } = 1;
+
+        public long RenewAt { get; set; }
+    }
+}

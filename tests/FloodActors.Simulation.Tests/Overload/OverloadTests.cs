@@ -1,0 +1,106 @@
+using FloodActors.Nodes;
+
+namespace FloodActors.Simulation.Tests;
+
+/// <summary>An overload slows the publishers, and one slow reader does not.</summary>
+public sealed class OverloadTests
+{
+    /// <summary>The time for a burst at the floor, with a tenth more for the ends of the pauses.</summary>
+    private const double SecondsAtFloor = 1.1 * OverloadScenario.BurstBytes / PacingFloor.CostPerMs / 1000;
+
+    /// <summary>One publisher that offers more than twice the floor to nodes with enough CPU time.</summary>
+    private static readonly OverloadScenario s_single =
+        new("complete", Nodes: 4, Publishers: 1) { MessageBytes = 32_000, Cores = _ => 1 };
+
+    /// <summary><c>FLOOD_OVERLOADS</c> sets the number of drawn floods.</summary>
+    public static TheoryData<int> Seeds =>
+    [
+        .. Enumerable.Range(0, int.TryParse(Environment.GetEnvironmentVariable("FLOOD_OVERLOADS"), out var n) ? n : 4),
+    ];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Starved_flood_loses_nothing_keeps_its_rate_and_becomes_idle(int seed)
+    {
+        var scenario = OverloadScenario.Draw(seed);
+
+        var saturated = scenario.Run();
+        // If this lower load is delivered as fast as it is offered, the saturated flood has lost over a fifth.
+        var lighter = (scenario with { OfferedPerSecond = 1.3 * saturated.DeliveredPerSecond }).Run();
+
+        AssertLossless(saturated);
+        AssertLossless(lighter);
+        Assert.InRange(saturated.DeliveredPerSecond / lighter.DeliveredPerSecond, 0.8, 2);
+        Assert.InRange(saturated.Fairness, 0.4, 1);
+    }
+
+    [Theory]
+    [InlineData(2, 2), InlineData(4, 1), InlineData(4, 4)]
+    public void Flood_with_narrow_links_loses_nothing(int nodes, int publishers) => AssertLossless((s_single with
+    {
+        Nodes = nodes,
+        Publishers = publishers,
+        Adjust = options => options with { Network = options.Network with { BytesPerSecond = 1_250_000 } },
+    }).Run());
+
+    [Fact]
+    public void Starved_flood_that_waits_on_lag_loses_nothing() => AssertLossless(new OverloadScenario("complete", 5, 5)
+    {
+        DecodingFactor = 3,
+        Adjust = options => options with { Settings = options.Settings with { OnLag = LagPolicy.Wait } },
+    }.Run());
+
+    [Fact]
+    public void Publishers_share_the_floor_for_a_handler_that_is_faster_than_it() =>
+        AssertLossless((s_single with { Publishers = 4, HandlerMicros = node => node == 3 ? 1500 : 0 }).Run());
+
+    [Theory]
+    [InlineData(2, 1, 0.01), InlineData(3, 1, 0.01), InlineData(4, 1, 0.0005), InlineData(5, 4, 0.01)]
+    public void One_slow_or_frozen_peer_leaves_the_publishers_the_floor(int nodes, int publishers, double cores) =>
+        AssertKeepsFloor(s_single with
+        {
+            Nodes = nodes, Publishers = publishers, Cores = node => node.Index == nodes - 1 ? cores : 1,
+        });
+
+    [Theory]
+    [InlineData(0, 0), InlineData(3, 3), InlineData(0, 3)]
+    public void Handlers_that_await_slow_io_leave_the_publisher_the_floor(int firstNode, int lastNode) =>
+        AssertKeepsFloor(s_single with { HandlerMicros = node => node >= firstNode && node <= lastNode ? 10_000 : 0 });
+
+    [Fact]
+    public void Light_publisher_is_never_paused_and_keyed_values_and_links_survive_an_overload()
+    {
+        var times = Enumerable.Range(0, 50).Select(i => OverloadScenario.Start + TimeSpan.FromSeconds(i / 5.0));
+        var light = times.Select((at, i) => new SimulatedAppend(at, 4, 200, i) { Publisher = PublisherKind.Paced });
+        var scenario = new OverloadScenario("complete", Nodes: 5, Publishers: 4)
+        {
+            Adjust = options => options with
+            {
+                Appends = [.. options.Appends, .. light],
+                Keys = [new SimulatedKeyWrite(2 * OverloadScenario.Start, Node: 0, Key: 0, Size: 100)],
+            },
+        };
+        SimWorld? observed = null;
+        var nodesWithKey = 0;
+
+        AssertLossless(scenario.Run(world => (observed = world).Later(
+            SimWorld.Micros(2 * OverloadScenario.Start) + 1_000_000,
+            () => nodesWithKey = world.Alive.Count(node => node.Node.State.Keys.UserCount == 1))));
+
+        Assert.Equal((0, 5), (observed!.Nodes[4]!.Publisher.PausedMs, nodesWithKey));
+        Assert.All(observed.Alive.SelectMany(node => node.Node.Links), link => Assert.InRange(link.Since.Second, 0, 1));
+    }
+
+    private static void AssertLossless(OverloadResult result)
+    {
+        Assert.Equal(0, result.Lost);
+        Assert.InRange(result.DrainSeconds, 0, 10);
+    }
+
+    private static void AssertKeepsFloor(OverloadScenario scenario)
+    {
+        var result = scenario.Run();
+        Assert.InRange(result.PublishSeconds, 0, SecondsAtFloor);
+        Assert.NotEqual(0, result.Lost);
+    }
+}

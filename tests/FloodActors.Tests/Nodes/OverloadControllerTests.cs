@@ -1,0 +1,86 @@
+using System.Buffers.Binary;
+using FloodActors.Nodes;
+using FloodActors.Wire;
+
+namespace FloodActors.Tests.Nodes;
+
+/// <summary>Tests the bounds of an overload's pauses. The simulator tests their effect.</summary>
+public sealed class OverloadControllerTests
+{
+    private readonly NodeHarness _node = new(_ => new FloodSettings());
+    private int _count;
+
+    private bool IsWaiting => _node.PauseOf(PublisherKind.Bulk) > 1000;
+
+    [Theory]
+    [InlineData(1, false), InlineData(2, true)]
+    public void Publisher_waits_for_a_quorum_of_silent_peers_until_they_count_as_frozen(int silent, bool waits)
+    {
+        for (var i = 0; i < 3; i++) _node.Link($"peer {i}", 2 + (ulong)i).IsStuck = i < silent;
+        Publish(mebibytes: 8);
+        Advance(500);
+        Publish(mebibytes: 1);
+        Assert.Equal(waits, IsWaiting);
+
+        Advance(OverloadController.FrozenAfterMs);
+        Assert.False(IsWaiting);
+        Assert.True(_node.Node.Flow.Overload.IsIdle);
+    }
+
+    [Theory]
+    [InlineData("withdrawn"), InlineData("expired"), InlineData("node ended")]
+    public void Wait_for_reported_nodes_ends(string how)
+    {
+        var peer = _node.Link("peer", 2, LinkFeatures.StarvationReports);
+        peer.Receive(Report(100, 101));
+        Publish(mebibytes: 2);
+        Assert.True(IsWaiting);
+
+        if (how == "withdrawn") peer.Receive(Report());
+        else if (how == "expired") Advance(StarvedNodes.MemoryMs);
+        else _node.Node.Fail("A test ended the node.");
+        Assert.False(IsWaiting);
+    }
+
+    [Fact]
+    public void Peer_that_finds_all_other_peers_starved_causes_no_wait()
+    {
+        var peers = Enumerable.Range(2, 3).Select(i => _node.Link($"peer {i}", (ulong)i)).ToList();
+        peers[0].Receive(Report(_node.Node.State.Self.Incarnation, 3, 4));
+        Publish(mebibytes: 2);
+        Assert.False(IsWaiting);
+    }
+
+    [Fact]
+    public void Paced_publisher_logs_its_slow_reader_once_a_minute()
+    {
+        List<string> lines = [];
+        _node.Node.Flow.LogInformation = lines.Add;
+        var peer = _node.Link("slow", 2);
+        for (var burst = 0; burst < 3; burst++)
+        {
+            peer.Receive(new LinkRecord(RecordType.Pause, null, new byte[] { 1 }));
+            Publish(mebibytes: 3);
+            Advance(FlowController.PauseLogIntervalMs / 2);
+        }
+
+        Assert.Equal(2, lines.Count);
+        Assert.All(lines, line => Assert.Contains("the peer slow", line));
+    }
+
+    private static LinkRecord Report(params ulong[] nodes)
+    {
+        var body = new byte[nodes.Length * LinkRecord.StarvedNodeSize];
+        Array.Fill(body, (byte)1);
+        foreach (var (index, node) in nodes.Index())
+            BinaryPrimitives.WriteUInt64BigEndian(body.AsSpan(index * LinkRecord.StarvedNodeSize), node);
+        return new LinkRecord(RecordType.Starved, null, body);
+    }
+
+    private void Advance(long milliseconds) => _node.Advance(TimeSpan.FromMilliseconds(milliseconds));
+
+    private void Publish(int mebibytes)
+    {
+        for (var i = 0; i < 16 * mebibytes; i++) _node.Append($"{_count++}".PadRight(64 << 10));
+    }
+}
