@@ -6,7 +6,6 @@ using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Scheduling;
 using FloodActors.Storage;
-using FloodActors.Subscriptions;
 
 namespace FloodActors.Nodes;
 
@@ -16,7 +15,8 @@ namespace FloodActors.Nodes;
 /// </summary>
 /// <remarks><para><b>Contract.</b> Calls must not be concurrent, and each call passes the current time. Side effects
 /// occur during the call, through <see cref="INodeDriver"/> and the drivers that it creates, which must not call back.
-/// The calls of users are in <c>Node.Users.cs</c>, and those of remote nodes and links in <c>Node.Links.cs</c>.</para>
+/// The calls of users are in <c>Node.Users.cs</c> and <c>Node.Subscribers.cs</c>, and those of remote nodes and links
+/// in <c>Node.Links.cs</c>.</para>
 /// <para>
 /// <b>Message path.</b> An append or a received batch updates <see cref="FloodState"/>. <see cref="RunPendingWork"/>
 /// then dispatches the new messages to links and subscribers.
@@ -173,35 +173,6 @@ internal sealed partial class Node
         if (!Begin(at)) return;
         WriteScheduler.On(answer);
         RunPendingWork();
-        ContinueLeaving();
-    }
-
-    /// <summary>
-    /// Adds a subscriber. By default it receives only new messages; with <paramref name="replay"/> it starts at the
-    /// oldest message of the recent history (<c>data</c>). A topic restricts it to that topic. A name makes it a
-    /// durable subscription that resumes from its offset.
-    /// </summary>
-    public Subscriber Subscribe(
-        ISubscriberDriver driver, bool wantsDrops, bool replay, string? topic = null, string? name = null,
-        string? pattern = null)
-    {
-        _idleUntil = 0;
-        return Outbound.Subscribe(driver, wantsDrops, replay, topic, name, pattern);
-    }
-
-    public void Unsubscribe(Subscriber subscriber, MonotonicAndWallTime at)
-    {
-        if (!Begin(at) || subscriber.HasEnded) return;
-        Outbound.Unsubscribe(subscriber);
-        RunPendingWork(OutboundDispatchCause.Subscriber);
-    }
-
-    /// <summary>Registers a subscriber's request for another batch, after it has handled the previous one.</summary>
-    public void OnDemand(Subscriber subscriber, SubscriberBatchDemand demand, MonotonicAndWallTime at)
-    {
-        if (!Begin(at) || subscriber.HasEnded) return;
-        State.Subscribers.OnDemand(subscriber, demand, Settings.ListenerBatch);
-        RunPendingWork(OutboundDispatchCause.Subscriber);
         ContinueLeaving();
     }
 

@@ -29,6 +29,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
     private KeyVersionWatermarks _watermarks;
     private byte[]? _progress;
     private byte[]? _peerPositions;
+    private byte[]? _resumePoints;
     private RetentionClock _retentionClock = new();
     private long _first; // everything before this position is deleted
     private long _bytes;
@@ -108,7 +109,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
         foreach (var (name, place) in _subscribers) copy._subscribers.Add(name, place);
         copy._deadLetters = _deadLetters.Copy();
         foreach (var (name, count) in _missed) copy._missed.Add(name, count);
-        (copy._progress, copy._peerPositions) = (_progress, _peerPositions);
+        (copy._progress, copy._peerPositions, copy._resumePoints) = (_progress, _peerPositions, _resumePoints);
         (copy._watermarks, copy._first, copy._bytes, copy._startupCount) = (_watermarks, _first, _bytes, _startupCount);
         (copy._lostBefore, copy._maxAnnounceable) = (_lostBefore, _maxAnnounceable);
         copy._retentionClock = RetentionClock.Read(_retentionClock.Write(), Next);
@@ -143,6 +144,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
             KeyWatermarks = _watermarks,
             Progress = _progress,
             PeerPositions = _peerPositions,
+            ResumePoints = _resumePoints,
             EvictedTombstones = [.. _evictedTombstones.Values.OrderBy(removal => removal.Version)],
             Epochs = [.. _epochs],
             Checkpoints = [.. _checkpoints.Values],
@@ -229,6 +231,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
         }
         _progress = writeBatch.Progress ?? _progress;
         _peerPositions = writeBatch.PeerPositions ?? _peerPositions;
+        _resumePoints = writeBatch.ResumePoints ?? _resumePoints;
         var marks = writeBatch.KeyWatermarks;
         _watermarks = new KeyVersionWatermarks(
             Math.Max(_watermarks.Changes, marks.Changes), Math.Max(_watermarks.EvictedUpTo, marks.EvictedUpTo),

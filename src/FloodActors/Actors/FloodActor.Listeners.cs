@@ -72,11 +72,9 @@ public sealed partial class FloodActor
     {
         var (state, system, description) = (_node.State, Context.System, sink.Description);
         var runner = new SubscriberCallbackRunner(sink, system.Dispatchers.Lookup(_shared.Settings.ListenerDispatcher));
-        var added = sink.State =
-            _node.Subscribe(runner, sink.WantsDrops, description.Replay, sink.Topic, sink.Name, description.Pattern);
+        var added = sink.State = _node.Subscribe(runner, sink.WantsDrops, description);
         added.SkipsUnreadableWhenFull = sink.SkipsUnreadableWhenFull;
         added.Unfinished = sink;
-        state.Subscribers.Start(added, description);
         // A subscription with options does not wait for its replay, and keeps the marker for draining.
         if (description.Replay && sink.Filter is null) added.ReplayEnd = (state.Log.Next, state.Keys.Changes);
         if (sink.CommitsManually) added.ManualOffset = added.Next;

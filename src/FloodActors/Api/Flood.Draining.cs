@@ -23,14 +23,13 @@ public sealed partial class Flood
     /// <summary>Keeps messages for the subscriptions that a host creates until the task completes.</summary>
     internal async Task TrackStartupAsync(Task startup)
     {
-        Tell((node, _) => node.State.Subscribers.BeginStartup());
+        Tell((node, _) => node.BeginStartup());
         await startup.ConfigureAwait(false);
-        Tell((node, _) => node.State.Subscribers.EndStartup());
+        Tell((node, _) => node.EndStartup());
     }
 
     /// <inheritdoc cref="Subscriptions.Subscribers.BeginShutdown"/>
-    internal void BeginShutdown(bool hasStartFailed) =>
-        Tell((node, _) => node.State.Subscribers.BeginShutdown(hasStartFailed));
+    internal void BeginShutdown(bool hasStartFailed) => Tell((node, _) => node.BeginShutdown(hasStartFailed));
 
     /// <summary>Stops the durable subscriptions ahead of a host's services, while other handlers still run.</summary>
     internal Task StopDurableSubscriptionsAsync(CancellationToken deadline) =>
@@ -67,7 +66,7 @@ public sealed partial class Flood
         if (Settings.StorePath.Length == 0) return;
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_drainDeadline ?? CancellationToken.None);
         deadline.CancelAfter(Settings.LeaveTimeout);
-        Tell((node, _) => node.State.Subscribers.EndDurable());
+        Tell((node, _) => node.EndDurableDelivery());
         try
         {
             while (await Read(node => node.State.Subscribers.Durable.AreBusy).WaitAsync(deadline.Token)

@@ -147,7 +147,7 @@ public sealed partial class Flood
     public async Task WhenCaughtUpAsync(CancellationToken cancellation = default)
     {
         await WaitForInitialSyncAsync(nameof(WhenCaughtUpAsync), cancellation).ConfigureAwait(false);
-        Tell((node, _) => node.State.Subscribers.HasAwaitedSync = true);
+        Tell((node, _) => node.OnSyncAwaited());
     }
 
     internal Task WaitForInitialSyncAsync(string waiter, CancellationToken cancellation) =>

@@ -193,7 +193,7 @@ public sealed partial class Flood
             // Wait for the message in progress, so that the committed offset or the recorded position includes it.
             if (sink.Name is not null || isStopping) await closed.ConfigureAwait(false);
             // The application's callbacks on the stopping token can run before the one that announces the shutdown.
-            if (isStopping) flood.Tell((node, _) => node.State.Subscribers.BeginShutdown(hasStartFailed: false));
+            if (isStopping) flood.BeginShutdown(hasStartFailed: false);
             flood.Actor.Tell(new FloodCommand.RemoveSubscription(sink), ActorRefs.NoSender);
             await closed.ConfigureAwait(false);
         }
