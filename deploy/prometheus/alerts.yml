@@ -28,8 +28,8 @@ groups:
           severity: critical
         annotations:
           summary: "A {{ $labels.reason }} of {{ $labels.flood_node }} skipped messages."
-          description: "The consumer fell more than flood.max-lag behind. Set flood.on-lag = wait to apply backpressure
-            instead."
+          description: "The consumer fell more than flood.max-lag behind, or a named actor subscribed too late to resume
+            after a restart. Set flood.on-lag = wait to apply backpressure to a slow consumer's publishers."
       - alert: FloodMessagesLost
         expr: increase(flood_messages_dropped_total{reason!~"capacity|unreachable"}[5m]) > 0
         labels:
@@ -126,9 +126,10 @@ groups:
           description: "If messages of these origins arrive again, they are delivered again. Raise
             flood.seen.max-origins."
       - alert: FloodDeliverySlow
+        # `for` exceeds the window, because a node that starts receives old messages.
         expr: histogram_quantile(0.99, sum by (le, flood_name, flood_node)
           (rate(flood_delivery_duration_seconds_bucket[5m]))) > 5
-        for: 5m
+        for: 10m
         labels:
           severity: warning
         annotations:

@@ -47,6 +47,10 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>True if this is one of the subscribers that had stopped at <see cref="Previous"/>.</summary>
     public bool HasReturned { get; set; }
 
+    /// <summary>True if the subscriber cannot be a new one that is mistaken for one of the previous run.</summary>
+    public bool IsCertain => Description.IsRegistered
+        || (Previous is { Identity: var name } && name == Description.Identity && !SubscriberIdentity.IsShared(name));
+
     /// <summary>True if the subscriber wants to resume, and has started in time.</summary>
     public bool MayResume { get; set; }
 
@@ -230,6 +234,11 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     public long MissedByNode { get; set; }
 
     /// <summary>
+    /// The part of <see cref="Skipped"/> and <see cref="MissedByNode"/> that is no loss if the subscriber is new.
+    /// </summary>
+    public long UncertainLoss { get; set; }
+
+    /// <summary>
     /// Queues a notification that a message was evicted from the log. Returns the number of older notifications
     /// discarded to stay within the limit.
     /// </summary>
@@ -375,6 +384,9 @@ internal readonly record struct SubscriberDeliveryItem(FloodMessage? Message, Fl
 
     /// <summary>True for a loss notice about the node's previous run only, which live subscriptions omit.</summary>
     public bool PredatesStart { get; init; }
+
+    /// <summary>True for a notice of <see cref="Subscriber.UncertainLoss"/> only, which the node has logged.</summary>
+    public bool IsUncertain { get; init; }
 }
 
 /// <summary>An internal event that marks the end of a subscriber's replay. Users never see it.</summary>

@@ -25,5 +25,5 @@ internal static class SubscriberIdentity
     public const string Any = "";
 
     /// <summary>True if different subscribers can have this identity.</summary>
-    public static bool IsShared(string identity) => identity.StartsWith('$');
+    public static bool IsShared(string identity) => identity.StartsWith('$') && identity != NodeCallbacks;
 }

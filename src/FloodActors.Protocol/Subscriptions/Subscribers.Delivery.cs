@@ -93,10 +93,12 @@ internal sealed partial class Subscribers
             _call.Counters.EventsLost += lost;
             subscriber.NextEvent = events.First;
         }
+        var isUncertain = subscriber.UncertainLoss == subscriber.Skipped + subscriber.MissedByNode;
+        subscriber.UncertainLoss = 0;
         // Notices about missed messages do not count towards the requested batch size. Otherwise a lagging subscriber
         // that requests one item at a time would never get a message.
-        AddLagNotice(subscriber, into);
-        AddMissedNotice(subscriber, into);
+        AddLagNotice(subscriber, into, isUncertain);
+        AddMissedNotice(subscriber, into, isUncertain);
         if (subscriber.DirtyKeys is { Conflated: > 0 } due)
         {
             into.Add(new SubscriberDeliveryItem(null, new ValuesSpared(due.Conflated), false));
@@ -133,10 +135,10 @@ internal sealed partial class Subscribers
         return true;
     }
 
-    private static void AddLagNotice(Subscriber subscriber, List<SubscriberDeliveryItem> into)
+    private static void AddLagNotice(Subscriber subscriber, List<SubscriberDeliveryItem> into, bool isUncertain = false)
     {
         if (subscriber.Skipped == 0) return;
-        into.Add(new SubscriberDeliveryItem(null, new SubscriberLagged(subscriber.Skipped), false));
+        into.Add(new(null, new SubscriberLagged(subscriber.Skipped), false) { IsUncertain = isUncertain });
         (subscriber.Skipped, subscriber.IsBatchUnrepeatable) = (0, true);
     }
 

@@ -39,12 +39,13 @@ internal sealed partial class Subscribers
         Wake(subscriber, _log.Next);
     }
 
-    private void AddMissedNotice(Subscriber subscriber, List<SubscriberDeliveryItem> into)
+    private void AddMissedNotice(Subscriber subscriber, List<SubscriberDeliveryItem> into, bool isUncertain)
     {
         if (subscriber.MissedByNode == 0) return;
         into.Add(new SubscriberDeliveryItem(null, new MessagesMissed(subscriber.MissedByNode), false)
         {
             PredatesStart = subscriber.Name is null && !_hasMissedLiveMessages,
+            IsUncertain = isUncertain,
         });
         subscriber.MissedByNode = 0;
     }

@@ -42,11 +42,28 @@ internal sealed partial class Subscribers
             missed += start.Missed;
         }
         if (start is not null && skipped + missed == 0) WarnOfUncertainLoss(subscriber, start);
-        // A subscriber to all topics takes MessagesMissed only from the node's events.
-        if (subscriber.Topic is null) skipped += missed;
-        else QueueMissed(subscriber, missed);
-        Skip(subscriber, skipped);
-        if (skipped > 0) Wake(subscriber, _log.Next);
+        ReportRestartLoss(subscriber, skipped, missed);
+    }
+
+    /// <summary>
+    /// Queues the notices of a loss in a restart. If the subscriber may be new, the loss does not count as lag and is
+    /// logged once for its topic. Otherwise an application's new clients would raise an alert after each deployment.
+    /// </summary>
+    private void ReportRestartLoss(Subscriber subscriber, long skipped, long missed)
+    {
+        if (skipped + missed == 0) return;
+        // A subscriber to all topics gets one SubscriberLagged, because its MessagesMissed are the node's own events.
+        if (subscriber.Topic is null) (skipped, missed) = (skipped + missed, 0);
+        QueueMissed(subscriber, missed);
+        Wake(subscriber, _log.Next);
+        if (subscriber.IsCertain)
+        {
+            Skip(subscriber, skipped);
+            return;
+        }
+        subscriber.Skipped += skipped;
+        subscriber.UncertainLoss += skipped + missed;
+        WarnOfUncertainLoss(subscriber.Description.Subject);
     }
 
     /// <summary>
@@ -61,11 +78,17 @@ internal sealed partial class Subscribers
         if (!mayHaveLostNotice && !hasUncountedKeys) return;
         var hasGap = mayHaveLostNotice && (previous.HasLoss || previous.Point.Position < start.Position);
         if (!hasGap && CountSkippedKeys(subscriber, previous, start) == 0) return;
-        _subjectsWithUncertainLoss.Add(previous.Subject);
+        WarnOfUncertainLoss(previous.Subject);
+    }
+
+    /// <summary>Warns, once for each topic, of a loss that the node cannot confirm.</summary>
+    private void WarnOfUncertainLoss(string subject)
+    {
+        if (!_subjectsWithUncertainLoss.Add(subject)) return;
         LogWarning?.Invoke(
-            $"A subscriber of {Describe(previous)} does not resume, and the node cannot tell whether it has missed "
-            + "messages in the last restart. Handler classes and durable subscriptions always resume. If the "
-            + "subscriber needs only new messages, use StartPosition.Live. This is logged once for each topic");
+            $"A subscriber of {Describe(subject)} may have missed messages in the last restart, unless it is new. "
+            + "Handler classes and durable subscriptions always resume. If the subscriber needs only new messages, use "
+            + "StartPosition.Live with a topic's SubscribeAsync or MessagesAsync. This is logged once for each topic");
     }
 
     /// <summary>Warns of the subscribers that no later run can notify, because their positions expire.</summary>
@@ -75,12 +98,13 @@ internal sealed partial class Subscribers
             return;
         LogWarning?.Invoke(
             $"The node forgets the positions of subscribers that were absent in its last {MaxAbsentRuns + 1} runs: "
-            + $"'{first.Identity}' of {Describe(first)}{(all.Count > 1 ? $" and {all.Count - 1} more" : "")}. If they "
-            + "return, they get no notice of the messages that they have missed. Ignore this if you have removed them");
+            + $"'{first.Identity}' of {Describe(first.Subject)}{(all.Count > 1 ? $" and {all.Count - 1} more" : "")}. "
+            + "If they return, they get no notice of the messages that they have missed. Ignore this if you have "
+            + "removed them");
     }
 
-    private static string Describe(SubscriberPosition position) =>
-        position.Subject.Length == 0 ? "all topics" : $"'{UntrustedTextSanitizer.Escape(position.Subject)}'";
+    private static string Describe(string subject) =>
+        subject.Length == 0 ? "all topics" : $"'{UntrustedTextSanitizer.Escape(subject)}'";
 
     /// <summary>Counts the keys that last changed between a subscriber's previous position and its start.</summary>
     private int CountSkippedKeys(Subscriber subscriber, SubscriberPosition previous, SubscriptionStartPoint start) =>

@@ -133,12 +133,16 @@ internal sealed partial class Subscribers
         if (from.Position < subscriber.DataEnd)
             (subscriber.DataEnd, subscriber.Next) = (from.Position, Math.Min(subscriber.Next, from.Position));
         IndexBacklog(topic, Math.Max(from.Position, _log.First));
-        Rewind(subscriber, _runStart with { Position = from.Position, KeyChange = from.KeyChange }, description.Replay);
-        if (subscriber.Name is not null || !_storedLog.HasStore) return;
-        // The store cannot supply or count the messages of a topic that it does not keep, so report an upper bound.
-        if (description.Topic is { } name ? _keys.Topics.WhyNotStored(name) != null : _keys.Topics.HasUnstoredTopics)
-            Skip(subscriber, Math.Max(0, Math.Max(_log.First, _runStart.Position) - from.Position));
+        var start = _runStart with { Position = from.Position, KeyChange = from.KeyChange };
+        var (skipped, missed) = MoveBack(subscriber, start, description.Replay);
+        // Report an upper bound for a topic that the store does not keep, because the store cannot count its messages.
+        if (subscriber.Name is null && _storedLog.HasStore && MayBeUnstored(description.Topic))
+            skipped += Math.Max(0, Math.Max(_log.First, _runStart.Position) - from.Position);
+        ReportRestartLoss(subscriber, skipped, missed);
     }
+
+    private bool MayBeUnstored(string? topic) =>
+        topic is null ? _keys.Topics.HasUnstoredTopics : _keys.Topics.WhyNotStored(topic) is not null;
 
     /// <summary>Extends a topic's index back to a position, so that delivery need not scan other topics.</summary>
     private void IndexBacklog(SubscribedTopic topic, long from)
@@ -157,8 +161,7 @@ internal sealed partial class Subscribers
         if (subscriber is not { UnresumedStart: { } start, Topic: { } topic } || !ShouldResume(subscriber)) return;
         subscriber.UnresumedStart = null;
         Wake(subscriber, _log.Next);
-        QueueMissed(subscriber, start.Missed);
-        Skip(subscriber, CountEvicted(0, start.Position));
+        ReportRestartLoss(subscriber, CountEvicted(0, start.Position), start.Missed);
         foreach (var message in Read(topic, 0, start.Position))
         {
             subscriber.BacklogBytes += message.AccountedSize;

@@ -41,11 +41,19 @@ internal sealed partial class Subscribers
     /// <param name="isReplay">True if the latest value of every key is already queued.</param>
     public void Rewind(Subscriber subscriber, SubscriptionStartPoint start, bool isReplay)
     {
+        var (skipped, missed) = MoveBack(subscriber, start, isReplay);
+        Skip(subscriber, skipped);
+        QueueMissed(subscriber, missed);
+    }
+
+    /// <summary>Rewinds a subscriber, and returns the losses since that point for the caller to report.</summary>
+    private (long Skipped, long Missed) MoveBack(Subscriber subscriber, SubscriptionStartPoint start, bool isReplay)
+    {
         var isDurable = subscriber.Name is not null;
-        if (isDurable && !subscriber.IsNew) return;
+        if (isDurable && !subscriber.IsNew) return (0, 0);
         // Other subscribers receive the loss notices among the node's events.
-        if (isDurable || subscriber.Topic is not null) QueueMissed(subscriber, _missedSinceStart - start.Missed);
-        if (isDurable && isReplay) return;
+        var missed = isDurable || subscriber.Topic is not null ? _missedSinceStart - start.Missed : 0;
+        if (isDurable && isReplay) return (0, missed);
         subscriber.NextEvent = start.Event;
         Wake(subscriber, subscriber.Next);
         // Do not rewind a subscriber that is replaying from the per-topic buffers, because the replay determines its
@@ -53,19 +61,22 @@ internal sealed partial class Subscribers
         if (subscriber.DataEnd == 0) subscriber.Next = Math.Min(subscriber.Next, start.Position);
         if (!isReplay && start.KeyChange < _keys.Changes) QueueKeysSince(subscriber, start.KeyChange, isNew: false);
         if (isDurable) Durable.OnRewound(subscriber, start);
-        else if (subscriber.DataEnd == 0 && subscriber.Next < _log.First) SkipEvicted(subscriber);
+        else if (subscriber.DataEnd == 0 && subscriber.Next < _log.First) return (PassEvicted(subscriber), missed);
+        return (0, missed);
     }
 
-    private void SkipEvicted(Subscriber subscriber)
+    /// <summary>Moves a subscriber past evicted messages, and returns how many must still be reported.</summary>
+    private long PassEvicted(Subscriber subscriber)
     {
         if (_storedLog.HasStore)
         {
             SkipTo(subscriber, _log.First);
-            return;
+            return 0;
         }
         // Count all evicted messages as skipped, because their topics are unknown. Keep the subscriber's position if
         // there are per-topic buffers, which may still have some of them.
-        Skip(subscriber, _log.First - subscriber.Next);
+        var evicted = _log.First - subscriber.Next;
         if (_log.TopicBuffers is null) subscriber.Next = _log.First;
+        return evicted;
     }
 }

@@ -306,13 +306,22 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
                 else Deliver(notice, message);
             }
             else if (notice.Event is ReplayCompleted) _replayed.TrySetResult(true);
-            else if (notice.Event is SubscriberLagged or MessagesMissed && Description.LogsLoss) LogLoss(notice.Event);
-            else if (!notice.PredatesStart || Filter?.Options.Start != StartPosition.Live) OnEvent(notice.Event!);
+            else if (notice.Event is SubscriberLagged or MessagesMissed) OnLoss(notice, notice.Event);
+            else OnEvent(notice.Event!);
         }
         catch (Exception e)
         {
             OnFailure(e);
         }
+    }
+
+    private void OnLoss(in SubscriberDeliveryItem notice, FloodEvent loss)
+    {
+        if (notice.PredatesStart && Filter?.Options.Start == StartPosition.Live) return;
+        if (!Description.LogsLoss) OnEvent(loss);
+        if (notice.IsUncertain) return;
+        if (Description.LogsLoss) LogLoss(loss);
+        else Filter?.LogUnobservedLoss(loss);
     }
 
     private void LogLoss(FloodEvent loss)

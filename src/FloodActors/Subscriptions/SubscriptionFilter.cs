@@ -30,23 +30,26 @@ internal sealed class SubscriptionFilter(Flood flood, string topic, Subscription
 
     public void OnEvent(FloodEvent @event, Action<FloodEvent> tell)
     {
-        if (@event is MessageUndecodable undecodable) TryNotify(options.OnUndecodable, undecodable, tell);
-        if (@event is not (SubscriberLagged or MessagesMissed) || TryNotify(options.OnMessagesLost, @event, tell))
-            return;
-        if (_hasLoggedLoss) return;
+        if (@event is MessageUndecodable undecodable) Notify(options.OnUndecodable, undecodable, tell);
+        if (@event is SubscriberLagged or MessagesMissed) Notify(options.OnMessagesLost, @event, tell);
+    }
+
+    /// <summary>Logs the first loss of a subscription that has no callback for losses.</summary>
+    public void LogUnobservedLoss(FloodEvent loss)
+    {
+        if (_hasLoggedLoss || options.OnMessagesLost is not null) return;
         _hasLoggedLoss = true;
         flood.Log.Warning(
             "The subscription to '{Topic}' may have missed messages: {Loss}. Further losses are not logged; set "
                 + "SubscriptionOptions.OnMessagesLost to handle them",
-            topic, @event);
+            topic, loss);
     }
 
-    /// <summary>Calls the callback and returns true. Without a callback, sends the event to the actor.</summary>
-    private static bool TryNotify<TEvent>(Action<TEvent>? callback, TEvent @event, Action<FloodEvent> tell)
+    /// <summary>Calls the callback. Without a callback, sends the event to the actor.</summary>
+    private static void Notify<TEvent>(Action<TEvent>? callback, TEvent @event, Action<FloodEvent> tell)
         where TEvent : FloodEvent
     {
         if (callback is null) tell(@event);
         else callback(@event);
-        return callback is not null;
     }
 }
