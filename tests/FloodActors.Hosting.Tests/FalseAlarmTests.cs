@@ -17,7 +17,7 @@ public sealed class FalseAlarmTests : PlainSystemTest
 
     [Theory]
     [InlineData("loop", true, 1), InlineData("loop", false, 1), InlineData("lambda", false, 1)]
-    [InlineData("actor", false, 1)]
+    [InlineData("actor", false, 1), InlineData("live", true, 0), InlineData("live", false, 0)]
     public async Task New_clients_fire_no_alert_and_cause_at_most_one_warning(string form, bool hasStore, int warnings)
     {
         var peer = (ExtendedActorSystem)CreateSystem($"flood.node-name = {_name}-peer");
@@ -37,6 +37,21 @@ public sealed class FalseAlarmTests : PlainSystemTest
 
         Assert.Empty(RaisedMetrics());
         Assert.Equal(warnings, Warnings.Count(line => line.Contains("missed", StringComparison.Ordinal)));
+    }
+
+    [Theory]
+    [InlineData(StartPosition.Now), InlineData(StartPosition.Oldest), InlineData(StartPosition.Live)]
+    public async Task Only_a_live_enumeration_omits_the_history_from_a_peer(StartPosition start)
+    {
+        var peer = (ExtendedActorSystem)CreateSystem("flood.node-name = peer");
+        await PublishAsync(peer, 3);
+        var system = CreateSystem();
+        var (messages, all) = (Numbers(system).MessagesAsync(start), Numbers(system).MessagesAsync());
+        await Flood.Get(system).ConnectAsync($"127.0.0.1:{peer.Provider.DefaultAddress.Port}");
+        await Numbers(peer).PublishAsync(-1);
+
+        var expected = await all.FirstAsync(message => start != StartPosition.Live || !message.PublishedBeforeStart);
+        Assert.Equal(expected.Value, (await messages.FirstAsync()).Value);
     }
 
     [Fact]
@@ -78,7 +93,7 @@ public sealed class FalseAlarmTests : PlainSystemTest
                 Received.Enqueue(new TopicMessage<int>(context.Value, context.Message));
                 return Task.CompletedTask;
             });
-        _ = ReadAsync(topic.MessagesAsync());
+        _ = ReadAsync(form == "live" ? topic.MessagesAsync(StartPosition.Live) : topic.MessagesAsync());
         return Task.CompletedTask;
     }
 

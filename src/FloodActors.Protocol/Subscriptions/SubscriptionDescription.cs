@@ -28,7 +28,10 @@ internal sealed record SubscriptionDescription(string? Topic = null, bool Replay
     public bool IsRegistered { get; init; }
 
     /// <summary>True if the application has no callback for loss notices, so that a loss must be logged.</summary>
-    public bool LogsLoss { get => field && Identity is not null; init; }
+    public bool LogsLoss { get; init; }
+
+    /// <summary>True for an enumeration that omits the messages and losses from before the node's start.</summary>
+    public bool IsLive { get; init; }
 
     /// <summary>The topic or pattern; empty for all topics.</summary>
     public string Subject => Pattern ?? Topic ?? "";

@@ -150,9 +150,9 @@ public sealed partial class Flood
     internal async Task<IAsyncDisposable> AddListener(SubscriberDeliverySink sink, SubscriptionDescription description)
     {
         var (topic, pattern) = (description.Topic, description.Pattern);
-        // The library's own topics have their own recovery.
+        // Reserved topics keep no position and log no loss, because the library recovers their state itself.
         var isReserved = description.Subject.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal);
-        sink.Description = isReserved ? description with { Identity = null } : description;
+        sink.Description = isReserved ? description with { Identity = null, LogsLoss = false } : description;
         WarnIfPattern(topic);
         if (TopicPattern.HasForeignWildcard(pattern ?? topic))
             Log.Warning(

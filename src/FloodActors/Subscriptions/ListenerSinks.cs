@@ -95,7 +95,7 @@ internal sealed class ChannelSink<T>(int capacity, Func<FloodMessage, T>? decode
     public override void OnMessage(FloodMessage message, bool isDrop)
     {
         if (decode is null) base.OnMessage(message, isDrop);
-        else Write(decode(message), message.Position);
+        else if (!Description.IsLive || !message.PublishedBeforeStart) Write(decode(message), message.Position);
     }
 
     public override void OnEvent(FloodEvent @event)

@@ -317,7 +317,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
 
     private void OnLoss(in SubscriberDeliveryItem notice, FloodEvent loss)
     {
-        if (notice.PredatesStart && Filter?.Options.Start == StartPosition.Live) return;
+        if (notice.PredatesStart && (Description.IsLive || Filter?.Options.Start == StartPosition.Live)) return;
         if (!Description.LogsLoss) OnEvent(loss);
         if (notice.IsUncertain) return;
         if (Description.LogsLoss) LogLoss(loss);

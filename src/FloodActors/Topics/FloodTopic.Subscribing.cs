@@ -115,6 +115,23 @@ public sealed partial class FloodTopic<T>
             _reader.Read, onEvent, drops: false, cancellation);
 
     /// <summary>
+    /// Enumerates the topic's messages from a start position. With <see cref="StartPosition.Live"/>, the enumeration
+    /// neither resumes after a restart nor gets a notice about the downtime, which suits one loop for each client.
+    /// </summary>
+    /// <param name="start">Where the enumeration starts.</param>
+    /// <param name="onEvent">Called with the loss, conflation and decoding events; it must not block.</param>
+    /// <param name="cancellation">Ends the enumeration.</param>
+    [OverloadResolutionPriority(-1)] // MessagesAsync(default, onEvent) keeps binding to the earlier overload
+    public IAsyncEnumerable<TopicMessage<T>> MessagesAsync(
+        StartPosition start, Action<FloodEvent>? onEvent = null, CancellationToken cancellation = default)
+    {
+        if (!Enum.IsDefined(start)) throw new ArgumentOutOfRangeException(nameof(start));
+        if (start != StartPosition.Live) return MessagesAsync(start == StartPosition.Oldest, onEvent, cancellation);
+        return Flood.ReadChannel(
+            new(Name) { IsLive = true, LogsLoss = onEvent is null }, _reader.Read, onEvent, drops: false, cancellation);
+    }
+
+    /// <summary>
     /// Opens the topic's keyed values as a replicated map. The call waits for the initial sync
     /// (<see cref="Flood.WhenCaughtUpAsync"/>), so the map is complete when it is returned.
     /// </summary>
