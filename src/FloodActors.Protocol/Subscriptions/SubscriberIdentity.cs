@@ -26,4 +26,6 @@ internal static class SubscriberIdentity
 
     /// <summary>True if different subscribers can have this identity.</summary>
     public static bool IsShared(string identity) => identity.StartsWith('$') && identity != NodeCallbacks;
+
+    public static bool IsHandlerClass(string identity) => identity is [not ('$' or '/'), ..];
 }

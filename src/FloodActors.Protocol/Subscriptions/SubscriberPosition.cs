@@ -35,6 +35,15 @@ internal sealed record SubscriberPosition(string Subject, string Identity, Resum
     /// </summary>
     public bool MayBeRenamed => IsAnonymous || AbsentRuns == 0 || !HasLoss;
 
+    /// <summary>
+    /// A full record drops higher ranks first: absent subscribers by the length of their absence, then the subscribers
+    /// of this run, and handler classes last.
+    /// </summary>
+    public int DropRank => SubscriberIdentity.IsHandlerClass(Identity) ? -1 : AbsentRuns;
+
+    /// <summary>True if the position records no handled, unhandled or lost message.</summary>
+    public bool IsIdle => Handled.Count == 0 && !HasLoss && Point.Position == ResumePoint.NoBacklog;
+
     public (string Subject, string Identity) Key => (Subject, Identity);
 
     public bool HasHandled(FloodMessage message) => message is { Position: >= 0, Number: > 0 }

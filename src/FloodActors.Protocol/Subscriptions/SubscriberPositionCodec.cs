@@ -1,4 +1,5 @@
 using System.IO.Compression;
+using FloodActors.Wire;
 
 namespace FloodActors.Subscriptions;
 
@@ -14,6 +15,24 @@ namespace FloodActors.Subscriptions;
 /// </summary>
 internal static class SubscriberPositionCodec
 {
+    /// <summary>The limit on the positions that a node accepts from a peer.</summary>
+    private const int MaxCountOnPeers = 1 << 16;
+
+    /// <summary>Encodes as many of the first positions as fit in one control record, and returns their count.</summary>
+    public static (byte[]? Bytes, int Count) EncodeForPeers(List<SubscriberPosition> positions, long wallTicks)
+    {
+        (byte[]? Bytes, int Count) fitting = (null, 0);
+        var tooMany = Math.Min(positions.Count, MaxCountOnPeers) + 1;
+        // Try all positions and then bisect, because the compressed size cannot be predicted.
+        for (var count = tooMany - 1; count > fitting.Count; count = (fitting.Count + tooMany) / 2)
+        {
+            var bytes = Encode(positions[..count], wallTicks);
+            if (bytes.Length <= RecordReader.MaxControl) fitting = (bytes, count);
+            else tooMany = count;
+        }
+        return fitting;
+    }
+
     public static byte[] Encode(IReadOnlyCollection<SubscriberPosition> positions, long wallTicks)
     {
         using var bytes = new MemoryStream();
@@ -42,7 +61,8 @@ internal static class SubscriberPositionCodec
     }
 
     /// <summary>Decodes the positions, or returns null if they are damaged or more than <c>maxCount</c>.</summary>
-    public static (List<SubscriberPosition> Positions, long WallTicks)? Decode(byte[] bytes, int maxCount)
+    public static (List<SubscriberPosition> Positions, long WallTicks)? Decode(
+        byte[] bytes, int maxCount = MaxCountOnPeers)
     {
         using var reader = new BinaryReader(new ZLibStream(new MemoryStream(bytes), CompressionMode.Decompress));
         try

@@ -14,9 +14,6 @@ internal sealed partial class Subscribers
     /// <summary>A stored resume point with this name, which no topic has, stands for an unreported loss.</summary>
     private const string LossMarker = "";
 
-    /// <summary>The limit on the positions that a node accepts from a peer.</summary>
-    private const int MaxPositionsOnPeers = 1 << 16;
-
     /// <summary>The limits on what <see cref="CoverEvicted"/> adds, so that all positions fit in one record.</summary>
     private const int MaxEvictedOrigins = 32, MaxEvictedEntries = 4096;
 
@@ -85,25 +82,29 @@ internal sealed partial class Subscribers
         if (_storedLog.HasStore || positions.Count == 0) return null;
         // The vectors from the previous run stay valid if they cannot be advanced.
         if (!hasGaps) SetVersionVectors(positions);
+        // Within a rank, a full record first drops the positions of idle topics, whose subscribers can repeat nothing.
+        positions = [.. positions.OrderBy(position => (position.DropRank, position.IsIdle))];
         if (!hasGaps && _log.First > 0) CoverEvicted(positions, received);
         foreach (var position in positions)
         {
             position.Point = new ResumePoint(ResumePoint.NoBacklog, 0);
             if (position.HasLoss) position.Handled = [];
         }
-        var bytes = SubscriberPositionCodec.Encode(positions, wallTicks);
-        if (bytes.Length <= RecordReader.MaxControl && positions.Count <= MaxPositionsOnPeers) return bytes;
-        LogWarning?.Invoke(
-            $"Peers cannot keep the positions of {positions.Count} subscribers. After the restart, subscribers can "
-            + "repeat messages, and those that do not resume get no loss notice. Set flood.store.path to keep them");
-        return null;
+        var (bytes, count) = SubscriberPositionCodec.EncodeForPeers(positions, wallTicks);
+        if (count < positions.Count)
+            LogWarning?.Invoke(
+                $"Peers cannot keep the positions of {positions.Count - count} of {positions.Count} subscribers, so "
+                + "the node forgets those that have been absent longest. If they return, they can repeat messages, or "
+                + "miss some without a notice. Use StartPosition.Live for subscribers that need no position, or set "
+                + "flood.store.path");
+        return bytes;
     }
 
     /// <summary>Applies the positions that a peer has kept, also to subscribers that have started or stopped.</summary>
     public void OnPreviousPositions(byte[] bytes)
     {
         if (_storedLog.HasStore) return;
-        if (SubscriberPositionCodec.Decode(bytes, MaxPositionsOnPeers) is not var (positions, wallTicks))
+        if (SubscriberPositionCodec.Decode(bytes) is not var (positions, wallTicks))
         {
             LogWarning?.Invoke("A peer returned damaged subscriber positions, so subscribers may have missed messages");
             return;
@@ -188,16 +189,22 @@ internal sealed partial class Subscribers
     /// <summary>
     /// Extends the vectors over handled messages that have left memory, because a peer may still have them. Every
     /// subscriber has finished an origin's messages before the first one that any of them has left unhandled.
+    /// The positions must be ordered by rank, because earlier ranks get the limited entries first.
     /// </summary>
     private void CoverEvicted(List<SubscriberPosition> positions, List<VersionVectorEntry> received)
     {
-        var mostRecent = received.OrderBy(entry => entry.AgeMs)
-            .Take(Math.Min(MaxEvictedOrigins, MaxEvictedEntries / positions.Count));
-        foreach (var (origin, highest, _) in mostRecent)
+        var budget = MaxEvictedEntries;
+        foreach (var rank in positions.GroupBy(position => position.DropRank))
         {
-            var finished = Math.Min(highest, Unhandled?.FirstNumberOf(origin) - 1 ?? highest);
-            foreach (var position in positions)
-                position.Handled[origin] = Math.Max(finished, position.Handled.GetValueOrDefault(origin));
+            var mostRecent = received.OrderBy(entry => entry.AgeMs)
+                .Take(Math.Min(MaxEvictedOrigins, budget / rank.Count()));
+            foreach (var (origin, highest, _) in mostRecent)
+            {
+                var finished = Math.Min(highest, Unhandled?.FirstNumberOf(origin) - 1 ?? highest);
+                foreach (var position in rank)
+                    position.Handled[origin] = Math.Max(finished, position.Handled.GetValueOrDefault(origin));
+                budget -= rank.Count();
+            }
         }
     }
 
