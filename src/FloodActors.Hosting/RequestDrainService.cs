@@ -7,8 +7,9 @@ namespace FloodActors.Hosting;
 /// Lets the web server finish its requests, and then stops the durable subscriptions, which a request may await.
 /// </summary>
 /// <remarks>
-/// No service can be registered between the web server and the application's services, so this one stops the server
-/// itself. It is registered first, which makes its <see cref="StoppingAsync"/> the host's last step before that stop.
+/// This service stops the server itself, because no service can be registered between the server and the application's
+/// services. It does so only if stopping the server is the host's next step. Otherwise the application may still need
+/// the server, for example while it waits for a load balancer, or may have yet to end its long-running requests.
 /// </remarks>
 internal sealed class RequestDrainService(RunningHandlers handlers) : IHostedLifecycleService
 {
@@ -23,12 +24,12 @@ internal sealed class RequestDrainService(RunningHandlers handlers) : IHostedLif
         await handlers.BeginStopAsync(cancellationToken).ConfigureAwait(false);
         if (handlers.WebServer is not { } server || handlers.Floods.All(flood => flood.DurableSubscriptions.IsEmpty))
             return;
-        // A service that stops before the server may be the one that ends long-running requests.
-        if (handlers.ServiceAfterWebServer is { } service)
+        if ((handlers.ServiceAfterWebServer ?? handlers.ServiceStillStopping) is { } service)
             handlers.Floods.First().Log.Warning(
-                "The service {Service} is registered after the web server, so durable subscriptions stop while "
-                    + "requests still run. A request that awaits a durable handler will fail. Register the service "
-                    + "before the web server",
+                "The service {Service} is registered after the web server, or its StoppingAsync may still need the "
+                    + "server, so durable subscriptions stop while requests still run. A request that awaits a durable "
+                    + "handler will fail. Add the service with AddHostedService before the web server, and turn off "
+                    + "ServicesStopConcurrently",
                 service.GetType());
         else await server.StopAsync(cancellationToken).ConfigureAwait(false);
         await handlers.StopDurableAsync(cancellationToken).ConfigureAwait(false);

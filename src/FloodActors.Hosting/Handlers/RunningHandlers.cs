@@ -55,6 +55,14 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     public IHostedService? ServiceAfterWebServer =>
         HostedServices.SkipWhile(service => service != WebServer).Skip(1).FirstOrDefault(NeedsTimeToStop);
 
+    /// <summary>
+    /// One of the application's services whose <c>StoppingAsync</c> may not have returned when the host calls that of
+    /// <see cref="RequestDrainService"/>, or null.
+    /// </summary>
+    public IHostedService? ServiceStillStopping => HostedServices
+        .TakeWhile(each => each is not RequestDrainService || HostOptionsReader.ServicesStopConcurrently(services))
+        .FirstOrDefault(each => each is IHostedLifecycleService && NeedsTimeToStop(each));
+
     private IHostedService[] HostedServices => field ??= [.. services.GetServices<IHostedService>()];
 
     public static void AddTo(IServiceCollection services)
