@@ -79,14 +79,37 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     public override void OnEvent(FloodEvent @event)
     {
         if (@event is MessageUndecodable(var message, var reason)) DeadLetterIfDurable(message, reason);
-        if (Filter is null) _losses.Send(@event, NodeActor);
-        else Filter.OnEvent(@event, notice => _losses.Send(notice, ActorRefs.NoSender));
+        if (Filter is null) SendIfRoutable(@event, NodeActor);
+        else Filter.OnEvent(@event, notice => SendIfRoutable(notice, ActorRefs.NoSender));
     }
 
     public override bool EndBatch()
     {
         _ = AckWhenProcessedAsync();
         return false;
+    }
+
+    /// <summary>
+    /// Sends an event, unless the actor routes by content and cannot route it. A loss is then logged instead, here or
+    /// by the subscription's filter.
+    /// </summary>
+    private void SendIfRoutable(FloodEvent @event, IActorRef? sender)
+    {
+        try
+        {
+            if (_mailbox.CanRoute(@event)) _losses.Send(@event, sender);
+            else LogInstead();
+        }
+        // A region's extractor and a router's hash mapping are application code, and run on this thread.
+        catch (Exception)
+        {
+            LogInstead();
+        }
+
+        void LogInstead()
+        {
+            if (Filter is null && @event is SubscriberLagged or MessagesMissed) LogLoss(@event);
+        }
     }
 
     private void CheckForHiddenBacklog(SubscriberMailbox mailbox)

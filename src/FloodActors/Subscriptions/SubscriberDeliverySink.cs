@@ -324,7 +324,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
         else Filter?.LogUnobservedLoss(loss);
     }
 
-    private void LogLoss(FloodEvent loss)
+    protected void LogLoss(FloodEvent loss)
     {
         if (_hasLoggedLoss) return;
         _hasLoggedLoss = true;

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Actor;
 using Akka.Dispatch.MessageQueues;
 using Akka.Pattern;
@@ -47,6 +48,20 @@ internal sealed class SubscriberMailbox(IActorRef actor)
         && typeof(BackoffSupervisorBase).IsAssignableFrom(props.Type);
 
     public static bool IsRunning(IActorRef target) => target is ActorRefWithCell { Underlying.IsTerminated: false };
+
+    /// <summary>
+    /// Returns false if the actor is a shard region whose extractor finds no entity for a message, and throws if the
+    /// extractor does. The same exception inside the region would restart the region and its entities.
+    /// </summary>
+    [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "The region itself calls these methods.")]
+    public bool CanRoute(object message)
+    {
+        if (ActorType.Assembly.GetType("Akka.Cluster.Sharding.IMessageExtractor") is not { } type
+            || _owner?.Underlying.Props.Arguments.FirstOrDefault(type.IsInstanceOfType) is not { } extractor)
+            return true;
+        return type.GetMethod("EntityId")?.Invoke(extractor, [message]) is not null
+            && type.GetMethod("EntityMessage")?.Invoke(extractor, [message]) is not null;
+    }
 
     /// <summary>Waits until the messages sent so far have left the mailbox. Returns false if the actor stops.</summary>
     public async Task<bool> WhenProcessedAsync()
