@@ -13,12 +13,6 @@ namespace FloodActors.Hosting;
 /// </summary>
 internal sealed class HostedFloodRegistry : Setup
 {
-    /// <summary>
-    /// How long the startup lasts after the host has started. The host does not wait for background services and actors
-    /// to subscribe.
-    /// </summary>
-    private static readonly TimeSpan StartupGrace = TimeSpan.FromSeconds(2);
-
     private readonly object _gate = new();
     private readonly Dictionary<string, Func<ActorSystem, Flood>> _starts = [];
     private readonly Dictionary<string, Flood> _started = [];
@@ -85,21 +79,15 @@ internal sealed class HostedFloodRegistry : Setup
         handlers?.Floods.Enqueue(flood);
         if (services.GetService<IHostApplicationLifetime>() is not { } lifetime) return;
         var starting = handlers?.HostStarting.Task ?? Task.CompletedTask;
-        // An application can use the node long before it starts its host, or without ever starting it.
-        if (!starting.IsCompleted) _ = flood.TrackStartupAsync(Task.Delay(StartupGrace));
+        // The node gets a startup of its own, because the application may start its host much later, or never.
+        if (!starting.IsCompleted) _ = flood.TrackStartupAsync(Task.CompletedTask);
         _ = starting.ContinueWith(
-            _ => flood.TrackStartupAsync(WaitForStartupAsync()), CancellationToken.None,
-            TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
+            _ => flood.TrackStartupAsync(Task.WhenAny(flood.Completion.WaitAsync(lifetime.ApplicationStarted))),
+            CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously, TaskScheduler.Default);
         flood.HostStopping = lifetime.ApplicationStopping;
         lifetime.ApplicationStopping.Register(flood.NotifyStopping);
         lifetime.ApplicationStopping.Register(() => flood.BeginShutdown(
             hasStartFailed: handlers is not null && starting.IsCompleted
                 && !lifetime.ApplicationStarted.IsCancellationRequested));
-
-        async Task WaitForStartupAsync()
-        {
-            await Task.WhenAny(flood.Completion.WaitAsync(lifetime.ApplicationStarted)).ConfigureAwait(false);
-            await Task.Delay(StartupGrace).ConfigureAwait(false);
-        }
     }
 }

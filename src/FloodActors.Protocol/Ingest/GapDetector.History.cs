@@ -59,7 +59,8 @@ internal sealed partial class GapDetector
         if (orderedBy.InitialSync.SuppliedOrigins.Contains(progress.Origin)) return false;
         // A leaving node closes its links one by one. The run then ends with the link that supplied it.
         return OtherPeerAt(progress.SupplierSlot, orderedBy) is not null
-            || (subscribers.AreEnding && progress.SupplierSlot >= 0 && progress.SupplierSlot != orderedBy.Slot);
+            || (call.Phase == Log.ShutdownPhase.Leaving
+                && progress.SupplierSlot >= 0 && progress.SupplierSlot != orderedBy.Slot);
     }
 
     /// <summary>Records a message that is dropped as surplus history. Peers cannot get it from this node.</summary>

@@ -33,7 +33,7 @@ internal sealed class GracefulLeave(
     private long _slowFrom;
     private long _phaseEndsAt = long.MaxValue;
     private bool _hasOtherNodes;
-    private bool _hasHandedOver; // another node has acknowledged the whole log
+    private bool _isLogReplicated; // another node has acknowledged the whole log
     private bool _isDialling;
     private byte[]? _subscriberPositions;
     private PendingFlush? _flush;
@@ -51,7 +51,6 @@ internal sealed class GracefulLeave(
         }
         appendProcessor.Close();
         _flush = pendingCalls.CreateFlush(answer, PendingFlush.UntilBye, PendingFlush.UntilBye);
-        node.Leave();
         _hasOtherNodes = node.State.HasHadPeers || dialer.Expected.ExpectsLink;
         _isDialling = true;
         _evictedBeforeLeave = node.State.Counters.RemovalsForgotten;
@@ -87,11 +86,11 @@ internal sealed class GracefulLeave(
         }
         foreach (var link in node.Links.All)
         {
-            if (now >= _slowFrom && !_hasHandedOver) AnnounceLastNumber(link);
+            if (now >= _slowFrom && !_isLogReplicated) AnnounceLastNumber(link);
             if (!isLate && !ReportUnhandled(link)) continue;
             var hasAll = link is { IsUp: true, Demand: not null } && HasAll(link.Peer!);
             if (hasAll) _flush.RecordAcked(link.Peer!);
-            _hasHandedOver |= hasAll && !link.Peer!.IsStream;
+            _isLogReplicated |= hasAll && !link.Peer!.IsStream;
             if (hasAll || isLate || (!link.IsUp && !_isDialling))
                 LinkTable.End(link, LinkEnd.Leaving, $"{node.Name} left the flood");
         }
@@ -146,15 +145,16 @@ internal sealed class GracefulLeave(
     /// <summary>Removes a caller that has stopped waiting.</summary>
     public void RemoveCaller(object answer) => _flush?.Completions.RemoveAll(a => ReferenceEquals(a, answer));
 
+    /// <summary>Records the positions of streams and subscribers, which begins the last shutdown phase.</summary>
     private void StopSubscribers()
     {
         var subscribers = node.State.Subscribers;
-        subscribers.BeginShutdown(hasStartFailed: false);
-        // The leave sends each stream the rest of the log.
+        subscribers.AdvanceShutdown(ShutdownPhase.Stopping);
+        // A stream stops at the end of the log, because the leave sends it the rest.
         foreach (var link in node.Links.All)
             if (link is { IsUp: true, Peer.IsStream: true }) subscribers.OnStreamStopped(node.State.Log.Next);
-        subscribers.End();
-        // A peer that knew the previous run may still owe messages that are older than those from other peers.
+        // An unfinished sync with a peer that knew the previous run counts as a gap, because that peer may still owe
+        // messages that are older than those from other peers.
         var hasGaps = node.State.Gaps.IsPending
             || node.Links.All.Any(link => link.Peer is { Gaps.InboundIsResumed: true, InitialSync.IsDone: false });
         _subscriberPositions = subscribers.HandOver(node.At.WallTicks, hasGaps, node.State.Gaps.VectorSince(change: 0));
@@ -201,7 +201,7 @@ internal sealed class GracefulLeave(
         state.Call.PendingWork |= PendingWork.DispatchUnordered;
     }
 
-    /// <summary>The node cannot wait for a gap to be filled, so in case of doubt its next run reports a loss.</summary>
+    /// <summary>Makes the next run report an open gap as a loss, because a leaving node cannot wait for it.</summary>
     private void DeferPendingLoss()
     {
         if (node.State.Gaps.IsPending) node.State.Subscribers.DeferLossNotice();

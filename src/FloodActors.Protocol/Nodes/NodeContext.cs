@@ -1,5 +1,6 @@
 using FloodActors.Core;
 using FloodActors.Durability;
+using FloodActors.Log;
 using FloodActors.Wire;
 
 namespace FloodActors.Nodes;
@@ -40,16 +41,13 @@ internal sealed class NodeContext(
     public MonotonicAndWallTime At { get; private set; }
 
     /// <summary>True once a graceful leave has started.</summary>
-    public bool IsLeaving { get; private set; }
+    public bool IsLeaving => state.Call.Phase == ShutdownPhase.Leaving;
 
     /// <summary>The error with which every append is currently rejected, or null while appends are accepted.</summary>
     public FloodRejection? AppendRejection { get; set; }
 
     /// <summary>The reason given to peers whose links are refused while this node is shutting down.</summary>
     public string LeavingReason => $"{Name} is leaving the flood";
-
-    /// <summary>Marks the start of a graceful leave.</summary>
-    public void Leave() => IsLeaving = true;
 
     /// <summary>Records the time that the driver passed with the call that the node is about to process.</summary>
     public void SetTime(MonotonicAndWallTime at) => At = at;

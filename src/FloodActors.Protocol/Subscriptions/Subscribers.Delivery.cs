@@ -1,3 +1,4 @@
+using FloodActors.Log;
 using FloodActors.Storage;
 
 namespace FloodActors.Subscriptions;
@@ -76,8 +77,8 @@ internal sealed partial class Subscribers
     /// </summary>
     public bool Pull(Subscriber subscriber, List<SubscriberDeliveryItem> into)
     {
-        if (subscriber.RequestedCount <= 0 || (HasDurableEnded && subscriber.Name is not null)) return false;
-        if (subscriber.Redelivery?.IsReading == true) return false;
+        if (subscriber.RequestedCount <= 0 || subscriber.Redelivery?.IsReading == true) return false;
+        if (subscriber.Name is not null && _call.Phase >= ShutdownPhase.DurableDeliveryEnded) return false;
         var events = _call.Events;
         if (subscriber is { Topic: null, Name: null, DirtyKeys: null, ReplayEnd: null, Skipped: 0 }
             && subscriber.Next == _log.Next && subscriber.NextEvent == events.Next && !HasDrops(subscriber))

@@ -27,7 +27,6 @@ internal sealed partial class Subscribers
     private long _previousWallTicks = -1;
     private bool _arePositionsDamaged;
     private bool _hasInheritedLoss;
-    private bool _hasHandedOver;
 
     /// <summary>
     /// The previous run's positions, if they arrived during the leave and before any message. This run has then
@@ -55,7 +54,7 @@ internal sealed partial class Subscribers
     /// <summary>Encodes the positions for the last write of this run, or returns null to write none.</summary>
     public byte[]? EncodeResumePoints()
     {
-        if (_shutdownAtMs is null || !_storedLog.HasStore) return null;
+        if (!IsStopping || !_storedLog.HasStore) return null;
         var positions = CollectPositions();
         if (!_isHosted && positions.Count + _previous.Count == 0) return null;
         var points = positions.Where(position => position.Subject.Length > 0)
@@ -75,7 +74,7 @@ internal sealed partial class Subscribers
     /// <param name="received">The node's own version vector.</param>
     public byte[]? HandOver(long wallTicks, bool hasGaps, List<VersionVectorEntry> received)
     {
-        _hasHandedOver = true;
+        AdvanceShutdown(ShutdownPhase.Leaving);
         var positions = CollectPositions();
         // The node's own callbacks receive everything that the peers send again.
         positions.RemoveAll(position => position is { Identity: SubscriberIdentity.NodeCallbacks, HasLoss: false });
@@ -111,7 +110,7 @@ internal sealed partial class Subscribers
         }
         if (wallTicks <= _previousWallTicks) return;
         _previousWallTicks = wallTicks;
-        if (_hasHandedOver)
+        if (_call.Phase == ShutdownPhase.Leaving)
         {
             if (_call.Counters.Delivered > 0) return;
             UnusedPositions = bytes;

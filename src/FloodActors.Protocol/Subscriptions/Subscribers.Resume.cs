@@ -9,8 +9,11 @@ namespace FloodActors.Subscriptions;
 /// </content>
 internal sealed partial class Subscribers
 {
-    /// <summary>The startup lasts at least this long after the node has started or a subscriber has resumed.</summary>
-    private const long StartupGraceMs = 2000;
+    /// <summary>
+    /// The startup lasts at least this long after the node or its host has started, or a subscriber has resumed,
+    /// because nothing reports when background services and actors have subscribed.
+    /// </summary>
+    public const int StartupGraceMs = 2000;
 
     private readonly HashSet<(string Subject, string Identity)> _endedDuringStartup = [];
     private SubscriptionStartPoint _runStart = new(0, 0, 0);
@@ -34,7 +37,7 @@ internal sealed partial class Subscribers
         ? Math.Max(_log.First, _runStart.Position) : long.MaxValue;
 
     /// <summary>True while new subscribers resume. A startup that the shutdown interrupts never ends.</summary>
-    private bool IsStarting => _openStartups > 0 || (_shutdownAtMs ?? _call.UptimeMs) < _startupEndMs;
+    private bool IsStarting => _openStartups > 0 || _call.UptimeMs < _startupEndMs;
 
     public void BeginStartup()
     {
@@ -45,7 +48,7 @@ internal sealed partial class Subscribers
 
     public void EndStartup()
     {
-        if (_shutdownAtMs is null) _openStartups--;
+        if (!IsStopping) _openStartups--;
     }
 
     /// <summary>Sets a new subscriber's start position, and reports the messages that the subscriber skips.</summary>
@@ -124,7 +127,8 @@ internal sealed partial class Subscribers
     private void Resume(Subscriber subscriber)
     {
         var (description, topic, previous) = (subscriber.Description, subscriber.Topic!, subscriber.Previous);
-        if (subscriber is { HasReturned: true, MayResume: true }) _startupEndMs = _call.UptimeMs + StartupGraceMs;
+        if (subscriber is { HasReturned: true, MayResume: true })
+            _startupEndMs = Math.Max(_startupEndMs, _call.UptimeMs + StartupGraceMs);
         // A recorded position is exact, so it excludes evicted messages that can only belong to other topics.
         var latest = previous is null || description.Replay ? _runStart.Position : _log.Next;
         var from = new ResumePoint(latest, _runStart.KeyChange).Min(previous?.Point);

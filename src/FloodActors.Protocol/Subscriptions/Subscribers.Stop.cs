@@ -1,3 +1,5 @@
+using FloodActors.Log;
+
 namespace FloodActors.Subscriptions;
 
 /// <content>Records where subscribers stop during a shutdown, and the first message that each then misses.</content>
@@ -12,10 +14,11 @@ internal sealed partial class Subscribers
     private readonly Dictionary<(string, string), SubscriberPosition> _stopped = [];
     private readonly SubscribedTopic _wholeLog = new("", isPattern: false); // for the subscribers without a topic
     private LogTopicIndex? _topicIndex;
-    private long? _shutdownAtMs; // uptime
 
     /// <summary>The messages that stopped subscribers have not handled, or null if there are none.</summary>
     public UnhandledMessages? Unhandled { get; private set; }
+
+    private bool IsStopping => _call.Phase >= ShutdownPhase.Stopping;
 
     private LogTopicIndex TopicIndex => _topicIndex ??= new LogTopicIndex(_log);
 
@@ -38,12 +41,27 @@ internal sealed partial class Subscribers
     /// <summary>Frees the index by topic, which is built again on demand.</summary>
     public void ReleaseTopicIndex() => _topicIndex = null;
 
+    /// <summary>Advances the node's stop to a phase, unless the stop has already reached it.</summary>
+    public void AdvanceShutdown(ShutdownPhase phase)
+    {
+        if (phase <= _call.Phase) return;
+        if (_call.Phase == ShutdownPhase.Running) OnShutdownBegun();
+        _call.Phase = phase;
+        if (phase >= ShutdownPhase.DurableDeliveryEnded) Durable.End();
+    }
+
+    /// <summary>Makes an interrupted startup last, so that the subscribers which it has not reached resume.</summary>
+    private void OnShutdownBegun()
+    {
+        if (IsStarting) _startupEndMs = long.MaxValue;
+        WarnOfExpiringPositions();
+    }
+
     /// <summary>From now on, a subscription that ends is expected to continue in the next run.</summary>
     /// <param name="hasStartFailed">True if some subscribers may never have started.</param>
     public void BeginShutdown(bool hasStartFailed)
     {
-        if (_shutdownAtMs is null) WarnOfExpiringPositions();
-        _shutdownAtMs ??= _call.UptimeMs;
+        AdvanceShutdown(ShutdownPhase.Stopping);
         if (!hasStartFailed) return;
         var earliest = _previous.Values.Aggregate(
             new ResumePoint(_runStart.Position, _runStart.KeyChange), (point, previous) => point.Min(previous.Point));
@@ -59,17 +77,17 @@ internal sealed partial class Subscribers
     /// <summary>Records the first position that a stream peer has not received.</summary>
     public void OnStreamStopped(long position)
     {
-        if (_shutdownAtMs is null) return;
+        if (!IsStopping) return;
         var stopped = new SubscriberPosition("", SubscriberIdentity.Stream, new ResumePoint(position, _keys.Changes));
         // A stream that ends during the leave was counted when the leave began.
-        Record(stopped with { AbsentCount = AreEnding ? 0 : 1 }, _stopped);
+        Record(stopped with { AbsentCount = _call.Phase == ShutdownPhase.Leaving ? 0 : 1 }, _stopped);
     }
 
     private void OnStopped(Subscriber subscriber)
     {
         if (subscriber.Description is not { Identity: { } identity, Subject: var subject }) return;
-        if (_shutdownAtMs is not null) Record(subscriber, _stopped);
-        if (_shutdownAtMs is not null || !IsStarting) return;
+        if (IsStopping) Record(subscriber, _stopped);
+        if (IsStopping || !IsStarting) return;
         // A short subscription must not use up the notice of the subscriber that it was mistaken for.
         if (subscriber.HasReturned) AddAbsent(subscriber.Previous!, 1);
         // A later subscription must not repeat what this one has handled.

@@ -59,12 +59,6 @@ internal sealed partial class Subscribers
     public bool AnyAwaitsStore =>
         !_storedLog.HasFailed && (AnyReady(AwaitsStore) || _allTopicSubscribers.Exists(AwaitsStore));
 
-    /// <summary>True when the node is stopping.</summary>
-    public bool AreEnding { get; private set; }
-
-    /// <summary>True when durable subscribers receive nothing more, so that their offsets are final.</summary>
-    public bool HasDurableEnded { get; private set; }
-
     /// <summary>The oldest log position that any subscriber needs.</summary>
     public long Slowest
     {
@@ -218,20 +212,6 @@ internal sealed partial class Subscribers
         foreach (var subscriber in _allTopicSubscribers) DequeueKey(subscriber, tombstone);
         foreach (var topic in TopicsOf(tombstone.Message))
             foreach (var subscriber in topic.Subscribers) DequeueKey(subscriber, tombstone);
-    }
-
-    /// <summary>Stops durable delivery because the node is stopping.</summary>
-    public void End()
-    {
-        AreEnding = true;
-        EndDurable();
-    }
-
-    /// <summary>Stops durable delivery for the rest of this run. Running calls can still finish.</summary>
-    public void EndDurable()
-    {
-        HasDurableEnded = true;
-        Durable.End();
     }
 
     private bool AwaitsStore(Subscriber subscriber) => subscriber is { Name: not null, Demand: not null }

@@ -35,7 +35,7 @@ internal sealed partial class SimWorld
         {
             var (subscribers, first) = (node.Node.State.Subscribers, node.Node.State.StoredLog.First);
             var named = subscribers.Durable;
-            if (subscribers.AreEnding || named.Offsets.Any(offset => offset.Position < first)) return;
+            if (node.LeaveBy is not null || named.Offsets.Any(offset => offset.Position < first)) return;
             var isFull = named.Offsets.Count >= node.Settings.ListenerMaxNames;
             var rejection = named.CheckSubscribe(name, topic: null);
             if (isFull != rejection is not null)

@@ -20,11 +20,12 @@ public sealed partial class Flood
     /// <summary>Makes this node's members leave their consumer groups. Null until a member has started.</summary>
     internal Func<Task>? LeaveGroups { get; set; }
 
-    /// <summary>Keeps messages for the subscriptions that a host creates until the task completes.</summary>
+    /// <summary>Keeps messages for the subscriptions that a host creates until shortly after the task ends.</summary>
     internal async Task TrackStartupAsync(Task startup)
     {
         Tell((node, _) => node.BeginStartup());
         await startup.ConfigureAwait(false);
+        await Task.Delay(Subscriptions.Subscribers.StartupGraceMs).ConfigureAwait(false);
         Tell((node, _) => node.EndStartup());
     }
 
@@ -46,8 +47,8 @@ public sealed partial class Flood
     }
 
     /// <summary>
-    /// The wait is short, because a call may be waiting for the token of a service that has yet to stop. A stop can
-    /// fail after the wait has ended, so failures are logged instead of thrown.
+    /// Waits only briefly for handlers to stop, because a call may await the token of a service that stops later.
+    /// Failures are logged instead of thrown, because a stop can fail after the wait has ended.
     /// </summary>
     private Task AwaitBrieflyAsync(IEnumerable<Task> stops, CancellationToken deadline)
     {

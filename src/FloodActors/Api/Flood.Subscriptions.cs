@@ -192,7 +192,7 @@ public sealed partial class Flood
             var isStopping = flood.HostStopping.IsCancellationRequested;
             // Wait for the message in progress, so that the committed offset or the recorded position includes it.
             if (sink.Name is not null || isStopping) await closed.ConfigureAwait(false);
-            // The application's callbacks on the stopping token can run before the one that announces the shutdown.
+            // Announce the shutdown here too, because the application's callbacks on the stopping token can run first.
             if (isStopping) flood.BeginShutdown(hasStartFailed: false);
             flood.Actor.Tell(new FloodCommand.RemoveSubscription(sink), ActorRefs.NoSender);
             await closed.ConfigureAwait(false);
