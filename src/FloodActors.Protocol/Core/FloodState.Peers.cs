@@ -56,7 +56,7 @@ internal sealed partial class FloodState
         if (stream.CatchUp && Log.TopicBuffers is not null && StoredLog.HasStore)
             peer.Outbox.DataToOffer = (Log.DataFirst, first);
         peer.InitialSync.IsDone = true;
-        Subscribers.OnStreamStarted(id, peer.Cursor.Acked);
+        Subscribers.Positions.OnStreamStarted(id, peer.Cursor.Acked);
         return peer;
     }
 
@@ -114,7 +114,7 @@ internal sealed partial class FloodState
     /// </param>
     public void Disconnect(Peer peer, bool keep, long now, bool hasLeft = false)
     {
-        if (peer.IsStream) Subscribers.OnStreamStopped(peer.Cursor.Acked);
+        if (peer.IsStream) Subscribers.Positions.OnStreamStopped(peer.Cursor.Acked);
         peer.Disconnect(now);
         peer.DirtyKeys?.Clear();
         Orderer.OnLinkLost(peer);

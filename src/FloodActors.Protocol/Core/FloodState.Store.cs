@@ -41,7 +41,7 @@ internal sealed partial class FloodState
                 Route = Routes.Of(message.Author.Incarnation),
             });
         }
-        Subscribers.RestoreResumePoints(stored);
+        Subscribers.Positions.Restore(stored, Subscribers.Now);
         // Apply the size limit again, because restored messages may count as slightly larger than the originals.
         Retention.LimitData();
         _unreplicated.Restore();

@@ -152,7 +152,7 @@ internal sealed class GracefulLeave(
         subscribers.AdvanceShutdown(ShutdownPhase.Stopping);
         // A stream stops at the end of the log, because the leave sends it the rest.
         foreach (var link in node.Links.All)
-            if (link is { IsUp: true, Peer.IsStream: true }) subscribers.OnStreamStopped(node.State.Log.Next);
+            if (link is { IsUp: true, Peer.IsStream: true }) subscribers.Positions.OnStreamStopped(node.State.Log.Next);
         // An unfinished sync with a peer that knew the previous run counts as a gap, because that peer may still owe
         // messages that are older than those from other peers.
         var hasGaps = node.State.Gaps.IsPending
@@ -167,9 +167,10 @@ internal sealed class GracefulLeave(
     private bool ReportUnhandled(Link link)
     {
         if (link is not { IsUp: true, Peer: { IsStream: false } peer }) return true;
-        var unhandled = peer.Capabilities.Has(LinkFeatures.Unhandled) ? node.State.Subscribers.Unhandled : null;
+        var restart = node.State.Subscribers.Positions;
+        var unhandled = peer.Capabilities.Has(LinkFeatures.Unhandled) ? restart.Unhandled : null;
         var positions = peer.Capabilities.Has(LinkFeatures.SubscriberPositions)
-            ? node.State.Subscribers.UnusedPositions ?? _subscriberPositions : null;
+            ? restart.UnusedPositions ?? _subscriberPositions : null;
         if (unhandled is null && positions is null) return true;
         var isUpdate = _unhandledReports.TryGetValue(link, out var report);
         if (isUpdate && report.Version == unhandled?.Version && report.Positions == positions)
@@ -204,7 +205,7 @@ internal sealed class GracefulLeave(
     /// <summary>Makes the next run report an open gap as a loss, because a leaving node cannot wait for it.</summary>
     private void DeferPendingLoss()
     {
-        if (node.State.Gaps.IsPending) node.State.Subscribers.DeferLossNotice();
+        if (node.State.Gaps.IsPending) node.State.Subscribers.Positions.DeferLossNotice();
     }
 
     private bool HasAll(Peer peer) => !appendProcessor.AreHeld && peer.IsDoneWith(

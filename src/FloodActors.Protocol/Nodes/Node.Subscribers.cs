@@ -45,12 +45,12 @@ internal sealed partial class Node
     }
 
     /// <summary>Keeps messages for the subscribers that a host creates until <see cref="EndStartup"/>.</summary>
-    public void BeginStartup() => State.Subscribers.BeginStartup();
+    public void BeginStartup() => State.Subscribers.Positions.BeginStartup();
 
-    public void EndStartup() => State.Subscribers.EndStartup();
+    public void EndStartup() => State.Subscribers.Positions.EndStartup();
 
     /// <summary>Records that the application has waited for the initial sync.</summary>
-    public void OnSyncAwaited() => State.Subscribers.HasAwaitedSync = true;
+    public void OnSyncAwaited() => State.Subscribers.Positions.HasAwaitedSync = true;
 
     /// <inheritdoc cref="Subscribers.BeginShutdown"/>
     public void BeginShutdown(bool hasStartFailed) => State.Subscribers.BeginShutdown(hasStartFailed);

@@ -28,7 +28,7 @@ internal sealed partial class LogRetention
     public bool IsBudgetExceeded => _budget?.IsExceeded == true;
 
     /// <summary>The oldest position that is kept for subscribers which have yet to start, if the heap allows.</summary>
-    private long ReservedFrom => Math.Max(subscribers.ReservedFrom, _unreservedBefore);
+    private long ReservedFrom => Math.Max(subscribers.Positions.ReservedFrom, _unreservedBefore);
 
     public void JoinBudget(MemoryBudget budget, Action<string> logWarning) =>
         (_budget, _logWarning) = (budget, logWarning);

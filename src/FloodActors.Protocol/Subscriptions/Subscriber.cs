@@ -41,24 +41,8 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>Knows the acknowledged messages that the application has not finished, or null.</summary>
     public IUnfinishedMessages? Unfinished { get; set; }
 
-    /// <summary>The position that the previous run has recorded for this subscriber or its topic, or null.</summary>
-    public SubscriberPosition? Previous { get; set; }
-
-    /// <summary>True if this is one of the subscribers that had stopped at <see cref="Previous"/>.</summary>
-    public bool HasReturned { get; set; }
-
-    /// <summary>True if the subscriber cannot be a new one that is mistaken for one of the previous run.</summary>
-    public bool IsCertain => Description.IsRegistered
-        || (Previous is { Identity: var name } && name == Description.Identity && !SubscriberIdentity.IsShared(name));
-
-    /// <summary>True if the subscriber wants to resume, and has started in time.</summary>
-    public bool MayResume { get; set; }
-
-    /// <summary>True if the subscriber does not want the history that its previous run has handled.</summary>
-    public bool SkipsHandled { get; set; }
-
-    /// <summary>Where the subscriber began; null if it has resumed.</summary>
-    public SubscriptionStartPoint? UnresumedStart { get; set; }
+    /// <summary>What the subscriber takes over from the previous run; null if it has no description.</summary>
+    public RestartClaim? Claim { get; set; }
 
     /// <summary>
     /// True if the latest batch has a loss notice or a message from <see cref="Overflow"/>. The next run cannot repeat
@@ -263,7 +247,7 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
 
     /// <summary>True if an earlier run has handled the message, and the subscriber does not want it again.</summary>
     public bool HasHandled(FloodMessage message) => PreviousOffsets?.IsHandled(message)
-        ?? (SkipsHandled && Previous?.HasHandled(message) == true);
+        ?? (Claim?.HasHandled(message) == true);
 
     public void OnDelivered(FloodMessage message)
     {

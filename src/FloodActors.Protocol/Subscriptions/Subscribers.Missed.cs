@@ -25,10 +25,10 @@ internal sealed partial class Subscribers
         MissedReports++;
         _missedSinceStart += sinceStart + beforeStart;
         _hasMissedLiveMessages |= sinceStart > 0;
-        DeferLossNotice();
+        Positions.OnMissed(sinceStart + beforeStart);
         foreach (var subscriber in _allTopicSubscribers)
             if (subscriber.Name is not null) QueueMissed(subscriber, sinceStart + beforeStart);
-        foreach (var subscriber in SubscribedTopics.SelectMany(topic => topic.Subscribers))
+        foreach (var subscriber in _topics.All.SelectMany(topic => topic.Subscribers))
             QueueMissed(subscriber, sinceStart + beforeStart);
     }
 

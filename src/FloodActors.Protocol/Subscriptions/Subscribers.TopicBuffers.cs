@@ -26,7 +26,7 @@ internal sealed partial class Subscribers
     private void RecordLost(FloodMessage message, Func<Subscriber, (long From, long Before)> missed)
     {
         foreach (var subscriber in _allTopicSubscribers) SkipIfMissed(subscriber);
-        foreach (var topic in TopicsOf(message))
+        foreach (var topic in _topics.Matching(message))
             foreach (var subscriber in topic.Subscribers)
                 if (subscriber.AwakeIndex >= 0) SkipIfMissed(subscriber);
 

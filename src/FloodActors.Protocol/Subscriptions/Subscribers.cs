@@ -21,11 +21,7 @@ internal sealed partial class Subscribers
     private readonly KeyMap _keys;
     private readonly SharedNodeContext _call;
     private readonly List<Subscriber> _allTopicSubscribers = []; // subscribers to all topics
-    private readonly Dictionary<byte[], SubscribedTopic> _topics = new(Utf8NameComparer.Comparer);
-    private readonly Dictionary<byte[], SubscribedTopic> _patterns = new(Utf8NameComparer.Comparer);
-    private readonly SubjectTrie _patternIndex = new();
-    private readonly List<SubscribedTopic> _matches = [];
-    private byte[]? _matchedHeader; // the header for which _matches is valid; consecutive messages share theirs
+    private readonly SubscribedTopicTable _topics;
     private KeyEntry[]? _byChange; // all keys by change number, cached until the next change
 
     /// <summary>Creates an empty set of subscribers.</summary>
@@ -38,6 +34,8 @@ internal sealed partial class Subscribers
     {
         (_log, _storedLog, _keys, _call) = (log, storedLog, keys, call);
         Durable = new DurableSubscriptions(storedLog, log, keys, call, maxNames, Redeliver, MarkReady);
+        _topics = new SubscribedTopicTable(log);
+        Positions = new RestartPositions(log, storedLog, keys, call, _topics);
     }
 
     public int Count { get; private set; }
@@ -52,6 +50,9 @@ internal sealed partial class Subscribers
 
     /// <summary>The durable subscriptions.</summary>
     public DurableSubscriptions Durable { get; }
+
+    /// <summary>The positions of the non-durable subscribers across restarts.</summary>
+    public RestartPositions Positions { get; }
 
     /// <summary>
     /// True if a durable subscriber is ready for a batch but must wait for new messages to be written to the store.
@@ -124,7 +125,7 @@ internal sealed partial class Subscribers
     public Subscriber Add(Subscriber subscriber, bool replay, string? topic)
     {
         subscriber.Topic = (subscriber.Pattern ?? topic) is { } name
-            ? Watch(name, subscriber.Pattern is not null) : null;
+            ? _topics.Watch(name, subscriber.Pattern is not null) : null;
         // With per-topic buffers, eviction notifications come from the subscriber's Drops queue, so the NextDrop
         // position is not used.
         subscriber.NextDrop = _log.TopicBuffers is null ? _log.DataStart : long.MaxValue;
@@ -157,24 +158,16 @@ internal sealed partial class Subscribers
             return;
         }
         topic.Subscribers.Remove(subscriber);
-        UnwatchIfUnused(topic);
-    }
-
-    private void UnwatchIfUnused(SubscribedTopic topic)
-    {
-        if (topic.Subscribers.Count > 0 || topic.HasAbsentSubscribers) return;
-        _matchedHeader = null;
-        (topic.ExactName is null ? _patterns : _topics).Remove(topic.Name);
-        if (topic.ExactName is null) _patternIndex.Set(topic.Name, null);
+        _topics.UnwatchIfUnused(topic);
     }
 
     /// <summary>Marks the subscribers of a new message's topic as having a backlog, so that they are served.</summary>
     public void OnMessage(FloodMessage message)
     {
         Observer?.Invoke(message);
-        MarkUnhandled(_wholeLog, message);
+        Positions.MarkUnhandled(_topics.WholeLog, message);
         if (message.Header is null) return;
-        foreach (var topic in TopicsOf(message))
+        foreach (var topic in _topics.Matching(message))
         {
             foreach (var subscriber in topic.Subscribers)
             {
@@ -185,7 +178,7 @@ internal sealed partial class Subscribers
                 subscriber.Next = message.Position;
                 MarkReady(subscriber);
             }
-            MarkUnhandled(topic, message);
+            Positions.MarkUnhandled(topic, message);
             topic.Last = message.Position;
             topic.Backlog.Add(message.Position);
         }
@@ -201,7 +194,7 @@ internal sealed partial class Subscribers
         _byChange = null;
         KeyChangeCount++;
         foreach (var subscriber in _allTopicSubscribers) QueueKey(subscriber, entry);
-        foreach (var topic in TopicsOf(entry.Message))
+        foreach (var topic in _topics.Matching(entry.Message))
             foreach (var subscriber in topic.Subscribers) QueueKey(subscriber, entry);
     }
 
@@ -210,9 +203,12 @@ internal sealed partial class Subscribers
     {
         _byChange = null;
         foreach (var subscriber in _allTopicSubscribers) DequeueKey(subscriber, tombstone);
-        foreach (var topic in TopicsOf(tombstone.Message))
+        foreach (var topic in _topics.Matching(tombstone.Message))
             foreach (var subscriber in topic.Subscribers) DequeueKey(subscriber, tombstone);
     }
+
+    /// <inheritdoc cref="SubscribedTopicTable.ReleaseIndex"/>
+    public void ReleaseTopicIndex() => _topics.ReleaseIndex();
 
     private bool AwaitsStore(Subscriber subscriber) => subscriber is { Name: not null, Demand: not null }
         && (subscriber.Next < _log.Next || subscriber.DirtyKeys?.Count > 0);
@@ -260,32 +256,6 @@ internal sealed partial class Subscribers
             if (subscriber.Topic?.Has(entry.Message) != false)
                 (subscriber.DirtyKeys ??= new DirtyKeyQueue()).TryMarkDirty(entry, entry.Change);
         }
-    }
-
-    private SubscribedTopic Watch(string name, bool isPattern)
-    {
-        // Treat the newest log entry as a new topic's last message, because existing entries were not indexed by topic
-        // and any of them may belong to it.
-        var topic = new SubscribedTopic(name, isPattern) { Last = _log.Next - 1 };
-        var known = isPattern ? _patterns : _topics;
-        if (!known.TryAdd(topic.Name, topic)) return known[topic.Name];
-        _matchedHeader = null;
-        topic.Backlog.Begin(_log.Next);
-        if (isPattern) _patternIndex.Set(topic.Name, topic);
-        return topic;
-    }
-
-    /// <summary>The subscribed topics and patterns that cover a message. The next call reuses the list.</summary>
-    private List<SubscribedTopic> TopicsOf(FloodMessage message)
-    {
-        if (_matchedHeader is not null && message.Header == _matchedHeader) return _matches;
-        _matchedHeader = message.Header;
-        _matches.Clear();
-        if (message.Header is not { } header) return _matches;
-        var exact = _topics.GetAlternateLookup<ReadOnlySpan<byte>>();
-        if (_topics.Count > 0 && exact.TryGetValue(MessageHeader.TopicOf(header), out var topic)) _matches.Add(topic);
-        _patternIndex.Match(header, _matches);
-        return _matches;
     }
 
     private void QueueKey(Subscriber subscriber, KeyEntry entry)

@@ -25,7 +25,7 @@ public sealed partial class Flood
     {
         Tell((node, _) => node.BeginStartup());
         await startup.ConfigureAwait(false);
-        await Task.Delay(Subscriptions.Subscribers.StartupGraceMs).ConfigureAwait(false);
+        await Task.Delay(Subscriptions.RestartPositions.StartupGraceMs).ConfigureAwait(false);
         Tell((node, _) => node.EndStartup());
     }
 

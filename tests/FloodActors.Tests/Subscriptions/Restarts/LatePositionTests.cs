@@ -17,7 +17,7 @@ public sealed class LatePositionTests
 
         second.State.Subscribers.OnPreviousPositions(positions);
 
-        Assert.Same(hasMessage ? null : positions, second.State.Subscribers.UnusedPositions);
+        Assert.Same(hasMessage ? null : positions, second.State.Subscribers.Positions.UnusedPositions);
     }
 
     [Theory]

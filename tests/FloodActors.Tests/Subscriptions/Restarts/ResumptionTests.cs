@@ -30,7 +30,7 @@ public sealed class ResumptionTests
         first.Receive(1);
         first.Pull(listener);
         var second = new NodeRun(first.Stop());
-        second.State.Subscribers.HasAwaitedSync = isAfterSync;
+        second.State.Subscribers.Positions.HasAwaitedSync = isAfterSync;
         listener = second.Subscribe(SubscriberIdentity.Listener);
         second.Receive(1, 2);
 
@@ -108,7 +108,7 @@ public sealed class ResumptionTests
         for (var i = 1; i <= Topics; i++) first.Receive($"t{i % Topics}", i);
         foreach (var subscriber in subscribers) first.Pull(subscriber);
         var second = new NodeRun(hasPositions ? first.Stop() : null);
-        if (!hasPositions) second.State.Subscribers.BeginStartup();
+        if (!hasPositions) second.State.Subscribers.Positions.BeginStartup();
         second.State.Subscribers.OnRememberedByPeer();
         for (var i = Topics + 1; i <= Topics + Messages; i++) second.Receive($"t{i % Topics}", i);
         // Every read of a packed message allocates, so the allocated bytes show how often the log is scanned.

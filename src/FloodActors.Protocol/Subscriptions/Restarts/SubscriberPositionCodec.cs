@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.IO.Compression;
 using FloodActors.Wire;
 
@@ -17,6 +18,40 @@ internal static class SubscriberPositionCodec
 {
     /// <summary>The limit on the positions that a node accepts from a peer.</summary>
     private const int MaxCountOnPeers = 1 << 16;
+
+    /// <summary>A stored resume point with this name, which no topic has, stands for an unreported loss.</summary>
+    private const string LossMarker = "";
+
+    /// <summary>
+    /// The name of the stored entry with this point holds the encoded positions. Earlier releases take the entry for an
+    /// idle topic, and resume from the other entries, which have the earliest point of each topic.
+    /// </summary>
+    private static readonly ResumePoint s_positionsMarker = new(ResumePoint.NoBacklog, long.MaxValue);
+
+    /// <summary>Encodes the positions inside the points by topic that earlier releases read from a store.</summary>
+    public static byte[] EncodeForStore(List<SubscriberPosition> positions, bool hasLoss, long logEnd)
+    {
+        var points = positions.Where(position => position.Subject.Length > 0)
+            .GroupBy(position => position.Subject, position => position.Point)
+            .Select(topic => (topic.Key, topic.Aggregate((earliest, point) => earliest.Min(point))))
+            .Append((Convert.ToBase64String(Encode(positions, 0)), s_positionsMarker));
+        if (hasLoss) points = points.Append((LossMarker, new ResumePoint(0, 0)));
+        return ResumePoint.Encode(points, logEnd);
+    }
+
+    /// <summary>Decodes what any release has stored. The positions are null if they are damaged.</summary>
+    public static (IEnumerable<SubscriberPosition>? Positions, bool HasLoss) DecodeStored(byte[]? bytes, long logEnd)
+    {
+        if ((bytes is null ? [] : ResumePoint.Decode(bytes, logEnd)) is not { } points) return (null, false);
+        var hasLoss = points.Remove(LossMarker);
+        var positions = points.FirstOrDefault(entry => entry.Value == s_positionsMarker).Key switch
+        {
+            null => points.Where(entry => entry.Key.Length <= TopicCodecAndKey.MaxTopic)
+                .Select(entry => new SubscriberPosition(entry.Key, SubscriberIdentity.Unknown, entry.Value)),
+            var text => Base64.IsValid(text) ? Decode(Convert.FromBase64String(text), int.MaxValue)?.Positions : null,
+        };
+        return (positions, hasLoss);
+    }
 
     /// <summary>Encodes as many of the first positions as fit in one control record, and returns their count.</summary>
     public static (byte[]? Bytes, int Count) EncodeForPeers(List<SubscriberPosition> positions, long wallTicks)
