@@ -51,9 +51,10 @@ internal sealed partial class RestartPositions
     {
         if (!_subjectsWithUncertainLoss.Add(subject)) return;
         LogWarning?.Invoke(
-            $"A subscriber of {Describe(subject)} may have missed messages in the last restart, unless it is new. "
-            + "Handler classes and durable subscriptions always resume. If the subscriber needs only new messages, use "
-            + "StartPosition.Live with a topic's SubscribeAsync or MessagesAsync. This is logged once for each topic");
+            $"A subscriber of {Describe(subject)} does not resume at a position of its own. Unless it is new, it may "
+            + "have missed messages in the last restart. Handler classes and durable subscriptions always resume. If "
+            + "the subscriber needs only new messages, use StartPosition.Live with a topic's SubscribeAsync or "
+            + "MessagesAsync. This is logged once for each topic");
     }
 
     /// <summary>
