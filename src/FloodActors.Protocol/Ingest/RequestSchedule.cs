@@ -27,7 +27,7 @@ internal sealed class RequestSchedule
     /// Returns a time that has passed if the message must be requested from the peer now, and otherwise the time at
     /// which to decide again.
     /// </summary>
-    /// <param name="announced">The message. Its <c>RequestAt</c> keeps an extension or a shortening of the wait.</param>
+    /// <param name="announced">The message. Its <c>RequestAt</c> keeps any change of the wait.</param>
     /// <param name="peer">The peer that would be asked.</param>
     /// <param name="bytesAhead">The bytes requested from the peer, plus those that wait ahead of this message.</param>
     /// <param name="isLargeArriving">Whether a link is receiving a message that spans several frames.</param>

@@ -27,7 +27,7 @@ internal sealed class PublisherThrottle
         var startedAt = Stopwatch.GetTimestamp();
         await GateOf(PublisherKind.Paced).WaitOnePauseAsync(cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!BulkPause.IsCompleted && !SubscriberDeliverySink.TryCountReaction()
+        if (!BulkPause.IsCompleted && HandlerCall.Current?.TryCountReaction() != true
             && !_lightPublishers.TryPass(
                 MessageHeader.TopicOf(request.Header), request.AccountedSize, Environment.TickCount64))
         {

@@ -19,7 +19,7 @@ internal sealed class AckOnNextEnumerator<T>
     /// </summary>
     public async Task DeliverAsync(T item)
     {
-        var stopping = SubscriberDeliverySink.CallerStopping!;
+        var stopping = HandlerCall.Current!.Stopping;
         var handled = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         (_item, _handled) = (item, handled);
         _itemAvailable.Release();

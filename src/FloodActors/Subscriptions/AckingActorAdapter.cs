@@ -28,7 +28,7 @@ internal static class AckingActorAdapter
         IActorRef actor, Func<CancellationToken, object> message, TimeSpan timeout, string timeoutName,
         CancellationToken cancellation, Action<Exception>? onSuspectedError = null)
     {
-        var stopping = SubscriberDeliverySink.CallerStopping; // null in a consumer group
+        var stopping = HandlerCall.Current?.Stopping; // null in a consumer group
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         // Hyperion copies the token of a forwarded message, so that token must not refer to this call's callbacks.
         using var detached = new CancellationTokenSource();

@@ -36,7 +36,7 @@ internal static class AppendCallerClassifier
     /// </summary>
     public static AppendCallerKind ClassifyCaller()
     {
-        if (SubscriberDeliverySink.IsCalling) return AppendCallerKind.Subscriber;
+        if (HandlerCall.IsInside) return AppendCallerKind.Subscriber;
         var byLoop = AwaitForeachBodyDetector.ClassifyCaller();
         if (byLoop == AppendCallerKind.Subscriber || Actor is not { } actor) return byLoop;
         return IsSubscriber(actor) ? AppendCallerKind.Subscriber : AppendCallerKind.Actor;

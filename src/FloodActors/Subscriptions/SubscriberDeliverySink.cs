@@ -12,35 +12,19 @@ namespace FloodActors.Subscriptions;
 /// After <see cref="Close"/>, no further call starts.
 /// </para>
 /// </summary>
-internal abstract class SubscriberDeliverySink : IUnfinishedMessages
+internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
 {
-    private const string Continues = "delivery continues";
-
-    [ThreadStatic] private static SubscriberDeliverySink? s_calling;
-
-    /// <summary>
-    /// The asynchronous handler call that started the currently running code. The call may already have ended, because
-    /// background work that a handler starts inherits this value.
-    /// </summary>
-    private static readonly AsyncLocal<HandlerCallIdentity?> Awaited = new();
-
     private readonly object _gate = new();
     private readonly TaskCompletionSource _closing = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<bool> _replayed = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly HandlerFailureLog _failures = new();
     private bool _closed;
-    private bool _busy;
     private long _finishedBatches;
     private volatile bool _wasInterrupted;
     private TaskCompletionSource? _idle;
     private Task? _call; // the handler call being awaited
     // the latest asynchronous handler call for the current message or event
-    private volatile HandlerCallIdentity? _runningCall;
+    private volatile HandlerCall? _runningCall;
     private FloodMessage? _current; // the message being delivered; null for an event
-    private FloodCounters _counters = null!;
-    private bool _hasWarned;
-    private bool _hasLoggedLoss;
-    private ILoggingAdapter _log = NoLogger.Instance;
     private CallbackSynchronizationContext? _context;
 
     public SubscriberDeliverySink() => (Owner, Batch) = (this, new SubscriberBatchRequest(this));
@@ -118,30 +102,13 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     public abstract void OnEvent(FloodEvent @event);
 
     /// <summary>
-    /// True if the current code runs inside a subscriber's handler or one of its awaited continuations.
-    /// </summary>
-    internal static bool IsCalling => s_calling is not null || Awaited.Value?.Sink is { _busy: true };
-
-    /// <summary>
-    /// Inside an asynchronous handler call, the task that completes when that handler's subscription is stopping; null
-    /// in all other code.
-    /// </summary>
-    internal static Task? CallerStopping => Awaited.Value?.Sink.Stopping;
-
-    /// <summary>The stopwatch of the subscription that this thread is serving, or null.</summary>
-    internal static HandlerStopwatch? CurrentStopwatch => s_calling?.Batch.HandlerTime;
-
-    /// <summary>
-    /// Counts a publish, and returns true if it is one of the first few of a non-durable handler's call. Such publishes
-    /// follow the handler's input, which is already slowed, and a pause would only make the handler skip messages.
-    /// </summary>
-    internal static bool TryCountReaction() =>
-        Awaited.Value is { Sink.Name: null } call && call.Publishes++ < HandlerCallIdentity.MaxReactions;
-
-    /// <summary>
     /// True inside this subscription's running handler call. Background work left over from an earlier call is outside.
     /// </summary>
-    internal bool IsCaller => ReferenceEquals(s_calling, this) || (Awaited.Value is { } call && call == _runningCall);
+    internal bool IsCaller =>
+        HandlerCall.SinkOfThread == this || (HandlerCall.Current is { } call && call == _runningCall);
+
+    /// <summary>True while a batch is being delivered.</summary>
+    internal bool IsBusy { get; private set; }
 
     /// <summary>True once the subscription has ended, after which no further handler call may start.</summary>
     internal bool IsClosed => Volatile.Read(ref _closed);
@@ -220,12 +187,12 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
             lock (_gate)
             {
                 if (_closed) return null;
-                _busy = true; // makes Close wait for this batch
+                IsBusy = true; // makes Close wait for this batch
             }
             DeliveredCount = 0;
             batch.HandlerTime.Start();
         }
-        s_calling = this;
+        HandlerCall.SinkOfThread = this;
         var outside = SynchronizationContext.Current;
         SynchronizationContext.SetSynchronizationContext(
             _context ??= new CallbackSynchronizationContext(e => OnFailure(e, Continues, message: null)));
@@ -249,7 +216,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
         finally
         {
             SynchronizationContext.SetSynchronizationContext(outside);
-            s_calling = null;
+            HandlerCall.SinkOfThread = null;
             if (_call is null) Exit();
         }
     }
@@ -281,7 +248,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     /// Marks the current async flow as belonging to a new handler call. <see cref="Close"/> uses the mark to recognise
     /// when it is called from within that handler.
     /// </summary>
-    protected void BeginCall() => Awaited.Value = _runningCall = new HandlerCallIdentity(this);
+    protected void BeginCall() => _runningCall = HandlerCall.Begin(this);
 
     /// <summary>
     /// Acknowledges the last delivered message, so that a durable subscription does not receive it again.
@@ -315,38 +282,6 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
         }
     }
 
-    private void OnLoss(in SubscriberDeliveryItem notice, FloodEvent loss)
-    {
-        if (notice.PredatesStart && (Description.IsLive || Filter?.Options.Start == StartPosition.Live)) return;
-        if (!Description.LogsLoss) OnEvent(loss);
-        if (notice.IsUncertain) return;
-        if (Description.LogsLoss) LogLoss(loss);
-        else Filter?.LogUnobservedLoss(loss);
-    }
-
-    protected void LogLoss(FloodEvent loss)
-    {
-        if (_hasLoggedLoss) return;
-        _hasLoggedLoss = true;
-        _log.Warning(
-            "The subscription to '{Topic}' may have missed messages: {Loss}. Further losses are not logged; pass a "
-                + "callback for events to handle them",
-            Topic ?? "all topics", loss);
-    }
-
-    /// <summary>Counts and logs an exception that application code threw for the current message or event.</summary>
-    /// <param name="e">The exception.</param>
-    /// <param name="consequence">A clause that describes what happens next.</param>
-    protected void OnFailure(Exception e, string consequence = Continues) => OnFailure(e, consequence, _current);
-
-    /// <summary>Counts and logs an exception that application code threw for a given message.</summary>
-    protected void OnFailure(Exception e, string consequence, FloodMessage? message)
-    {
-        if (IsClosed) MarkInterrupted();
-        _counters.CountCallbackFailure();
-        _failures.Write(_log, e, this, message, consequence);
-    }
-
     /// <summary>Called instead of delivering a message that <see cref="Filter"/> excludes.</summary>
     protected virtual void OnFilteredOut(SubscriberDeliveryItem notice)
     {
@@ -359,7 +294,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
     {
         lock (_gate)
         {
-            (_busy, _current) = (false, null);
+            (IsBusy, _current) = (false, null);
             _idle?.TrySetResult();
         }
     }
@@ -376,7 +311,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
             _closed = true;
             _closing.TrySetResult();
             _replayed.TrySetResult(false);
-            if (!_busy || IsCaller) return Task.CompletedTask;
+            if (!IsBusy || IsCaller) return Task.CompletedTask;
             _idle ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
             return _idle.Task;
         }
@@ -409,34 +344,7 @@ internal abstract class SubscriberDeliverySink : IUnfinishedMessages
         }
     }
 
-    /// <summary>Counts an undecodable message and notifies the subscriber.</summary>
-    protected void ReportUndecodable(FloodMessage message, string reason)
-    {
-        _counters.CountUndecodable();
-        // Log the undecodable message only for a non-durable subscription, because the node already logs it for a
-        // durable one.
-        if (!_hasWarned && Name is null)
-        {
-            _hasWarned = true;
-            _log.Warning(
-                "A subscriber cannot decode a message: {Reason} Further occurrences are counted and reported to the "
-                    + "subscriber, and not logged",
-                reason);
-        }
-        OnEvent(new MessageUndecodable(message, reason));
-    }
-
     public static FloodEvent EventOf(FloodMessage message, bool isDrop) =>
         isDrop ? new MessageDropped(message)
         : message.IsOwn ? new MessageAppended(message) : new MessageReceived(message);
-
-    /// <summary>The identity of one asynchronous handler call.</summary>
-    private sealed class HandlerCallIdentity(SubscriberDeliverySink sink)
-    {
-        public const int MaxReactions = 8;
-
-        public SubscriberDeliverySink Sink => sink;
-
-        public long Publishes { get; set; }
-    }
 }

@@ -51,7 +51,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
     public T Decode(FloodMessage message)
     {
-        if (SubscriberDeliverySink.CurrentStopwatch is not { MeasuresDecoding: true } handlerTime)
+        if (HandlerCall.SinkOfThread?.Batch.HandlerTime is not { MeasuresDecoding: true } handlerTime)
             return DecodeUntimed(message);
         var startedAt = Stopwatch.GetTimestamp();
         var value = DecodeUntimed(message);

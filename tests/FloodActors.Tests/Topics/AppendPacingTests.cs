@@ -65,7 +65,7 @@ public sealed class AppendPacingTests
         var last = new TaskCompletionSource<long>();
         await topic.SubscribeAsync(context =>
         {
-            if (context.Value == count) last.SetResult(SubscriberDeliverySink.CurrentStopwatch!.ElapsedMs);
+            if (context.Value == count) last.SetResult(HandlerCall.SinkOfThread!.Batch.HandlerTime.ElapsedMs);
             return Task.Delay(isHandlerSlow ? delayMs : 0);
         });
 

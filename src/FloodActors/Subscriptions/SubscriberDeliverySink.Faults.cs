@@ -1,0 +1,64 @@
+using Akka.Event;
+
+namespace FloodActors.Subscriptions;
+
+/// <content>Reports losses, the application's exceptions and undecodable messages.</content>
+internal abstract partial class SubscriberDeliverySink
+{
+    private const string Continues = "delivery continues";
+
+    private readonly HandlerFailureLog _failures = new();
+    private FloodCounters _counters = null!;
+    private bool _hasWarned;
+    private bool _hasLoggedLoss;
+    private ILoggingAdapter _log = NoLogger.Instance;
+
+    private void OnLoss(in SubscriberDeliveryItem notice, FloodEvent loss)
+    {
+        if (notice.PredatesStart && (Description.IsLive || Filter?.Options.Start == StartPosition.Live)) return;
+        if (!Description.LogsLoss) OnEvent(loss);
+        if (notice.IsUncertain) return;
+        if (Description.LogsLoss) LogLoss(loss);
+        else Filter?.LogUnobservedLoss(loss);
+    }
+
+    protected void LogLoss(FloodEvent loss)
+    {
+        if (_hasLoggedLoss) return;
+        _hasLoggedLoss = true;
+        _log.Warning(
+            "The subscription to '{Topic}' may have missed messages: {Loss}. Further losses are not logged; pass a "
+                + "callback for events to handle them",
+            Topic ?? "all topics", loss);
+    }
+
+    /// <summary>Counts and logs an exception that application code threw for the current message or event.</summary>
+    /// <param name="e">The exception.</param>
+    /// <param name="consequence">A clause that describes what happens next.</param>
+    protected void OnFailure(Exception e, string consequence = Continues) => OnFailure(e, consequence, _current);
+
+    /// <summary>Counts and logs an exception that application code threw for a given message.</summary>
+    protected void OnFailure(Exception e, string consequence, FloodMessage? message)
+    {
+        if (IsClosed) MarkInterrupted();
+        _counters.CountCallbackFailure();
+        _failures.Write(_log, e, this, message, consequence);
+    }
+
+    /// <summary>Counts an undecodable message and notifies the subscriber.</summary>
+    protected void ReportUndecodable(FloodMessage message, string reason)
+    {
+        _counters.CountUndecodable();
+        // Log the undecodable message only for a non-durable subscription, because the node already logs it for a
+        // durable one.
+        if (!_hasWarned && Name is null)
+        {
+            _hasWarned = true;
+            _log.Warning(
+                "A subscriber cannot decode a message: {Reason} Further occurrences are counted and reported to the "
+                    + "subscriber, and not logged",
+                reason);
+        }
+        OnEvent(new MessageUndecodable(message, reason));
+    }
+}
