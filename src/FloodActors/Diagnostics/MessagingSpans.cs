@@ -38,6 +38,8 @@ internal static class MessagingSpans
                 tags, publisher is { } context ? [new ActivityLink(context)] : null)
             ?.SetTag(MessageIdTag, message?.Id.ToString()).SetTag("flood.attempt", attempt);
         if (span is null || MessageHeader.BaggageOf(message?.Header) is not { } baggage) return span;
+        // Release 0.2.0-main.7 wrote empty values without the padding.
+        baggage = string.Join(',', baggage.Split(',').Select(PadEmptyValue));
         var items = DistributedContextPropagator.Current.ExtractBaggage(
             baggage, static (text, field, out value, out values) =>
                 (value, values) = (field == BaggageField ? (string?)text : null, null));
@@ -66,11 +68,17 @@ internal static class MessagingSpans
             if (key is { Length: > 0 } && keys.Add(key) && Uri.EscapeDataString(key) == key)
                 members.Add($"{key}={Uri.EscapeDataString(value ?? "")}");
         }
-        return members;
+        return members.ConvertAll(PadEmptyValue);
     }
 
     public static void SetRejected(Activity activity, FloodRejection rejection) => activity
         .SetStatus(ActivityStatusCode.Error, rejection.Message).SetTag("error.type", rejection.Reason.ToString());
+
+    /// <summary>
+    /// Writes an empty value as a space, as the default propagator does. That propagator stops reading at a member with
+    /// nothing after its equals sign, and so would lose all later members.
+    /// </summary>
+    private static string PadEmptyValue(string member) => member.Split('=', 2) is [_, ""] ? $"{member} " : member;
 
     private static TagList Tags(string operation, string type, string? topic)
     {

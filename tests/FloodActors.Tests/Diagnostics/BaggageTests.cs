@@ -37,6 +37,26 @@ public sealed class BaggageTests : IDisposable
         Assert.Equal(isWhole ? 0 : 1, publisher.Flood.NodeDiagnostics!.BaggageDropped().Single().Value);
     }
 
+    [Theory]
+    [InlineData(""), InlineData(" "), InlineData(null)]
+    public async Task Member_without_a_value_hides_no_other_member(string? user)
+    {
+        await using var local = new LocalOnlyActorSystem();
+        var flood = Flood.Get(local.System);
+        using (new Activity("request").AddBaggage("tenant", "YQ==").AddBaggage("user", user).Start())
+            await flood.Topic<int>("t").PublishAsync(1);
+        var message = await flood.ReadAsync().SingleAsync();
+        var ofMain7 = MessageHeader.WithBaggage(MessageHeader.Create(default), ["user=", "tenant=YQ=="], out _);
+
+        Assert.All([message, message.WithHeader(ofMain7)], one =>
+        {
+            using var span = MessagingSpans.StartProcess(one, attempt: 1, []);
+            Assert.Equal([new("user", ""), new("tenant", "YQ==")], span!.Baggage);
+        });
+        // Earlier releases pass this text to the propagator as it is.
+        Assert.Equal("user= ,tenant=YQ==", MessageHeader.BaggageOf(message.Header));
+    }
+
     [Fact]
     public async Task Dropped_member_does_not_reveal_the_value_that_it_replaced()
     {
