@@ -14,8 +14,15 @@ internal static class MessagingSpans
     private const string BaggageField = "baggage";
 
     /// <param name="topic">The message's topic, or null if it has none.</param>
-    public static Activity? StartAppend(string? topic) => FloodDiagnostics.Source?.StartActivity(
-        "flood append", ActivityKind.Producer, default(ActivityContext), Tags("append", "send", topic));
+    public static Activity? StartAppend(string? topic)
+    {
+        var span = FloodDiagnostics.Source?.StartActivity(
+            "flood append", ActivityKind.Producer, default(ActivityContext), Tags("append", "send", topic));
+        // Inherit the flag "random", which .NET drops when it samples a child of the current activity.
+        if (span?.Parent is { } parent)
+            span.ActivityTraceFlags |= parent.ActivityTraceFlags & ~ActivityTraceFlags.Recorded;
+        return span;
+    }
 
     /// <summary>
     /// Starts the tracing span for a message's arrival at this node. The span does not cover the subscribers' handlers.

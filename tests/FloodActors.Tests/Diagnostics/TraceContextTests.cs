@@ -73,6 +73,16 @@ public sealed class TraceContextTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Handler_has_the_random_flag_of_the_trace()
+    {
+        using var request =
+            new Activity("request").SetParentId("00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-03").Start();
+        await Orders.PublishAsync(1);
+
+        Assert.EndsWith("-03", (await _handled.Task.Soon())?.Id);
+    }
+
+    [Fact]
     public async Task Internal_topics_produce_no_spans()
     {
         using var request = new Activity("request").Start();

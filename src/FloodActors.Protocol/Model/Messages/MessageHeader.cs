@@ -68,6 +68,9 @@ internal static partial class MessageHeader
     private const int TimeField = 2 + 8;
     private const int PaddingField = 2 + 1;
 
+    /// <summary>The flags "sampled" and "random". W3C Trace Context requires a reader to clear all others.</summary>
+    private const byte KnownTraceFlags = 0b11;
+
     /// <summary>
     /// Creates a header with the subject, the trace, and a timestamp field for <see cref="Stamp"/> to fill in.
     /// </summary>
@@ -105,7 +108,7 @@ internal static partial class MessageHeader
         var state = Field(header, StateTag);
         return new ActivityContext(
             ActivityTraceId.CreateFromBytes(trace[..16]), ActivitySpanId.CreateFromBytes(trace.Slice(16, 8)),
-            (ActivityTraceFlags)(trace[24] & 1),
+            (ActivityTraceFlags)(trace[24] & KnownTraceFlags),
             state.Length > 0 ? Encoding.UTF8.GetString(state) : null, isRemote: true);
     }
 
