@@ -25,14 +25,16 @@ public sealed partial class Flood
 
     private byte[] WithContext(byte[]? header, Activity activity)
     {
-        header = MessageHeader.WithTrace(header ?? MessageHeader.Create(default), activity.Context);
-        if (MessagingSpans.BaggageOf(activity) is not { Count: > 0 } baggage) return header;
+        var baggage = MessagingSpans.BaggageOf(activity);
+        var baggageBytes = baggage.Count == 0 ? 0 : baggage.Sum(member => member.Length + 1) - 1;
+        header = MessageHeader.WithTrace(header ?? MessageHeader.Create(default), activity.Context, baggageBytes);
+        if (baggage.Count == 0) return header;
         header = MessageHeader.WithBaggage(header, baggage, out var isWhole);
-        if (!isWhole) _shared.Diagnostics?.OnBaggageDropped(baggage.Sum(member => member.Length + 1) - 1);
+        if (!isWhole) _shared.Diagnostics?.OnBaggageDropped(baggageBytes);
         return header;
     }
 
-    // The application's activity listeners run here. Their exceptions must not affect the traced operation.
+    // An exception must not affect the traced operation, because the application's activity listeners run here.
     private Activity? StartSpan<T>(Func<T, Activity?> start, T argument)
     {
         try

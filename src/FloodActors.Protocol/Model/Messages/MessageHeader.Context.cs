@@ -6,7 +6,7 @@ namespace FloodActors;
 
 /// <content>
 /// The fields that carry the publisher's context. They take the spare room in this order: the application's headers,
-/// the trace, the trace state, the baggage.
+/// the trace, the trace state, the baggage. A trace state that does not fit whole comes after the baggage.
 /// </content>
 internal static partial class MessageHeader
 {
@@ -21,6 +21,12 @@ internal static partial class MessageHeader
 
     /// <summary>The size of baggage that the W3C specification requires a platform to propagate.</summary>
     private const int MaxBaggageBytes = 8192;
+
+    /// <summary>The number of members that W3C Trace Context allows in a trace state.</summary>
+    private const int MaxStateMembers = 32;
+
+    /// <summary>W3C Trace Context drops longer members first when a trace state is truncated.</summary>
+    private const int LongStateMemberLength = 128;
 
     /// <summary>The room for the age and the original incarnation, which relays add to a value that expires.</summary>
     private const int RelayFieldsBytes = 2 + 9 + 2 + 8;
@@ -73,8 +79,11 @@ internal static partial class MessageHeader
         return headers?.AsReadOnly() ?? ReadOnlyDictionary<string, string>.Empty;
     }
 
-    /// <summary>Adds a trace unless it is the default value, and its trace state if that fits.</summary>
-    public static byte[] WithTrace(byte[] header, ActivityContext trace)
+    /// <summary>Adds a trace unless it is the default value, and as much of its state as fits.</summary>
+    public static byte[] WithTrace(byte[] header, ActivityContext trace) => WithTrace(header, trace, baggageBytes: 0);
+
+    /// <summary>Adds a trace. If its state must be truncated, it leaves room for baggage of the given size.</summary>
+    public static byte[] WithTrace(byte[] header, ActivityContext trace, int baggageBytes)
     {
         if (trace.TraceId == default) return header;
         Span<byte> field = stackalloc byte[25];
@@ -82,8 +91,7 @@ internal static partial class MessageHeader
         trace.SpanId.CopyTo(field[16..24]);
         field[24] = (byte)trace.TraceFlags;
         header = WithField(header, TraceTag, field);
-        return trace.TraceState is { Length: > 0 } state && Encoding.UTF8.GetByteCount(state) <= RoomIn(header, 0)
-            ? WithField(header, StateTag, Encoding.UTF8.GetBytes(state)) : header;
+        return WithState(header, trace.TraceState, RelayFieldsBytes + 2 + Math.Min(baggageBytes, byte.MaxValue));
     }
 
     /// <summary>Adds as many members of W3C baggage as fit.</summary>
@@ -106,6 +114,27 @@ internal static partial class MessageHeader
     /// <summary>Returns the length of the longest value that one more field before the extension can have.</summary>
     private static int RoomIn(byte[] header, int reservedBytes) =>
         Math.Min(byte.MaxValue, MaxLength - reservedBytes - BaseLength(header) - 2);
+
+    /// <summary>
+    /// Adds a trace state. A state that does not fit loses whole members until <paramref name="reservedBytes"/> stay
+    /// free: first the long members, and then the last ones.
+    /// </summary>
+    private static byte[] WithState(byte[] header, string? state, int reservedBytes)
+    {
+        if (string.IsNullOrEmpty(state)) return header;
+        var utf8 = Encoding.UTF8.GetBytes(state);
+        if (utf8.Length <= RoomIn(header, 0)) return WithField(header, StateTag, utf8);
+        var members = state.Split(',', StringSplitOptions.TrimEntries | StringSplitOptions.RemoveEmptyEntries)
+            .Take(MaxStateMembers).ToList();
+        while (members.Count > 0)
+        {
+            utf8 = Encoding.UTF8.GetBytes(string.Join(',', members));
+            if (utf8.Length <= RoomIn(header, reservedBytes)) return WithField(header, StateTag, utf8);
+            var lastLong = members.FindLastIndex(member => member.Length > LongStateMemberLength);
+            members.RemoveAt(lastLong >= 0 ? lastLong : members.Count - 1);
+        }
+        return header;
+    }
 
     /// <summary>Joins the members in their order, without the longest ones if they exceed the limit.</summary>
     private static byte[] JoinBaggage(IReadOnlyList<string> members, int maxBytes, out bool isWhole)

@@ -14,7 +14,7 @@ namespace FloodActors;
 ///   value   length bytes
 ///             1 time     8, big-endian: microseconds since 1970 by the origin's clock
 ///             2 trace    25: trace id (16), span id (8), flags (1), as in W3C traceparent
-///             3 state    UTF-8, W3C tracestate; left out when it does not fit
+///             3 state    UTF-8, W3C tracestate; the members that fit
 ///             4 topic    UTF-8, 1 to 128
 ///             5 codec    UTF-8, 1 to 32; always with a topic
 ///             6 key      UTF-8, 1 to 128; only with a topic
@@ -198,24 +198,25 @@ internal static partial class MessageHeader
     /// <summary>
     /// Returns a copy of a header with one field set to a new value.
     /// <para>
-    /// If the result would be too long, the trace state is dropped to make room. If there is still no room, because of
-    /// unknown fields, the field is left out.
+    /// If the result would be too long, the trace state is truncated to make room. If there is still no room, because
+    /// of unknown fields, the field is left out.
     /// </para>
     /// </summary>
     public static byte[] With(ReadOnlySpan<byte> header, byte tag, ReadOnlySpan<byte> value)
     {
         Span<byte> copy = stackalloc byte[MaxLength];
         var present = Field(header, tag);
-        var dropsState = header.Length + value.Length - (present.IsEmpty ? -2 : present.Length) > MaxLength;
+        var isTooLong = header.Length + value.Length - (present.IsEmpty ? -2 : present.Length) > MaxLength;
+        var displacedState = isTooLong ? TextOf(Field(header, StateTag)) : null;
         var length = 0;
         for (; header.Length >= 2 && header.Length >= 2 + header[1]; header = header[(2 + header[1])..])
         {
-            if (header[0] == tag || (dropsState && header[0] == StateTag)) continue;
+            if (header[0] == tag || (isTooLong && header[0] == StateTag)) continue;
             header[..(2 + header[1])].CopyTo(copy[length..]);
             length += 2 + header[1];
         }
         if (length + 2 + value.Length > MaxLength) return copy[..length].ToArray();
-        return [.. copy[..length], tag, (byte)value.Length, .. value];
+        return WithState([.. copy[..length], tag, (byte)value.Length, .. value], displacedState, reservedBytes: 0);
     }
 
     /// <summary>Returns the value of the first field with a tag; empty if there is none.</summary>
