@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
+using System.Runtime.InteropServices;
 using System.Runtime.Serialization;
 using System.Text.Json;
 using Akka.Actor;
@@ -118,6 +119,37 @@ public sealed class ForwardingTests
 
             var received = await copy.Task.WaitAsync(Eventually.Limit);
             Assert.Equal(new Order(7), Assert.IsType<MessageContext<Order>>(received).Value);
+        }
+        folder.Delete(recursive: true);
+    }
+
+    [Theory]
+    [InlineData("json", 100), InlineData("hyperion", 100), InlineData("hyperion", 4000)]
+    [InlineData("hyperion", 100, "FloodActors.FloodEvent, FloodActors.Protocol")]
+    public async Task Forwarded_message_carries_no_bytes_of_other_messages(
+        string serializer, int size, string boundType = "System.Object")
+    {
+        const int Count = 300;
+        var folder = Directory.CreateTempSubdirectory();
+        await using (var publisher = ClusterNode.Start("publisher", Using(serializer, boundType)))
+        await using (var receiver = ClusterNode.Start(
+            "receiver", Using(serializer, boundType), s => s with { StorePath = Path.Combine(folder.FullName, "db") }))
+        {
+            var received = new ConcurrentQueue<FloodMessage>();
+            await receiver.Flood.SubscribeAsync<string>("t", async context => received.Enqueue(context.Message));
+            await publisher.Flood.ConnectAsync($"{((ExtendedActorSystem)receiver.System).Provider.DefaultAddress}");
+            await Task.WhenAll(Enumerable.Range(0, Count).Select(
+                number => publisher.Flood.Topic<string>("t").PublishAsync($"secret {number}".PadRight(size, '.'))));
+            await Eventually.Holds(() => received.Count == Count, "all messages have arrived");
+            var history = await receiver.Flood.ReadAsync().Concat(publisher.Flood.ReadAsync()).ToListAsync();
+
+            Assert.All(received.Concat(history), message =>
+            {
+                var copy = Transfer(new MessageReceived(message), receiver.System, receiver.System).Message;
+                Assert.Equal(message.AsText(), copy.AsText());
+                Assert.True(MemoryMarshal.TryGetArray(copy.Encoded, out var bytes));
+                Assert.Equal(bytes.Count, bytes.Array!.Length);
+            });
         }
         folder.Delete(recursive: true);
     }

@@ -208,15 +208,16 @@ internal sealed class LogIngest(
     {
         byte[] slab = [];
         var used = 0;
+        // Payloads share no array if topics have their own buffers. Messages are then evicted individually, and one
+        // remaining message would keep a whole shared array alive.
+        var usesSlabs = log.TopicBuffers is null && decoder?.AllowsSharedArrays != false;
         byte[] previousHeader = [];
         for (var n = 0; n < indexes.Length; n++)
         {
             ref var entry = ref run.Entries[indexes[n]];
             var body = entry.Body;
-            if (!entry.OwnsBody && log.TopicBuffers is not null)
+            if (!entry.OwnsBody && !usesSlabs)
             {
-                // Copy the payload into its own array. With per-topic buffers, messages are evicted individually, and
-                // one remaining message would keep a whole shared array alive.
                 body = body.ToArray();
             }
             else if (!entry.OwnsBody)

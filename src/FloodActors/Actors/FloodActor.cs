@@ -46,6 +46,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             throw new FloodConfigurationException($"'{address}' is not an address that peers can dial.");
         var validator = shared.Validator = shared.Settings.Validator is { } own
             ? new TimedValidatorDecorator(own, shared.Settings.ValidatorTime, _log) : null;
+        shared.Codec.PrepareForForwarding(system);
         shared.OpenStore();
         if (shared.Store is { } store) _storeWorker = new StoreWorker(store, Self, _log);
         var setup = new NodeCreationParameters(

@@ -106,6 +106,7 @@ public sealed class FloodExtension : IExtension
         if (StorePath.LikelyMistake(settings.StorePath) is { } mistake)
             EscapingLogger.For(_system, typeof(Flood))
                 .Warning("flood.store.path = {Path}: {Reason}", settings.StorePath, mistake);
+        shared.Codec.PrepareForForwarding(_system);
         shared.OpenStore();
         var actor = _system.SystemActorOf(FloodActor.Props(shared), actorName);
         AddressChecks.WarnAboutOwnAddress(_system, name);

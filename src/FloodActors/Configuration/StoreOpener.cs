@@ -45,7 +45,8 @@ internal static class StoreOpener
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(path);
         path = Path.GetFullPath(path);
-        var decoder = new PayloadCodec(PayloadOptions.Of(settings ?? new FloodSettings()));
+        // Each message gets its own array, because the caller may forward it with any serializer.
+        var decoder = new PayloadCodec(PayloadOptions.Of(settings ?? new FloodSettings()) with { UsesSlabs = false });
         try
         {
             return (path, Open(new StoreOpenOptions(path) { ReadOnly = true, Decoder = decoder }));

@@ -48,6 +48,15 @@ internal sealed class PayloadCodec : IPayloadDecoder
         if (options.HyperionTypes.Count > 0) _ = Objects;
     }
 
+    public bool AllowsSharedArrays => _options.UsesSlabs;
+
+    /// <summary>
+    /// Gives each message its own array if the application has added a serializer. A serializer that copies fields, as
+    /// Hyperion does, would otherwise forward the payloads of other messages too. Called before any message exists.
+    /// </summary>
+    public void PrepareForForwarding(Akka.Actor.ActorSystem system) =>
+        _options.UsesSlabs &= !Forwarding.ApplicationSerializers.ExistIn(system);
+
     private HyperionPayloadSerializer Objects => ObjectSerializers.GetValue(
         this, static codec => new(codec._options.HyperionTypes, codec._options.MaxObjectDepth));
 

@@ -19,12 +19,12 @@ internal sealed record PayloadOptions(
     public const int DefaultDepth = 64;
 
     /// <summary>
-    /// Whether small published messages may share an array. They may not if topics have their own buffers, because one
-    /// retained message would then keep many evicted ones in memory.
+    /// Whether messages may share an array. They may not if topics have their own buffers, because one retained message
+    /// would then keep many evicted ones in memory. See also <see cref="PayloadCodec.PrepareForForwarding"/>.
     /// </summary>
-    public bool UsesSlabs { get; init; }
+    public bool UsesSlabs { get; set; }
 
-    // Hyperion copies the options with a forwarded message, and cannot fill a read-only list.
+    // The types must be an array: Hyperion copies them with a forwarded message, and cannot fill a read-only list.
     public static PayloadOptions Of(FloodSettings settings) =>
         new(
             settings.ContentHash, settings.MaxMessageSize, settings.JsonMaxDepth, settings.HyperionTypes.ToArray(),

@@ -33,7 +33,8 @@ public sealed class FloodMessage
         in MessageId id, ReadOnlyMemory<byte> body, SharedMessageMetadata source, long position, long receivedTicks)
     {
         Id = id;
-        Encoded = body;
+        Encoded = source.Decoder is IPayloadDecoder { AllowsSharedArrays: false } && IsSlice(body)
+            ? body.ToArray() : body;
         _source = source;
         Position = position;
         ReceivedTicks = receivedTicks;
@@ -246,11 +247,12 @@ public sealed class FloodMessage
     internal FloodMessage AsLate() => WithSource(_source with { IsLate = true });
 
     /// <summary>Returns a message whose payload keeps no other payloads alive.</summary>
-    internal FloodMessage WithOwnPayload() =>
-        MemoryMarshal.TryGetArray(Encoded, out var bytes) && bytes.Count < bytes.Array!.Length
-            ? Copy(bytes.ToArray(), _source, Header) : this;
+    internal FloodMessage WithOwnPayload() => IsSlice(Encoded) ? Copy(Encoded.ToArray(), _source, Header) : this;
 
     internal FloodMessage WithHeader(byte[]? header) => Copy(Encoded, _source, header);
+
+    private static bool IsSlice(ReadOnlyMemory<byte> payload) =>
+        MemoryMarshal.TryGetArray(payload, out var bytes) && bytes.Count < bytes.Array!.Length;
 
     private FloodMessage WithSource(SharedMessageMetadata source) => Copy(Encoded, source, Header);
 
@@ -285,6 +287,9 @@ public sealed class FloodMessage
 /// </summary>
 internal interface IPayloadDecoder
 {
+    /// <summary>False if each message with this decoder must have its payload in an array of its own.</summary>
+    bool AllowsSharedArrays => true;
+
     string DecodeText(ReadOnlySpan<byte> body);
 
     /// <param name="body">The UTF-8 bytes.</param>
