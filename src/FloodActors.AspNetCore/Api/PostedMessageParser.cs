@@ -17,7 +17,10 @@ internal static class PostedMessageParser
     public const string Usage = "Send application/json: {\"text\": \"...\"} or {\"json\": value}, "
         + "with \"topic\" and \"key\" if it is for a topic.";
 
-    /// <summary>More headers than this cannot fit in a message, so the append is rejected without the rest.</summary>
+    private const string HeadersUsage =
+        "\"headers\" must be an object of strings or arrays of strings, as in {\"tenant\": \"acme\"}.";
+
+    /// <summary>Further headers, or values of one header, are not kept: the message is too large already.</summary>
     private const int MaxHeaders = 8192;
 
     // "headers" is not listed, because bodies with a similar field, such as "header", have always been accepted.
@@ -93,22 +96,35 @@ internal static class PostedMessageParser
             : message;
     }
 
-    /// <summary>Reads an object of headers. A number or a Boolean becomes its text, and null omits a header.</summary>
+    /// <summary>Reads an object of headers. A header without a value is omitted.</summary>
     private static Dictionary<string, string> ReadHeaders(ref Utf8JsonReader reader)
     {
-        const string usage = "\"headers\" must be an object of strings, as in {\"tenant\": \"acme\"}.";
-        if (reader.TokenType != JsonTokenType.StartObject) throw new ArgumentException(usage);
+        if (reader.TokenType != JsonTokenType.StartObject) throw new ArgumentException(HeadersUsage);
         var headers = new Dictionary<string, string>();
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             var name = reader.GetString()!;
             reader.Read();
-            if (reader.TokenType is JsonTokenType.StartObject or JsonTokenType.StartArray)
-                throw new ArgumentException(usage);
-            if (reader.TokenType == JsonTokenType.Null || headers.Count > MaxHeaders) continue;
-            headers[name] = reader.TokenType == JsonTokenType.String
-                ? reader.GetString()! : JsonElement.ParseValue(ref reader).GetRawText();
+            var value = reader.TokenType == JsonTokenType.StartArray ? JoinValues(ref reader) : ReadValue(ref reader);
+            if (value is not null && headers.Count <= MaxHeaders) headers[name] = value;
         }
         return headers;
     }
+
+    /// <summary>Joins an array as HTTP joins a repeated header. Returns null if the array has no value.</summary>
+    private static string? JoinValues(ref Utf8JsonReader reader)
+    {
+        List<string> values = [];
+        while (reader.Read() && reader.TokenType != JsonTokenType.EndArray)
+            if (ReadValue(ref reader) is { } value && values.Count <= MaxHeaders) values.Add(value);
+        return values.Count > 0 ? string.Join(", ", values) : null;
+    }
+
+    /// <summary>Reads one value of a header. A number or a Boolean becomes its text.</summary>
+    private static string? ReadValue(ref Utf8JsonReader reader) => reader.TokenType switch
+    {
+        JsonTokenType.StartObject or JsonTokenType.StartArray => throw new ArgumentException(HeadersUsage),
+        JsonTokenType.String or JsonTokenType.Null => reader.GetString(),
+        _ => JsonElement.ParseValue(ref reader).GetRawText(),
+    };
 }

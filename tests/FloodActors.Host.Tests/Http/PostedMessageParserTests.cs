@@ -28,6 +28,22 @@ public sealed class PostedMessageParserTests
         "both text and JSON", Assert.Throws<ArgumentException>(() => Read("""{"text": "hi", "json": 1}""")).Message,
         StringComparison.Ordinal);
 
+    [Theory]
+    [InlineData("""["x", "y"]""", "x, y"), InlineData("""["x"]""", "x"), InlineData("[1.50, null, true]", "1.50, true")]
+    [InlineData("[]", null), InlineData("[null]", null)]
+    public void Array_of_header_values_is_joined_as_in_HTTP(string values, string? joined)
+    {
+        var message = Read($$"""{"headers": {"a": {{values}}, "b": "z"}, "text": "hi"}""");
+
+        Assert.Equal(joined, message.Headers!.GetValueOrDefault("a"));
+        Assert.Equal(("z", "hi"), (message.Headers!["b"], message.Text));
+    }
+
+    [Theory]
+    [InlineData("[[]]"), InlineData("[{}]")]
+    public void Nested_header_value_is_refused(string values) =>
+        Assert.Throws<ArgumentException>(() => Read($$"""{"headers": {"a": {{values}} }, "text": "hi"}"""));
+
     private static OutgoingMessage Read(string body) =>
         PostedMessageParser.Read(new ReadOnlySequence<byte>(Encoding.UTF8.GetBytes(body)), 64);
 }
