@@ -109,7 +109,7 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
             // A value without member names, such as a list of numbers, has a second reading only after a refusal.
             if ((earlier.IsObject || !isRefused) && !earlier.Reader.Scan(body.Span).HasExactName)
                 return Writer.Configured;
-            var unfiltered = earlier.Decode(body);
+            var unfiltered = earlier.Reader.Read(body.Span, out _);
             var earlierJson = Encode(earlier, unfiltered);
             var readJson = isRefused ? NullJson : EncodeOrNull(earlier, read);
             if (earlierJson.Span.SequenceEqual(readJson.Span)) return Writer.Configured;
@@ -158,7 +158,7 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
                 original, result, blank => JsonNode.Parse(Encode(earlier, RoundTrip(Decode(blank))).Span));
             return isChanged ? Decode(result!) : passed;
         }
-        // The type or the codec needs a changed member. It may be a secret, so the codec's value stands.
+        // The codec's value stands if the type or the codec needs a changed member, because that may be a secret.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             return passed;
@@ -174,7 +174,7 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
         return json.WrittenMemory;
     }
 
-    /// <summary>A misread value lacks members, so its computed properties may throw.</summary>
+    /// <summary>Encodes a value, or null if that throws, as a computed property of a misread value may.</summary>
     private static ReadOnlyMemory<byte> EncodeOrNull(IFloodCodec<T> codec, T value)
     {
         try

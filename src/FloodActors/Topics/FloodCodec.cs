@@ -41,9 +41,9 @@ public static class FloodCodec
     /// </summary>
     /// <param name="options">
     /// The serializer's options; null for the defaults. An exact name wins when a value is read, and otherwise case is
-    /// ignored. Only exact names are read by <see cref="CaseSensitiveJson"/>, and with the web defaults and
-    /// <c>PropertyNameCaseInsensitive = false</c>. With other options that do not ignore case, a name from a
-    /// <see cref="JsonPropertyNameAttribute"/> must be exact if any name of the same JSON object is.
+    /// ignored. In a JSON object without any exact name, separators are ignored too. Unless the options ignore case, an
+    /// object with an exact name must also have the exact name of a <see cref="JsonPropertyNameAttribute"/>, and with
+    /// the web defaults of every member. <see cref="CaseSensitiveJson"/> reads only exact names.
     /// </param>
     /// <exception cref="NotSupportedException">
     /// A value of this type would lose data. The message names the member.
@@ -51,9 +51,7 @@ public static class FloodCodec
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     public static IFloodCodec<T> Json<T>(JsonSerializerOptions? options = null) => JsonCodec<T>.Of(
-        options,
-        isCaseSensitive: options is not null
-            && (JsonCodec<T>.HasContextWithCaseRule(options) || IsCaseSensitiveWeb(options)));
+        options, isCaseSensitive: options is not null && JsonCodec<T>.HasContextWithCaseRule(options));
 
     /// <summary>
     /// Like <see cref="Json{T}(JsonSerializerOptions?)"/>, but a name in another case never sets a member. Use this in
@@ -108,11 +106,6 @@ public static class FloodCodec
             : codec is JsonCodec<T> { IsDefault: true } ? CodecVariant.DefaultJson : CodecVariant.Other;
         return TopicCodecAndKey.Of(topic, codec.Name, variant);
     }
-
-    /// <summary>The web defaults ignore case, so such options are case-sensitive only on request.</summary>
-    private static bool IsCaseSensitiveWeb(JsonSerializerOptions options) =>
-        options is { PropertyNameCaseInsensitive: false, NumberHandling: JsonNumberHandling.AllowReadingFromString }
-        && options.PropertyNamingPolicy == JsonNamingPolicy.CamelCase;
 
     private sealed class TextCodec : IFloodCodec<string>
     {

@@ -25,8 +25,8 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
 
     private JsonCodec(JsonTypeInfo<T> type, bool? isCaseSensitive)
     {
-        // A contract that its options have not cached may have been changed by the application, and recreating it would
-        // lose the changes.
+        // A contract that its options have not cached is used as it is. The application may have changed it, and
+        // recreating it would lose the changes.
         _isHandBuilt = !(type.Options.TryGetTypeInfo(typeof(T), out var cached) && cached == type);
         _type = _isHandBuilt || isCaseSensitive is not null
             ? type : (JsonTypeInfo<T>)LosslessJsonOptions.Complete(type.Options).GetTypeInfo(typeof(T));
@@ -39,8 +39,11 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     /// <inheritdoc cref="JsonRoundTripRisks.AmbiguousBaseType"/>
     public Type? AmbiguousBaseType => _risks.AmbiguousBaseType;
 
-    public JsonValueReader<T> Reader =>
-        field ??= new JsonValueReader<T>(_type, _isCaseSensitive, _isHandBuilt, _hasApplicationOptions);
+    public JsonValueReader<T> Reader => field ??= new JsonValueReader<T>(
+        _type, _isCaseSensitive || HasWebOptions, _isHandBuilt, _hasApplicationOptions)
+    {
+        AllowsRenaming = !_isCaseSensitive,
+    };
 
     /// <summary>True if the type is written as an object with named members.</summary>
     public bool IsObject => _type.Kind == JsonTypeInfoKind.Object;
@@ -51,6 +54,14 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     /// <summary>Reads what earlier releases wrote with this codec's options; null if they wrote the same.</summary>
     public CodecFallback<T>? Fallback { get; private set; }
 
+    /// <summary>
+    /// True if the options look like the web defaults. Such options keep their own case rule, because those defaults
+    /// ignore case unless the application turns that off.
+    /// </summary>
+    private bool HasWebOptions => _hasApplicationOptions
+        && _type.Options.NumberHandling == JsonNumberHandling.AllowReadingFromString
+        && _type.Options.PropertyNamingPolicy == JsonNamingPolicy.CamelCase;
+
     /// <summary>Returns the codec of an application's options, or of the defaults for null.</summary>
     /// <exception cref="NotSupportedException">A value of this type would not round-trip.</exception>
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
@@ -59,9 +70,9 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     {
         var codec = Of((JsonTypeInfo<T>)LosslessJsonOptions.Of(options).GetTypeInfo(typeof(T)), isCaseSensitive);
         codec._hasApplicationOptions = options is not null;
-        // A type without a contract, such as JsonElement, holds JSON whose names the application has chosen.
+        // A type without a contract, such as JsonElement, has no default format: the application chooses its names.
         if (options is null) codec.IsDefault = codec._type.Kind != JsonTypeInfoKind.None;
-        // Earlier releases mistook a subclass without modifiers for the default resolver, and replaced it.
+        // A subclass without modifiers gets a fallback, because earlier releases mistook it for the default.
         else if (options.TypeInfoResolver is DefaultJsonTypeInfoResolver { Modifiers.Count: 0 } resolver
             && resolver.GetType() != typeof(DefaultJsonTypeInfoResolver))
             codec.Fallback ??= new CodecFallback<T>(
@@ -109,5 +120,10 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
         s_idleWriter = writer;
     }
 
-    public T Decode(ReadOnlyMemory<byte> body) => Reader.Read(body.Span, out _);
+    public T Decode(ReadOnlyMemory<byte> body)
+    {
+        var value = Reader.Read(body.Span, out var scan);
+        Reader.ReadRenamed(body.Span, ref value, ref scan);
+        return value;
+    }
 }

@@ -10,7 +10,14 @@ namespace FloodActors.Topics;
 /// <param name="HasExactName">True if any name in the message is that of a member, in the same case.</param>
 /// <param name="Mismatch">Why the message seems to be written for another type; null if it fits.</param>
 /// <param name="Rewritten">A copy of the message to deserialize in its place; null to use the original.</param>
-internal record struct JsonMemberScan(bool HasExactName, string? Mismatch, byte[]? Rewritten);
+internal record struct JsonMemberScan(bool HasExactName, string? Mismatch, byte[]? Rewritten)
+{
+    /// <summary>True if an object has an unknown name and no exact one, so it may use another naming policy.</summary>
+    public bool MayNeedRenaming { get; set; }
+
+    /// <summary>The names to replace, in the order of the message; null if the scan does not collect them.</summary>
+    public List<(int Start, int Length, string Name)>? Renames { get; init; }
+}
 
 /// <summary>
 /// Compares the names in a JSON message with the members of a contract, at every level. System.Text.Json does not
@@ -21,7 +28,7 @@ internal record struct JsonMemberScan(bool HasExactName, string? Mismatch, byte[
 /// Whether a name from a <see cref="JsonPropertyNameAttribute"/> must be exact in an object that has any exact name.
 /// The writer of such an object follows the type's spelling, so its "P" is not the member "p".
 /// </param>
-internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclaredCase)
+internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclaredCase)
 {
     private const int MaxStackItems = 64;
 
@@ -34,7 +41,9 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclare
             is [JsonPropertyNameAttribute attribute] && attribute.Name == member.Name;
 
     /// <exception cref="JsonException">The message is not JSON.</exception>
-    public JsonMemberScan Scan(ReadOnlySpan<byte> json)
+    public JsonMemberScan Scan(ReadOnlySpan<byte> json) => ScanInto(json, default);
+
+    private JsonMemberScan ScanInto(ReadOnlySpan<byte> json, JsonMemberScan scan)
     {
         var options = contract.Options;
         var reader = new Utf8JsonReader(json, new JsonReaderOptions
@@ -43,7 +52,6 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclare
             CommentHandling = options.ReadCommentHandling,
             MaxDepth = options.MaxDepth,
         });
-        var scan = default(JsonMemberScan);
         reader.Read();
         ScanValue(json, ref reader, contract.Type, ref scan);
         return scan;
@@ -73,12 +81,15 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclare
         Span<char> buffer = stackalloc char[MaxStackItems];
         var unknown = ReadOnlySpan<byte>.Empty;
         var hasExactName = false;
+        var renamable = scan.Renames is null ? null : RenamableMembers(reader, shape);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
             ReadOnlySpan<char> name =
                 !reader.ValueIsEscaped && Encoding.UTF8.TryGetChars(reader.ValueSpan, buffer, out var length)
                     ? buffer[..length] : reader.GetString();
-            if (!shape.Indexes.TryGetValue(name, out var index))
+            if (renamable?.Remove(Normalize(name), out var index) == true)
+                scan.Renames!.Add(((int)reader.TokenStartIndex + 1, reader.ValueSpan.Length, members[index].Name));
+            else if (!shape.Indexes.TryGetValue(name, out index))
             {
                 // Names such as $type and $id are the serializer's metadata.
                 if (name is not ['$', ..]) unknown = reader.ValueSpan;
@@ -93,7 +104,7 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclare
             found[index] = kept;
             hasExactName |= current.IsExact;
             reader.Read();
-            // A member's own converter may write anything, and its type may have no contract.
+            // Skip a member with its own converter, which may write anything. Its type may also have no contract.
             if (members[index].CustomConverter is not null) reader.Skip();
             else ScanValue(json, ref reader, members[index].PropertyType, ref scan);
         }
@@ -104,7 +115,9 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclare
                 scan.Mismatch = $"it has the member '{members[index].Name}' of {shape.Contract.Type.Name} only in "
                     + "another case, which is read only with PropertyNameCaseInsensitive";
         }
-        if (!unknown.IsEmpty && !shape.HasExtensionData) scan.Mismatch ??= FindMismatch(shape, found, unknown);
+        if (unknown.IsEmpty || shape.HasExtensionData) return;
+        scan.Mismatch ??= FindMismatch(shape, found, unknown);
+        scan.MayNeedRenaming |= !hasExactName && found.Contains(default(FoundName));
     }
 
     /// <summary>Overwrites a name that is in another case, so that the serializer skips it as unknown.</summary>
@@ -180,5 +193,14 @@ internal sealed class JsonMemberScanner(JsonTypeInfo contract, bool keepsDeclare
         public Dictionary<string, int>.AlternateLookup<ReadOnlySpan<char>> Indexes { get; }
 
         public bool HasExtensionData { get; }
+
+        /// <summary>
+        /// The members by their normalized names, without ambiguous names. A declared name of one letter counts as
+        /// ambiguous, because compact formats use "p" and "P" for different members.
+        /// </summary>
+        public Dictionary<string, int> NormalizedIndexes => field ??= Enumerable.Range(0, Members.Length)
+            .Except(DeclaredNames.Where(index => Members[index].Name.Length == 1))
+            .GroupBy(index => Normalize(Members[index].Name)).Where(same => same.Count() == 1)
+            .ToDictionary(same => same.Key, same => same.Single());
     }
 }

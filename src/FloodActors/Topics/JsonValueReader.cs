@@ -35,6 +35,9 @@ internal sealed class JsonValueReader<T>
         _exactPaths = FlatRecordReader.TryCreate(exact) is { } flat ? [flat, ReaderOf(exact)] : [ReaderOf(exact)];
     }
 
+    /// <summary>False if the application has asked for exact names.</summary>
+    public bool AllowsRenaming { get; init; }
+
     /// <summary>Created on first use, because a contract is expensive and most messages need no scan.</summary>
     private JsonMemberScanner Scanner => field ??= new JsonMemberScanner(
         _keepsCaseRule ? _type : Derive(_type, ignoreCase: true, isStrict: false) ?? _type, _keepsDeclaredCase);
@@ -71,6 +74,25 @@ internal sealed class JsonValueReader<T>
         }
         scan = Scan(json);
         return JsonSerializer.Deserialize(scan.Rewritten ?? json, (JsonTypeInfo<T>)Scanner.Contract)!;
+    }
+
+    /// <summary>
+    /// Replaces the results of <see cref="Read"/> if the message uses another naming policy. This is a separate step,
+    /// because a <see cref="CodecFallback{T}"/>, which knows the writer's converters, takes precedence.
+    /// </summary>
+    public void ReadRenamed(ReadOnlySpan<byte> json, ref T value, ref JsonMemberScan scan)
+    {
+        if (!scan.MayNeedRenaming || !AllowsRenaming) return;
+        try
+        {
+            if (Scanner.Rename(json, out var mismatch) is not { } renamed) return;
+            value = JsonSerializer.Deserialize(renamed, (JsonTypeInfo<T>)Scanner.Contract)!;
+            scan.Mismatch = mismatch;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The first reading and its mismatch stand, because the type or a converter refuses the renamed members.
+        }
     }
 
     private static JsonBodyReader<T> ReaderOf(JsonTypeInfo<T> contract) =>

@@ -69,7 +69,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
                     $"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
                     + $"'{message.Topic}' reads '{codec.Name}'.");
             if (message.IsRemoval) return default!;
-            // Other kinds can name their codec in the body.
+            // Remember the header only for these kinds, because the others can name their codec in the body.
             if (writer == codec && message.Kind is PayloadKind.Json or PayloadKind.Text)
                 _checkedHeader = message.Header!;
         }
@@ -97,6 +97,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
             else if (fallback.TryRead(message, isRefused, value, reporter, out var earlier)) return earlier;
         }
         if (refusal is not null) throw Unreadable(refusal.Message, refusal);
+        if (scan.MayNeedRenaming) (codec as JsonCodec<T>)?.Reader.ReadRenamed(message.Body.Span, ref value, ref scan);
         if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
         return value is not null || AllowsNull ? value : throw Unreadable("it is null");
     }
