@@ -48,6 +48,10 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
         (message.IsRemoval || TopicCodecAndKey.VariantOf(message.Header) == CodecVariant.Unrecorded)
         && _earlier.Value is { } earlier && earlier.Name == message.Codec ? earlier : null;
 
+    /// <summary>Returns a sentence to append to the refusal of a message in the default format; else null.</summary>
+    public string? AdviceFor(FloodMessage message) => _earlier.Value?.Name == message.Codec
+        ? " To read both formats during a migration, see docs/guides/upgrading.md#changing-a-codec." : null;
+
     /// <summary>Takes from an earlier codec's value the members that the configured codec removes.</summary>
     public T WithoutRemovedMembers(FloodMessage message, T value, CodecFallbackReporter? reporter)
     {

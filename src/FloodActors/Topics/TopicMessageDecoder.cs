@@ -67,7 +67,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
             if (!HasCodec(message))
                 writer = Fallback?.CodecNamedBy(message) ?? throw new UnreadableMessageException(
                     $"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
-                    + $"'{message.Topic}' reads '{codec.Name}'.");
+                    + $"'{message.Topic}' reads '{codec.Name}'.{Fallback?.AdviceFor(message)}");
             if (message.IsRemoval) return default!;
             // Remember the header only for these kinds, because the others can name their codec in the body.
             if (writer == codec && message.Kind is PayloadKind.Json or PayloadKind.Text)

@@ -217,6 +217,30 @@ public sealed class CodecFallbackTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Warning_about_refused_default_JSON_names_the_recipe_that_reads_both_formats_in_order()
+    {
+        _registered = SigningCodec("binary");
+        var (flood, prices) = (_flood, new ConcurrentQueue<Price>());
+
+        var json = FloodCodec.Json<Price>();
+        await flood.Topic<Price>("prices").SubscribeAsync(
+            async context => prices.Enqueue(context.Value),
+            new SubscriptionOptions
+            {
+                OnUndecodable = refused =>
+                {
+                    if (refused.Message.Codec == json.Name) prices.Enqueue(json.Decode(refused.Message.Body));
+                },
+            });
+
+        for (var i = 0; i < 6; i++)
+            await (i % 2 == 0 ? flood.Topic("prices", json) : flood.Topic<Price>("prices")).PublishAsync(new Price(i));
+        await Eventually.Holds(() => prices.Count == 6, "both formats are read");
+        Assert.Equal([0, 1, 2, 3, 4, 5], prices.Select(price => price.Amount));
+        Assert.Contains("docs/guides/upgrading.md#changing-a-codec", Assert.Single(await WarningsAsync()));
+    }
+
+    [Fact]
     public async Task Named_codec_has_no_fallback()
     {
         await SubscribeAsync(_flood.Topic("t", new TextualCodec<Price>("signed", _ => "", _ => new Price(0))));
