@@ -40,7 +40,8 @@ jobs:
         if: matrix.stage == 'lint'
         run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
       # The stages install packages and create network namespaces, which needs root.
-      - run: sudo --preserve-env env "PATH=$PATH" .ci/run ${{ matrix.stage }}
+      # Name each variable that they need, because sudo-rs ignores a bare --preserve-env.
+      - run: sudo --preserve-env=HOME,DOTNET_ROOT,XDG_CACHE_HOME env "PATH=$PATH" .ci/run ${{ matrix.stage }}
       - uses: actions/upload-artifact@v4
         if: ${{ !cancelled() }}
         with:
