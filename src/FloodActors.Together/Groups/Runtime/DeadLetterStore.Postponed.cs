@@ -39,6 +39,13 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
 
     private string PostponedName => PostponedCopies.Prefix + definition.Name;
 
+    public static LogEntry EntryOf(PostponedDto state, FloodMessage message) =>
+        new(message.Position, message.Id, From: null, IsLate: false, message, message.AccountedSize)
+        {
+            SequenceId = state.SequenceId, Rank = state.Rank,
+            ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(), AgeMs = LogEntry.AgeOf(message),
+        };
+
     public async Task RestorePostponedAsync(GroupMemberStateMachine member)
     {
         await foreach (var copy in flood.ReadPostponedAsync(definition.Name, definition.Topic).ConfigureAwait(false))
@@ -46,7 +53,7 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
             // A durable subscription that had the group's name leaves copies without a state.
             if (copy.Reason.Length == 0) continue;
             var state = ParseState(copy.Reason, copy.Message!);
-            var entry = state.EntryOf(copy.Message!);
+            var entry = EntryOf(state, copy.Message!);
             OnPostponedSaved(copy.Message!);
             // The rest of the delay counts from the member's clock, and many copies take seconds to load.
             member.Advance(Environment.TickCount64);
@@ -67,7 +74,7 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
                 ?? await ReadAsync(item).ConfigureAwait(false);
             if (message is null) return;
             var state = JsonSerializer.Serialize(
-                PostponedDto.Of(item, attempt), GroupMessageJsonContext.Default.PostponedDto);
+                StateOf(item, attempt), GroupMessageJsonContext.Default.PostponedDto);
             isSaved = await flood.Read(node => node.State.Subscribers.Durable.DeadLetters.TryCopyPostponed(
                 (definition.Name, definition.Topic), message, state)).ConfigureAwait(false);
             if (isSaved && !hasCopy) OnPostponedSaved(message);
@@ -182,9 +189,12 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         return result is Appended;
     }
 
+    private static PostponedDto StateOf(WorkItem item, AttemptRecord attempt) =>
+        new(attempt, [item.SequenceId.High, item.SequenceId.Low]) { Rank = item.Rank };
+
     private GroupValueDto ValueOf(WorkItem item, AttemptRecord attempt, FloodMessage message) => new(definition.Name)
     {
-        Topic = definition.Topic, Postponed = PostponedDto.Of(item, attempt).WithMessage(Flood.ExportMessage(message)),
+        Topic = definition.Topic, Postponed = StateOf(item, attempt).WithMessage(Flood.ExportMessage(message)),
     };
 
     /// <summary>Reads a copy's state. If that is damaged, the message is due now, so that it is not lost.</summary>

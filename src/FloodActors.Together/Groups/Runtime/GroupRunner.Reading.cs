@@ -242,7 +242,7 @@ internal sealed partial class GroupRunner
     {
         if (_deadLetters.ReadRelocation(record) is not var (state, message)) return;
         _member.Postponed.OnRelocated(
-            state.EntryOf(message) with
+            DeadLetterStore.EntryOf(state, message) with
             {
                 From = entry.From, IsLate = entry.IsLate, ReceivedUnixMs = entry.ReceivedUnixMs, AgeMs = entry.AgeMs,
             },
@@ -297,7 +297,7 @@ internal sealed partial class GroupRunner
         }
         else if (value.Postponed is { Exported: { } exported } replica && !_definition.IsSingleton)
         {
-            var entry = replica.EntryOf(DeadLetterStore.Import(_flood, replica.Attempt.Id, exported));
+            var entry = DeadLetterStore.EntryOf(replica, DeadLetterStore.Import(_flood, replica.Attempt.Id, exported));
             Enter(member => member.Postponed.OnReplica(entry, replica.Attempt));
         }
         else if (value.DeadLetter is { } dead && !_definition.IsSingleton)

@@ -10,7 +10,7 @@ namespace FloodActors.Together.Groups;
 /// optional, and therefore not a constructor parameter. A release ignores a record whose payload it does not know.
 /// </para>
 /// </summary>
-/// <param name="Name">The group's <see cref="GroupDefinition.Id"/>.</param>
+/// <param name="Name">The group's <c>GroupDefinition.Id</c>.</param>
 /// <param name="Member">The author.</param>
 /// <param name="Node">The name of the author's node.</param>
 /// <param name="ResumePosition">The position in the author's own log from which it reads after a restart.</param>

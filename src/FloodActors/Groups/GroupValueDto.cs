@@ -83,7 +83,7 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
 /// <param name="Member">The author.</param>
 /// <param name="Node">The name of the author's node.</param>
 /// <param name="Finished">The handled and discarded messages, as an encoded <see cref="MessageIdRangeSet"/>.</param>
-/// <param name="State">The author's <see cref="GroupState"/>.</param>
+/// <param name="State">The author's <c>GroupState</c>.</param>
 /// <param name="Generation">The number of the author's view.</param>
 /// <param name="Partitions">How many partitions the author owns.</param>
 /// <param name="InFlight">How many handler calls the author is running.</param>
@@ -106,7 +106,10 @@ internal sealed record CheckpointDto(
     [JsonPropertyName("startFrom")]
     public DateTimeOffset? StartFrom { get; init; }
 
-    /// <inheritdoc cref="GroupStatus.DueUnixMs"/>
+    /// <summary>
+    /// When the first unfinished message is or was due; <c>long.MaxValue</c> if there is none. Null until the author
+    /// has seen a postponement.
+    /// </summary>
     [JsonPropertyName("dueAt")]
     public long? DueUnixMs { get; init; }
 }
@@ -142,7 +145,7 @@ internal sealed record DeadLetterDto(
     [JsonIgnore]
     public MessageId Id => new(Origin, Number);
 
-    /// <inheritdoc cref="ReplicatedDeadLetter.SequenceId"/>
+    /// <summary>The message's origin and number; equal to <see cref="Id"/> if unknown.</summary>
     [JsonIgnore]
     public MessageId SequenceId => Sequence is [var origin, var number] ? new MessageId(origin, number) : Id;
 }
@@ -165,7 +168,7 @@ internal sealed record PostponedDto(
     [JsonPropertyName("rankedMessage"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public byte[]? RankedMessage { get; init; }
 
-    /// <inheritdoc cref="WorkItem.Rank"/>
+    /// <summary>The message's place in its ordering key, from 1; 0 if it has none.</summary>
     [JsonPropertyName("rank"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Rank { get; init; }
 
@@ -175,16 +178,6 @@ internal sealed record PostponedDto(
     [JsonIgnore]
     public MessageId SequenceId => Sequence is [var origin, var number] ? new MessageId(origin, number) : Attempt.Id;
 
-    public static PostponedDto Of(WorkItem item, AttemptRecord attempt) =>
-        new(attempt, [item.SequenceId.High, item.SequenceId.Low]) { Rank = item.Rank };
-
     public PostponedDto WithMessage(byte[] exported) =>
         Rank == 0 ? this with { Message = exported } : this with { RankedMessage = exported };
-
-    public LogEntry EntryOf(FloodMessage message) =>
-        new(message.Position, message.Id, From: null, IsLate: false, message, message.AccountedSize)
-        {
-            SequenceId = SequenceId,
-            ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(), AgeMs = LogEntry.AgeOf(message), Rank = Rank,
-        };
 }

@@ -27,7 +27,7 @@ internal readonly record struct ViewId(long Number, ulong Author) : IComparable<
 
 /// <summary>
 /// A record that members exchange through the log. The log is causally ordered, so a record follows everything that its
-/// author had read. The handover rule of <see cref="GroupCoordinator"/> depends on that.
+/// author had read. The handover rule of <c>GroupCoordinator</c> depends on that.
 /// </summary>
 internal abstract record GroupMessage;
 
@@ -93,7 +93,7 @@ internal sealed record ViewAck(ViewId View, string Rule, PartitionSet InFlight, 
 /// </summary>
 internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessage
 {
-    /// <summary>The messages' content ids, which checkpoints omit. See <see cref="FinishedMessageSet"/>.</summary>
+    /// <summary>The messages' content ids, which checkpoints omit. See <c>FinishedMessageSet</c>.</summary>
     public IReadOnlyList<MessageId> ContentIds { get; init; } = [];
 }
 

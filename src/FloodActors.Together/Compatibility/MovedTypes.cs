@@ -1,0 +1,30 @@
+using System.Runtime.CompilerServices;
+using FloodActors.Together.Groups;
+
+// These internal types have moved to FloodActors. The forwarders let the tests of earlier releases, including their
+// group simulator, run against this assembly.
+[assembly: TypeForwardedTo(typeof(AssignmentProbe))]
+[assembly: TypeForwardedTo(typeof(AssignmentProbeReply))]
+[assembly: TypeForwardedTo(typeof(AttemptRecord))]
+[assembly: TypeForwardedTo(typeof(AttemptState))]
+[assembly: TypeForwardedTo(typeof(AttemptsRecorded))]
+[assembly: TypeForwardedTo(typeof(CheckpointDto))]
+[assembly: TypeForwardedTo(typeof(DeadLetterDto))]
+[assembly: TypeForwardedTo(typeof(GroupMessage))]
+[assembly: TypeForwardedTo(typeof(GroupMessageCodec))]
+[assembly: TypeForwardedTo(typeof(GroupMessageDto))]
+[assembly: TypeForwardedTo(typeof(GroupMessageJsonContext))]
+[assembly: TypeForwardedTo(typeof(GroupValueDto))]
+[assembly: TypeForwardedTo(typeof(Member))]
+[assembly: TypeForwardedTo(typeof(MemberJoined))]
+[assembly: TypeForwardedTo(typeof(MemberStarting))]
+[assembly: TypeForwardedTo(typeof(OverdueMessagesQuery))]
+[assembly: TypeForwardedTo(typeof(PartitionSet))]
+[assembly: TypeForwardedTo(typeof(RetryRequest))]
+[assembly: TypeForwardedTo(typeof(RetryRequested))]
+[assembly: TypeForwardedTo(typeof(RetryTrigger))]
+[assembly: TypeForwardedTo(typeof(View))]
+[assembly: TypeForwardedTo(typeof(ViewAck))]
+[assembly: TypeForwardedTo(typeof(ViewId))]
+[assembly: TypeForwardedTo(typeof(WorkCompleted))]
+[assembly: TypeForwardedTo(typeof(WorkDeadLettered))]
