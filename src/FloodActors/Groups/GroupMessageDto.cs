@@ -137,6 +137,7 @@ internal sealed record OverdueQueryDto(
 
 [JsonSerializable(typeof(GroupMessageDto))]
 [JsonSerializable(typeof(GroupValueDto))]
+[JsonSerializable(typeof(GroupNameDto))]
 [JsonSourceGenerationOptions(
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
     RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]

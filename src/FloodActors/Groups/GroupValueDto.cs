@@ -76,6 +76,10 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
     }
 }
 
+/// <summary>The names in a <see cref="GroupValueDto"/>, which can be read even if the rest is invalid.</summary>
+internal sealed record GroupNameDto(
+    [property: JsonPropertyName("group")] string Group, [property: JsonPropertyName("topic")] string? Topic = null);
+
 /// <summary>
 /// A group member's progress and status. Each member writes its own key, and the group's progress is the union of all
 /// members' finished messages.

@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
-using System.Text.Json;
 using Akka.Event;
 using FloodActors.Subscriptions;
+using FloodActors.Together.Groups;
 
 namespace FloodActors.Storage;
 
@@ -28,7 +28,7 @@ internal sealed class ConsumerGroupRetentionGuard
     private readonly Flood _flood;
     private readonly ConcurrentDictionary<(string Topic, string Group), LocalGroupMemberRegistration> _members = new();
     private readonly SemaphoreSlim _updating = new(1);
-    private Dictionary<(string Topic, string Group), ConsumerGroupProgress> _groups = [];
+    private Dictionary<(string Topic, string Group), GuardedGroup> _groups = [];
     private HashSet<string> _keys = []; // the keys of all groups' checkpoints, dead letters and deletions
     private long _keyChanges = -1;
     private bool _hasWarned;
@@ -47,11 +47,6 @@ internal sealed class ConsumerGroupRetentionGuard
         ThreadPool.UnsafeQueueUserWorkItem(static started => _ = started.RunAsync(), guard, preferLocal: false);
         return guard;
     });
-
-    /// <summary>Whether an exception from reading a group's JSON record means that the record is invalid.</summary>
-    public static bool IsMalformedRecord(Exception e) =>
-        e is JsonException or InvalidOperationException or KeyNotFoundException or FormatException
-            or InvalidDataException;
 
     public IAsyncDisposable RegisterMember(string topic, string group) =>
         _members[(topic, group)] = new LocalGroupMemberRegistration(this, (topic, group));
@@ -185,21 +180,15 @@ internal sealed class ConsumerGroupRetentionGuard
             && (rows.Count > progress.DeadLetters || rows.Values.Contains(DeadLetterCause.Asked)) ? queue.Name : null;
     }
 
-    private Dictionary<(string Topic, string Group), ConsumerGroupProgress> Load(FloodMessage[] values)
+    private Dictionary<(string Topic, string Group), GuardedGroup> Load(FloodMessage[] values)
     {
-        var groups = new Dictionary<(string Topic, string Group), ConsumerGroupProgress>();
-        foreach (var value in values.Where(value => ConsumerGroupKeyFormat.IsCheckpoint(value.Key!)))
+        var groups = new Dictionary<(string Topic, string Group), GuardedGroup>();
+        foreach (var ((topic, group), checkpoints) in GroupProgress.Load(values))
         {
-            if (ReadCheckpoint(value) is not var (topic, group, finished, startFrom, dueMs)) continue;
-            if (!groups.TryGetValue((topic, group), out var progress))
-                groups[(topic, group)] = progress = new ConsumerGroupProgress();
-            progress.Done.UnionWith(finished);
-            if (startFrom < progress.StartFrom) progress.StartFrom = startFrom;
-            if (value.Received > progress.Due.CheckpointedAt) progress.Due = (value.Received, dueMs, 0);
-        }
-        foreach (var (key, progress) in groups)
-        {
-            if (!_groups.TryGetValue(key, out var earlier)) continue;
+            // Skip singleton tasks, which consume no topic, and names that no offset can have.
+            if (string.IsNullOrEmpty(topic) || group.Length is 0 or > 100 || group.Any(char.IsControl)) continue;
+            var progress = groups[(topic, group)] = new GuardedGroup(checkpoints);
+            if (!_groups.TryGetValue((topic, group), out var earlier)) continue;
             if (earlier.StartFrom == progress.StartFrom) progress.Scanner = earlier.Scanner;
             if (earlier.Due.CheckpointedAt == progress.Due.CheckpointedAt) progress.Due = earlier.Due;
         }
@@ -216,33 +205,6 @@ internal sealed class ConsumerGroupRetentionGuard
         return groups;
     }
 
-    /// <summary>
-    /// Parses the replicated record of a consumer group's progress. Returns null if the record belongs to a singleton
-    /// task, which consumes no topic. Also returns null for an invalid record, which the group's members report.
-    /// </summary>
-    private static (string Topic, string Group, MessageIdRangeSet Finished, DateTimeOffset StartFrom, long? DueMs)?
-        ReadCheckpoint(FloodMessage value)
-    {
-        try
-        {
-            using var json = JsonDocument.Parse(value.Body);
-            var root = json.RootElement;
-            if (!root.TryGetProperty("topic", out var topicName) || topicName.GetString() is not { Length: > 0 } topic
-                || root.GetProperty("group").GetString() is not { Length: > 0 and <= 100 } group
-                || group.Any(char.IsControl)
-                || ConsumerGroupKeyFormat.HashIn(value.Key!) != ConsumerGroupKeyFormat.Hash(topic, group)) return null;
-            var checkpoint = root.GetProperty("checkpoint");
-            return (
-                topic, group, MessageIdRangeSet.Decode(checkpoint.GetProperty("finished").GetBytesFromBase64()),
-                checkpoint.TryGetProperty("startFrom", out var startFrom) ? startFrom.GetDateTimeOffset() : default,
-                checkpoint.TryGetProperty("dueAt", out var dueAt) ? dueAt.GetInt64() : null);
-        }
-        catch (Exception e) when (IsMalformedRecord(e))
-        {
-            return null;
-        }
-    }
-
     private void Warn(string reason)
     {
         if (_hasWarned) return;
@@ -253,18 +215,20 @@ internal sealed class ConsumerGroupRetentionGuard
             reason);
     }
 
-    private sealed class ConsumerGroupProgress
+    private sealed class GuardedGroup(GroupProgress checkpoints)
     {
-        public MessageIdRangeSet Done { get; } = new();
+        /// <summary>The messages that the log need not retain.</summary>
+        public MessageIdRangeSet Done { get; } = checkpoints.Finished;
 
         public int DeadLetters { get; set; }
 
         /// <summary>The due time by the newest checkpoint, and how far the log after it has been searched.</summary>
-        public (DateTimeOffset CheckpointedAt, long? UnixMs, long ScannedUpTo) Due { get; set; }
+        public (DateTimeOffset CheckpointedAt, long? UnixMs, long ScannedUpTo) Due { get; set; } =
+            (checkpoints.Newest.Received, checkpoints.Newest.DueUnixMs, 0);
 
         public UnfinishedMessageScanner? Scanner { get; set; }
 
-        public DateTimeOffset StartFrom { get; set; } = DateTimeOffset.MaxValue;
+        public DateTimeOffset? StartFrom { get; } = checkpoints.StartFrom;
     }
 
     private sealed class LocalGroupMemberRegistration(

@@ -1,4 +1,4 @@
-using System.Text.Json;
+using FloodActors.Together.Groups;
 
 namespace FloodActors.Storage;
 
@@ -88,7 +88,8 @@ internal sealed class UnfinishedMessageScanner(Flood flood, string topic, string
         };
         await foreach (var record in flood.ReadAsync(range, cancellation).ConfigureAwait(false))
         {
-            if (RelocatedIn(record) is not var (id, sequenceId)) continue;
+            if (ConsumerGroupKeyFormat.HashInRelocation(record.Header) != _groupHash) continue;
+            var (id, sequenceId) = IdsOfRelocated(record);
             if (!HasUnfinished) _nextRecord = record.Position;
             _batch.Remove(id);
             _relocated[id] = (sequenceId, record.Position);
@@ -102,55 +103,37 @@ internal sealed class UnfinishedMessageScanner(Flood flood, string topic, string
         var range = new FloodRange { Topic = ConsumerGroupKeyFormat.Topic, From = _nextRecord, Before = logEnd };
         await foreach (var record in flood.ReadAsync(range, cancellation).ConfigureAwait(false))
         {
-            foreach (var id in CompletedIn(record)) Remove(id);
+            RemoveCompleted(record);
             if (!HasUnfinished) break;
         }
         _nextRecord = logEnd;
     }
 
-    /// <summary>Returns the ids of the message in a relocation of the group, and null for any other record.</summary>
-    private (MessageId Id, MessageId SequenceId)? RelocatedIn(FloodMessage record)
+    private void RemoveCompleted(FloodMessage record)
     {
-        if (ConsumerGroupKeyFormat.HashInRelocation(record.Header) != _groupHash) return null;
         try
         {
-            using var json = JsonDocument.Parse(record.Body);
-            var postponed = json.RootElement.GetProperty("postponed");
-            var attempt = postponed.GetProperty("attempt");
-            var id = new MessageId(
-                attempt.GetProperty("origin").GetUInt64(), attempt.GetProperty("number").GetUInt64());
-            return postponed.GetProperty("sequence").EnumerateArray().ToArray() is [var origin, var number]
-                ? (id, new MessageId(origin.GetUInt64(), number.GetUInt64())) : (id, id);
+            var envelope = GroupMessageCodec.Parse(record.Body.Span);
+            if (envelope.Name != _groupId || GroupMessageCodec.Decode(envelope) is not WorkCompleted done) return;
+            foreach (var id in done.Ids.Concat(done.ContentIds)) Remove(id);
         }
-        catch (Exception e) when (ConsumerGroupRetentionGuard.IsMalformedRecord(e))
+        catch (InvalidDataException)
         {
-            // The group's members count and log invalid records.
-            return null;
+            // An invalid record completes nothing. The group's members count and log it.
         }
     }
 
-    /// <summary>Returns the ids in a completion record of the group, and none for any other record.</summary>
-    private List<MessageId> CompletedIn(FloodMessage record)
+    private static (MessageId Id, MessageId SequenceId) IdsOfRelocated(FloodMessage relocation)
     {
         try
         {
-            using var json = JsonDocument.Parse(record.Body);
-            var root = json.RootElement;
-            if (!root.GetProperty("name").ValueEquals(_groupId) || !root.TryGetProperty("done", out var done))
-                return [];
-            var contentIds = root.TryGetProperty("doneIds", out var packed) ? packed.GetBytesFromBase64() : [];
-            return
-            [
-                .. from origin in done.EnumerateArray()
-                from number in origin.GetProperty("numbers").EnumerateArray()
-                select new MessageId(origin.GetProperty("origin").GetUInt64(), number.GetUInt64()),
-                .. ConsumerGroupKeyFormat.UnpackIds(contentIds),
-            ];
+            var postponed = GroupValueDto.ParseRelocation(relocation.Body.Span);
+            return (postponed.Attempt.Id, postponed.SequenceId);
         }
-        catch (Exception e) when (ConsumerGroupRetentionGuard.IsMalformedRecord(e))
+        catch (InvalidDataException)
         {
-            // The group's members count and log invalid records.
-            return [];
+            // An invalid relocation counts as an unfinished message of its own, because it may hold the only copy.
+            return (relocation.Id, relocation.SequenceId());
         }
     }
 }

@@ -28,7 +28,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
 
     public async Task<NonMemberGroupSnapshot> LoadAsync() =>
         (await NonMemberGroupSnapshot.LoadAsync(flood, _keyHash).ConfigureAwait(false)).FirstOrDefault()
-            ?? new NonMemberGroupSnapshot(topic, group);
+            ?? new NonMemberGroupSnapshot(topic, group, new GroupProgress());
 
     public async Task<IReadOnlyList<string>> FindMembersAsync()
     {

@@ -8,22 +8,20 @@ namespace FloodActors.Together.Groups;
 /// A read-only snapshot of a consumer group, for a node that is not a member of it. The snapshot is built from the
 /// checkpoints and dead letters that the members replicate to every node.
 /// </summary>
-internal sealed class NonMemberGroupSnapshot(string? topic, string name)
+internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupProgress progress)
 {
-    private readonly List<CheckpointDto> _checkpoints = [];
     private readonly Dictionary<MessageId, DeadLetterDto> _deadLetters = [];
     private readonly Dictionary<MessageId, MessageId> _replicas = []; // the sequence ids of postponed messages
     private int _version;
 
     public string Id { get; } = GroupDefinition.IdOf(topic, name);
 
-    public MessageIdRangeSet Finished { get; } = new();
+    public MessageIdRangeSet Finished => progress.Finished;
 
-    public IReadOnlyList<CheckpointDto> Checkpoints => _checkpoints;
+    public IReadOnlyList<CheckpointDto> Checkpoints => progress.Checkpoints;
 
-    /// <summary>The earliest start time of any member; null if a member starts with the oldest message.</summary>
-    public DateTimeOffset? StartFrom => _checkpoints.Exists(one => one.StartFrom is null)
-        ? null : _checkpoints.Min(one => one.StartFrom);
+    /// <inheritdoc cref="GroupProgress.StartFrom"/>
+    public DateTimeOffset? StartFrom => progress.StartFrom;
 
     /// <summary>The messages that have a replicated dead letter, even if they are finished.</summary>
     public IReadOnlyCollection<MessageId> DeadLetterIds => _deadLetters.Keys;
@@ -40,15 +38,18 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
     public static async Task<IReadOnlyCollection<NonMemberGroupSnapshot>> LoadAsync(Flood flood, string? keyHash)
     {
         var groups = new Dictionary<(string?, string), NonMemberGroupSnapshot>();
-        foreach (var message in await GroupValueDto.ReadAllAsync(flood).ConfigureAwait(false))
+        var values = (await GroupValueDto.ReadAllAsync(flood).ConfigureAwait(false))
+            .Where(value => keyHash is null || ConsumerGroupKeyFormat.HashIn(value.Key!) == keyHash).ToList();
+        var checkpointed = GroupProgress.Load(values);
+        foreach (var message in values)
         {
-            if (keyHash is not null && ConsumerGroupKeyFormat.HashIn(message.Key!) != keyHash) continue;
             try
             {
                 var value = GroupValueDto.Parse(message.Key!, message.Body.Span);
                 if (value is { Checkpoint: null, DeadLetter: null, Postponed: null }) continue;
-                if (!groups.TryGetValue((value.Topic, value.Group), out var group))
-                    groups[(value.Topic, value.Group)] = group = new NonMemberGroupSnapshot(value.Topic, value.Group);
+                var key = (value.Topic, value.Group);
+                if (!groups.TryGetValue(key, out var group))
+                    groups[key] = group = new(key.Topic, key.Group, checkpointed.GetValueOrDefault(key) ?? new());
                 group.Add(value, message.Id);
             }
             catch (InvalidDataException)
@@ -56,8 +57,8 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
                 // Skip the invalid value without logging it, because the group's members already count and log it.
             }
         }
-        // Replicas outlive the deletion of their group.
-        return [.. groups.Values.Where(group => group._checkpoints.Count + group._deadLetters.Count > 0)];
+        // Omit a group that has only replicas, because those outlive its deletion.
+        return [.. groups.Values.Where(group => group.Checkpoints.Count + group._deadLetters.Count > 0)];
     }
 
     public async Task<GroupStatus> ToStatusAsync(
@@ -68,7 +69,8 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
             from membership in node.Shares
             where membership.Name == Id
             orderby node.Name
-            select (Node: node.Name, Checkpoint: _checkpoints.Find(one => one.Member == membership.Id))).ToList();
+            select (Node: node.Name, Checkpoint: progress.Checkpoints.Find(one => one.Member == membership.Id)))
+            .ToList();
         var live = advertised.Select(one => one.Checkpoint).OfType<CheckpointDto>().ToList();
         var members = advertised.ConvertAll(one => new GroupMemberStatus(one.Node)
         {
@@ -78,7 +80,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
             Partitions = one.Checkpoint?.Partitions ?? 0,
             InFlight = one.Checkpoint?.InFlight ?? 0,
         });
-        var latest = (live.Count > 0 ? live : _checkpoints).MaxBy(one => one.Generation);
+        var latest = (live.Count > 0 ? live : Checkpoints).MaxBy(one => one.Generation);
         var lag = live.Count > 0 ? live.Max(one => one.Lag)
             : members.Count == 0 ? await CountLagAsync(flood, cancellation).ConfigureAwait(false) : 0;
         return new GroupStatus(name, topic)
@@ -105,9 +107,6 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name)
         _version ^= version.GetHashCode();
         if (value.DeadLetter is { } dead) _deadLetters[dead.Id] = dead;
         if (value.Postponed is { } replica) _replicas[replica.Attempt.Id] = replica.SequenceId;
-        if (value.Checkpoint is not { } checkpoint) return;
-        Finished.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
-        _checkpoints.Add(checkpoint);
     }
 
     /// <summary>
