@@ -95,6 +95,9 @@ public enum Faults
     /// <summary>Some messages are postponed for longer than the stores keep their logs.</summary>
     LongDelays = 1 << 25,
 
+    /// <summary>The logs have room for few relocations, and some messages are too large for one.</summary>
+    RelocationLimits = 1 << 26,
+
     /// <summary>For its first seconds, a process sees no other member, although it receives their records.</summary>
     SlowPresence = 1 << 28,
 }

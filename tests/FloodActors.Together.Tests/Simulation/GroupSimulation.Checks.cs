@@ -136,9 +136,10 @@ internal sealed partial class GroupSimulation
         }
     }
 
-    /// <summary>Without faults, a postponed job holds no log for much longer than <c>keep-for</c>.</summary>
+    /// <summary>Without faults or warnings, a postponed job holds no log far beyond <c>keep-for</c>.</summary>
     private void CheckLogIsNotPinned(SimNode node)
     {
+        if (RelocationWarnings.Count > 0) return;
         if (!HasLongDelays || Has(Events) || node.Store.Retained.Take(2).ToList() is not [var oldest, _]) return;
         if (oldest.Job?.Calls is [.., { Outcome: HandlerCallOutcome.Postponed, EndedAt: { } postponedAt }]
             && !oldest.Job.WasDeadLettered && Now - postponedAt < RetryAfterMs

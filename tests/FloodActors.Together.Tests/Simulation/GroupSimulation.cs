@@ -47,12 +47,18 @@ internal sealed partial class GroupSimulation
             HandoverGraceMs = mutation == InjectedGroupDefect.NoHandoverGrace ? 0 : 1_000,
             // A message without a replica reaches an empty store only while a log has it.
             KeepForMs = KeepForMs, KeepUnhandledMs = Has(Faults.LostStores) ? long.MaxValue : KeepForMs,
+            KeepBytes = Has(Faults.RelocationLimits) ? 8 * Random.Next(5, 40) * SimProcess.CopyBytes : long.MaxValue,
         };
     }
 
     public Random Random { get; }
 
     public InjectedGroupDefect Mutation { get; }
+
+    public long KeepBytes => _timeouts.KeepBytes;
+
+    /// <summary>The members' warnings about the limits on relocation.</summary>
+    public List<string> RelocationWarnings { get; } = [];
 
     public bool UsesCodec { get; }
 
@@ -125,6 +131,8 @@ internal sealed partial class GroupSimulation
 
     /// <summary>Decides whether a copy of a message arrives without its number, as from an earlier release.</summary>
     public bool LosesNumber() => Has(Faults.ContentIds) && Random.Next(50) == 0;
+
+    public bool IsTooLargeToRelocate(MessageId id) => Has(Faults.RelocationLimits) && id.Low % 4 == 0;
 
     public SimWorkMessage JobOf(MessageId id) => _jobs[id];
 

@@ -48,6 +48,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.LongDelays | Faults.Retention | Faults.Deployments | Faults.Kills,
         Faults.LongDelays | Operations,
         Faults.LongDelays | Faults.Retention | Faults.LostStores,
+        Faults.LongDelays | Faults.RelocationLimits | Operations,
         Faults.LenientRetries | Faults.Outages | Faults.Deployments,
         Faults.LenientRetries | Faults.Outages | Operations | Failures,
     ];
@@ -70,6 +71,16 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         GroupSimulation Create(int seed) => new(
             seed, seed / 5 % 2 == 0 || faults.HasFlag(Faults.MixedReleases) ? faults : faults | Faults.ContentIds);
     }
+
+    [Theory]
+    [InlineData("flood.store.keep-bytes"), InlineData("flood.max-message-size")]
+    public void Schedules_reach_each_limit_on_relocation(string setting) =>
+        Assert.Contains(Enumerable.Range(0, 20), seed =>
+        {
+            var simulation = new GroupSimulation(seed, Faults.LongDelays | Faults.RelocationLimits | Operations);
+            simulation.Run();
+            return simulation.RelocationWarnings.Exists(text => text.Contains(setting, StringComparison.Ordinal));
+        });
 
     [Fact]
     public void Failures_from_a_past_outage_do_not_return_partitions_to_a_consumer_whose_handler_always_fails() =>

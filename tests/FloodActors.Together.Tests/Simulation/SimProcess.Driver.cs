@@ -119,8 +119,11 @@ internal sealed partial class SimProcess : IGroupDriver
 
     public void Cancel(MessageHandlerInvocation call) => _world.OnCancel((SimHandlerCall)call.DriverState!);
 
-    public void Report(GroupDiagnosticEvent report) =>
+    public void Report(GroupDiagnosticEvent report)
+    {
         _world.Trace?.Invoke($"{this} reports {report.Kind}: {report.Text}");
+        if (report.Kind == GroupDiagnosticEventKind.RelocationRefused) _world.RelocationWarnings.Add(report.Text);
+    }
 
     /// <summary>Keeps the order of <c>DeadLetterStore</c>'s queue, although a pause reorders timers.</summary>
     private void InOrder(Action operation)

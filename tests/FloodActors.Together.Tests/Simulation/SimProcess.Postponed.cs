@@ -5,9 +5,15 @@ namespace FloodActors.Together.Tests.Simulation;
 /// <content>Keeps the copies, replicas and relocations of postponed messages.</content>
 internal sealed partial class SimProcess : IPostponedMessageStore
 {
+    public const int CopyBytes = 100;
+
+    private readonly HashSet<WorkItem> _refusedRelocations = [];
+
     public IPostponedMessageStore? PostponedStore => _world.HasLongDelays ? this : null;
 
     public long LogStart => Store.First;
+
+    public long CopiedBytes => Store.Postponed.Count * CopyBytes;
 
     public void Save(WorkItem item, AttemptRecord attempt, MessageId? after) => InOrder(() =>
     {
@@ -28,16 +34,32 @@ internal sealed partial class SimProcess : IPostponedMessageStore
 
     public void RemoveReplica(MessageId id) => InOrder(() => Set(ConsumerGroupKeyFormat.Postponed(KeyHash, id), null));
 
-    public void Relocate(IReadOnlyList<(WorkItem Item, AttemptRecord Attempt)> batch) => InOrder(() =>
+    public void Relocate(IReadOnlyList<(WorkItem Item, AttemptRecord Attempt)> batch)
     {
+        if (CopiedBytes > _world.KeepBytes / 8 || batch.Any(one => _refusedRelocations.Contains(one.Item)))
+            throw new GroupGuaranteeViolationException($"{this} ignores a limit on relocation");
+        InOrder(() => AppendRelocations(batch));
+    }
+
+    private void AppendRelocations(IReadOnlyList<(WorkItem Item, AttemptRecord Attempt)> batch)
+    {
+        var failedKeys = new HashSet<ulong>();
         var count = _world.Random.Next(4) == 0 ? _world.Random.Next(batch.Count) + 1 : batch.Count;
         foreach (var (item, attempt) in batch.Take(Has(InjectedGroupDefect.RelocationsAreDropped) ? 0 : count))
         {
+            if (failedKeys.Contains(item.KeyHash)) continue;
+            if (_world.IsTooLargeToRelocate(item.Id))
+            {
+                failedKeys.Add(item.KeyHash);
+                _refusedRelocations.Add(item);
+                Enter(member => member.Postponed.OnTooLargeToRelocate(item.Id, "it exceeds flood.max-message-size"));
+                continue;
+            }
             _world.Trace?.Invoke($"{this} relocates {_world.JobOf(item.Id)} with rank {item.Rank}");
             Publish(NextId(), CopyOf(item, attempt));
         }
         Enter(member => member.Postponed.OnRelocationEnded(count));
-    });
+    }
 
     private void PassRelocation(int position, SimPostponed relocation)
     {
@@ -58,7 +80,7 @@ internal sealed partial class SimProcess : IPostponedMessageStore
     }
 
     private SimPostponed CopyOf(WorkItem item, AttemptRecord attempt) => new(
-        new LogEntry(item.Position, item.Id, From: null, IsLate: false, _world.JobOf(item.Id), Size: 100)
+        new LogEntry(item.Position, item.Id, From: null, IsLate: false, _world.JobOf(item.Id), CopyBytes)
         {
             SequenceId = item.SequenceId, ReceivedUnixMs = item.ReceivedUnixMs, Rank = item.Rank,
         },

@@ -23,19 +23,18 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
     private readonly ConcurrentDictionary<MessageId, (long Position, int Bytes)> _postponed = new();
     private readonly FloodTopic<GroupValueDto> _relocations =
         flood.Topic(ConsumerGroupKeyFormat.RelocationTopic, GroupMessageJsonContext.Default.GroupValueDto).MayRepeat();
-    private readonly HashSet<MessageId> _tooLargeToRelocate = [];
     private long _postponedBytes;
-    private bool _hasReportedSmallLog;
 
     public long LogStart { get; private set; }
+
+    public long CopiedBytes => Volatile.Read(ref _postponedBytes);
 
     bool IPostponedMessageStore.IsFull => !HasRoomForCopy;
 
     /// <summary>Whether this member has had a copy of a postponed message at any time.</summary>
     public bool HasCopiedPostponed { get; private set; }
 
-    private bool HasRoomForCopy =>
-        Volatile.Read(ref _postponedBytes) < PostponedCopies.MaxBytes(flood.Settings.StoreKeepBytes);
+    private bool HasRoomForCopy => CopiedBytes < PostponedCopies.MaxBytes(flood.Settings.StoreKeepBytes);
 
     private string PostponedName => PostponedCopies.Prefix + definition.Name;
 
@@ -50,12 +49,12 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
     {
         await foreach (var copy in flood.ReadPostponedAsync(definition.Name, definition.Topic).ConfigureAwait(false))
         {
-            // A durable subscription that had the group's name leaves copies without a state.
+            // Skip a copy without a state, which a durable subscription with the group's name has left.
             if (copy.Reason.Length == 0) continue;
             var state = ParseState(copy.Reason, copy.Message!);
             var entry = EntryOf(state, copy.Message!);
             OnPostponedSaved(copy.Message!);
-            // The rest of the delay counts from the member's clock, and many copies take seconds to load.
+            // Advance the member's clock, from which the delay counts, because many copies take seconds to load.
             member.Advance(Environment.TickCount64);
             member.Postponed.Restore(
                 entry.Position < SyntheticPositions ? entry : entry with { Position = member.Head }, state.Attempt);
@@ -87,7 +86,6 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
 
     public void Delete(MessageId id) => Post(() =>
     {
-        _tooLargeToRelocate.Remove(id);
         if (!_postponed.TryRemove(id, out var copy)) return Task.CompletedTask;
         _postponedBytes -= copy.Bytes;
         return flood.RemoveSetAsideAsync(PostponedName, copy.Position, definition.Topic);
@@ -156,36 +154,15 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         }
     }
 
-    /// <summary>
-    /// Whether the group's relocations would take at most about a third of the log. They are larger than the copies,
-    /// and a round overlaps with the previous one.
-    /// </summary>
-    private bool HasRoomForRelocations()
-    {
-        if (_postponedBytes <= flood.Settings.StoreKeepBytes / 8) return true;
-        if (_hasReportedSmallLog) return false;
-        _hasReportedSmallLog = true;
-        log.Warning(
-            "The group's postponed messages take {Bytes} bytes, and hold back retention for up to "
-                + "flood.store.keep-unhandled. Raise flood.store.keep-bytes to eight times that size", _postponedBytes);
-        return false;
-    }
-
     private async Task<bool> TryRelocateAsync(WorkItem item, AttemptRecord attempt)
     {
-        if (!HasRoomForRelocations() || _tooLargeToRelocate.Contains(item.Id)
-            || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return false;
+        if (await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return false;
         var headers = new Dictionary<string, string> { [ConsumerGroupKeyFormat.RelocationHeader] = _keyHash };
         var result = await _relocations.AppendAsync(
             ValueOf(item, attempt, message), new AppendOptions { Headers = headers }).ConfigureAwait(false);
-        // Other rejections are temporary, and the node reports their causes.
+        // Report only this rejection. The others are temporary, and the node reports their causes.
         if (result is Rejected { Rejection: { Reason: RejectReason.TooLarge } rejection })
-        {
-            _tooLargeToRelocate.Add(item.Id);
-            log.Warning(
-                "The postponed message {Id} is too large to be moved to the end of the log, so it holds back retention "
-                    + "for up to flood.store.keep-unhandled: {Reason}", item.Id, rejection.Message);
-        }
+            enter(member => member.Postponed.OnTooLargeToRelocate(item.Id, rejection.Message));
         return result is Appended;
     }
 

@@ -118,7 +118,8 @@ internal sealed partial class GroupRunner : IGroupDriver
     void IGroupDriver.Report(GroupDiagnosticEvent report)
     {
         if (report.Kind == GroupDiagnosticEventKind.DeadLettered) Telemetry.OnDeadLettered();
-        if (report.Kind == GroupDiagnosticEventKind.ProblemStarted) _log.Warning("{Text}", report.Text);
+        if (report.Kind is GroupDiagnosticEventKind.ProblemStarted or GroupDiagnosticEventKind.RelocationRefused)
+            _log.Warning("{Text}", report.Text);
         else if (report.Kind == GroupDiagnosticEventKind.ProblemEnded) _log.Info("Resolved: {Text}", report.Text);
         else _log.Error(report.Error, "{Text}", report.Text);
     }

@@ -101,6 +101,7 @@ internal sealed partial class GroupRunner
             HeartbeatTimeoutMs = (long)flood.Settings.PeerTimeout.TotalMilliseconds,
             KeepForMs = (long)flood.Settings.StoreKeepFor.TotalMilliseconds,
             KeepUnhandledMs = (long)flood.Settings.StoreKeepUnhandled.TotalMilliseconds,
+            KeepBytes = flood.Settings.StoreKeepBytes,
             ReadAheadBytes = Math.Min(
                 GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReadAheadHeapDivisor, GroupTimeouts.MaxReadAheadBytes),
         };

@@ -83,6 +83,9 @@ internal sealed record GroupTimeouts
     /// <summary>The store's <c>keep-unhandled</c>.</summary>
     public long KeepUnhandledMs { get; init; } = long.MaxValue;
 
+    /// <summary>The store's <c>keep-bytes</c>.</summary>
+    public long KeepBytes { get; init; } = long.MaxValue;
+
     /// <summary>
     /// The number of unfinished messages that a member holds in memory. The rest of a backlog stays in the store.
     /// </summary>

@@ -103,4 +103,5 @@ internal enum GroupDiagnosticEventKind
     MessageUnreadable,
     ProblemStarted,
     ProblemEnded,
+    RelocationRefused,
 }

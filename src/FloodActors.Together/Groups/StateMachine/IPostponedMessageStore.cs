@@ -6,6 +6,9 @@ internal interface IPostponedMessageStore
     /// <summary>Retention has deleted the log before this position. The value may be a few seconds old.</summary>
     long LogStart { get; }
 
+    /// <summary>The size of the group's copies.</summary>
+    long CopiedBytes => 0;
+
     /// <summary>Whether the copies have used up their space, so that no further message gets one.</summary>
     bool IsFull => false;
 
@@ -27,7 +30,8 @@ internal interface IPostponedMessageStore
     /// <summary>
     /// Appends copied messages to the log again, in order, and then calls
     /// <see cref="PostponedMessageKeeper.OnRelocationEnded"/>. The store may end the batch early. After a failure, it
-    /// skips the other messages of that ordering key.
+    /// skips the other messages of that ordering key. It reports a record that the node refuses for its size to
+    /// <see cref="PostponedMessageKeeper.OnTooLargeToRelocate"/>.
     /// </summary>
     void Relocate(IReadOnlyList<(WorkItem Item, AttemptRecord Attempt)> batch);
 }

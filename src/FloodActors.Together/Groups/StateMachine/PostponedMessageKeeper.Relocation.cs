@@ -11,6 +11,7 @@ internal sealed partial class PostponedMessageKeeper
     private const int MaxRelocationsPerSweep = 1_000;
 
     private readonly List<(WorkItem Item, AttemptRecord Attempt)> _relocating = [];
+    private bool _hasReportedSmallLog;
 
     /// <summary>Receives a relocation that any member has appended.</summary>
     /// <param name="entry">The postponed message, with the position and the times of the relocation.</param>
@@ -33,6 +34,14 @@ internal sealed partial class PostponedMessageKeeper
         _relocating.Clear();
     }
 
+    /// <summary>Stops relocating a message that the node has refused, and the later messages of its key.</summary>
+    public void OnTooLargeToRelocate(MessageId id, string reason)
+    {
+        _copies.GetValueOrDefault(id)?.IsTooLargeToRelocate = true;
+        Warn($"The postponed message {id} is too large to be moved to the end of the log, so it holds back retention "
+            + $"for up to flood.store.keep-unhandled: {reason}");
+    }
+
     private void Relocate(View view)
     {
         if (_relocating.Count > 0) return;
@@ -46,18 +55,37 @@ internal sealed partial class PostponedMessageKeeper
                 if (_copies.GetValueOrDefault(item.Id) is { IsSaved: true, Attempt: { } attempt } copy
                     && context.Now >= copy.RelocateAt && NeedsRelocation(item))
                 {
+                    if (copy.IsTooLargeToRelocate) break;
                     AssignRank(item);
                     _relocating.Add((item, attempt));
                 }
                 else if (item.Relocation is null)
                 {
-                    // Other members know no rank for this message, so a later one with a rank would overtake it.
+                    // Stop at a message whose rank other members lack, because a later one would overtake it.
                     break;
                 }
             }
         }
-        if (_relocating.Count > 0) Store!.Relocate([.. _relocating]);
+        if (_relocating.Count == 0) return;
+        if (HasRoomForRelocations()) Store!.Relocate([.. _relocating]);
+        else OnRelocationEnded(_relocating.Count);
     }
+
+    /// <summary>
+    /// Whether the copies take at most an eighth of <c>keep-bytes</c>. Their relocations then take about a third of the
+    /// log, because they are larger than the copies, and a round overlaps with the previous one.
+    /// </summary>
+    private bool HasRoomForRelocations()
+    {
+        if (Store!.CopiedBytes <= context.Timeouts.KeepBytes / 8) return true;
+        if (_hasReportedSmallLog) return false;
+        _hasReportedSmallLog = true;
+        Warn($"The group's postponed messages take {Store.CopiedBytes} bytes, and hold back retention for up to "
+            + "flood.store.keep-unhandled. Raise flood.store.keep-bytes to eight times that size");
+        return false;
+    }
+
+    private void Warn(string text) => context.Driver.Report(new(GroupDiagnosticEventKind.RelocationRefused, text));
 
     /// <summary>
     /// Whether the message's latest log entry is nearly <c>keep-for</c> old, and would expire before the due time.

@@ -280,6 +280,8 @@ internal sealed partial class PostponedMessageKeeper(
 
         public bool IsSaved { get; set; }
 
+        public bool IsTooLargeToRelocate { get; set; }
+
         /// <summary>The earliest time of the next attempt to relocate the message.</summary>
         public long RelocateAt { get; set; } = long.MinValue;
 
