@@ -39,6 +39,9 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     public void RequestBurst(int megabytes) => _worker.Process.Input.WriteLine(megabytes);
 
+    /// <summary>Makes the node report to <see cref="NodeRun.LinkedPeers"/> once it has a link with a peer.</summary>
+    public void RequestLinkReport(string peer) => _worker.Process.Input.WriteLine($"{Program.AwaitLink} {peer}");
+
     public void RequestStop() => _worker.Process.Input.WriteLine(Program.Stop);
 
     public async Task SignalAsync(string signal) => Assert.True(await _worker.Process.SignalAsync(signal));

@@ -49,6 +49,8 @@ internal sealed class NodeRun
     /// <summary>The latest description of the check <c>flood-ready</c>.</summary>
     public string Health { get; private set; } = "";
 
+    public ConcurrentQueue<string> LinkedPeers { get; } = [];
+
     public int CompletedBursts { get; private set; }
 
     /// <summary>If the process was killed, the time from the last settled state to its death.</summary>
@@ -134,6 +136,7 @@ internal sealed class NodeRun
             case ["singleton", "stopped"]: End(SingletonRuns, at); break;
             case ["stopping"]: StoppingAt = at; break;
             case ["keys", .. var keys]: Keys ??= keys; break;
+            case ["linked", var peer]: LinkedPeers.Enqueue(peer); break;
             case ["burst"]: CompletedBursts++; break;
         }
         Log.Enqueue((at, string.Join(' ', words)));

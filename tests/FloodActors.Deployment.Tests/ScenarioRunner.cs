@@ -5,9 +5,6 @@ namespace FloodActors.Deployments;
 /// <summary>Starts a scenario's nodes, applies its events under traffic, and consults the ledger after each.</summary>
 internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
 {
-    /// <summary>The default <c>retry-gate-closed-for</c>, during which a plain actor system cannot redial.</summary>
-    private static readonly TimeSpan s_akkaRetryGate = TimeSpan.FromSeconds(5);
-
     private readonly Deployment _deployment = scenario.Deployment;
 
     // Every address leads through a proxy, so that the checker can cut the network.
@@ -143,13 +140,17 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
         await StopAsync(node);
         var run = Start(node).Run;
         await WaitAsync(() => run.IsReady, $"{run.Name} is ready");
-        // A neighbour whose only link is still down is not ready either. Without a store, its stop would lose messages.
-        var next = (node + 1) % Deployment.InitialNodes;
-        // Nobody dials the added node of a mesh. If its last peer stopped before it could dial the first one again, it
-        // would be partitioned from the others.
+        // Wait until the added node of a mesh has dialled again, which Akka's retry gate delays in a plain system.
+        // Nobody dials that node, so it would be partitioned if its last peer stopped first.
         if (node == 0 && scenario.Workload.PlainSystem && _deployment.Topology == Topology.Mesh
             && Ledger.Runs.Exists(one => one is { Node: Deployment.AddedNode, ExitedAt: null }))
-            await Task.Delay(s_akkaRetryGate);
+        {
+            var added = $"node{Deployment.AddedNode}";
+            Current(node).RequestLinkReport(added);
+            await WaitAsync(() => run.LinkedPeers.Contains(added), $"{added} is linked with {run.Name}");
+        }
+        // A neighbour whose only link is still down is not ready either. Without a store, its stop would lose messages.
+        var next = (node + 1) % Deployment.InitialNodes;
         if (_deployment.HasRedundantLinks() || _deployment.HasStore(next)) return;
         await WaitAsync(
             () => Current(next).Run.Subscribers.SelectMany(one => one.Calls)

@@ -9,7 +9,7 @@ namespace FloodActors.Deployments;
 
 /// <summary>
 /// The application under test. It uses only the public API, and default settings except for those that the
-/// deployment draws. Each input line requests a batch of orders, followed by a burst of that many megabytes on another
+/// deployment draws. A number in the input requests a batch of orders, and a burst of that many megabytes on another
 /// topic. <see cref="Program.Stop"/> stops the host.
 /// </summary>
 internal static class OrderApplication
@@ -77,10 +77,16 @@ internal static class OrderApplication
         await gateways.StartSendingAsync();
         Report.Ready();
         var (images, image) = (flood.Topic<string>(BurstTopic), new string('x', 100_000));
-        while (await Program.ReadLineAsync() is { } megabytes and not Program.Stop)
+        while (await Program.ReadLineAsync() is { } line and not Program.Stop)
         {
+            if (line.Split(' ') is [Program.AwaitLink, var peer])
+            {
+                await flood.WhenLinkedAsync(id => id.StartsWith(peer, StringComparison.Ordinal));
+                Report.Linked(peer);
+                continue;
+            }
             await publisher.PublishAsync(flood, BatchSize);
-            var count = int.Parse(megabytes, CultureInfo.InvariantCulture) * 1_000_000 / image.Length;
+            var count = int.Parse(line, CultureInfo.InvariantCulture) * 1_000_000 / image.Length;
             for (var index = 0; index < count; index++) await images.PublishAsync(image);
             Report.BurstCompleted();
         }

@@ -18,6 +18,8 @@ internal static class Report
 
     public static void Health(string? description) => Write($"health {description}");
 
+    public static void Linked(string peer) => Write($"linked {peer}");
+
     public static void Stopping() => Write("stopping");
 
     public static void Singleton(bool isRunning) => Write(isRunning ? "singleton started" : "singleton stopped");
