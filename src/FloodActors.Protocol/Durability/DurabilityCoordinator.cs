@@ -12,7 +12,7 @@ namespace FloodActors.Durability;
 /// <remarks>
 /// <see cref="Checkpoints"/> determines where two nodes with stores resume after reconnecting.
 /// <see cref="LocalDurabilityTracker"/> tracks the synced prefix of the local log and answers peers' <c>Sync</c>
-/// requests. <see cref="ReplicaAckTracker"/> tracks which peers have stored the messages that appends wait for.
+/// requests. <see cref="PeerCopyTracker"/> tracks which peers have stored the messages that appends wait for.
 /// <see cref="StoreWriteBuffer"/> collects the changes for the next store write.
 /// </remarks>
 internal sealed class DurabilityCoordinator
@@ -29,7 +29,7 @@ internal sealed class DurabilityCoordinator
         var refused = new RecentMessageIdSet();
         Checkpoints = new ReplicationCheckpoints(settings, storedLog, log, call, state.Retention);
         Local = new LocalDurabilityTracker(log, state.Keys, seen, refused, call);
-        Replicas = new ReplicaAckTracker(call, state.Deadlines);
+        PeerCopies = new PeerCopyTracker(call, state.Deadlines);
         WriteBuffer = new StoreWriteBuffer(
             storedLog, log, state.Keys, seen, Checkpoints, state.Subscribers.Durable, state.Gaps,
             state.PeerPositions);
@@ -47,7 +47,7 @@ internal sealed class DurabilityCoordinator
 
     public LocalDurabilityTracker Local { get; }
 
-    public ReplicaAckTracker Replicas { get; }
+    public PeerCopyTracker PeerCopies { get; }
 
     public StoreWriteBuffer WriteBuffer { get; }
 
@@ -60,18 +60,18 @@ internal sealed class DurabilityCoordinator
     public void Begin(Peer peer, ulong peerLog, long reportedDeleted)
     {
         if (_state.StoredLog.HasStore && peerLog != 0 && peer.Capabilities.Has(LinkFeatures.Disks))
-            peer.Outbox.Durability = new LinkDurabilityRecordHandler(peer, Checkpoints, Local, Replicas);
+            peer.Outbox.Durability = new LinkDurabilityRecordHandler(peer, Checkpoints, Local, PeerCopies);
         Checkpoints.Begin(peer, peer.Outbox.Durability is null ? 0 : peerLog, reportedDeleted);
     }
 
     /// <summary>
     /// Periodically tells each peer the log position from which it can resume after a reconnect, and checks for appends
-    /// whose selected replicas are overdue.
+    /// whose selected peers are overdue.
     /// </summary>
     public void Tick()
     {
         foreach (var peer in _state.Peers) Checkpoints.SendIfDue(peer);
-        Replicas.Tick();
+        PeerCopies.Tick();
     }
 
     /// <summary>Returns store statistics, or null if the node has no store.</summary>

@@ -8,7 +8,7 @@ namespace FloodActors.Durability;
 /// <c>Sync</c> requests, which ask a node to confirm that it has stored messages on disk.
 /// </summary>
 internal sealed class LinkDurabilityRecordHandler(
-    Peer peer, ReplicationCheckpoints checkpoints, LocalDurabilityTracker local, ReplicaAckTracker replicas)
+    Peer peer, ReplicationCheckpoints checkpoints, LocalDurabilityTracker local, PeerCopyTracker peerCopies)
         : IDurabilityExchange
 {
     private (long Last, long Earlier) _losses;
@@ -22,10 +22,10 @@ internal sealed class LinkDurabilityRecordHandler(
     /// The unanswered <c>Sync</c> request, which asks the peer to confirm that it has stored these messages. Null if
     /// there is none.
     /// </summary>
-    public (ulong Number, IReadOnlyList<PendingReplicaAck> Messages)? PendingRequest { get; set; }
+    public (ulong Number, IReadOnlyList<PendingPeerCopies> Messages)? PendingRequest { get; set; }
 
     /// <summary>
-    /// The <see cref="PendingReplicaAck.Number"/> of the last message that the peer was asked to confirm as stored.
+    /// The <see cref="PendingPeerCopies.Number"/> of the last message that the peer was asked to confirm as stored.
     /// </summary>
     public long RequestedUpTo { get; set; }
 
@@ -37,11 +37,11 @@ internal sealed class LinkDurabilityRecordHandler(
             case RecordType.Place: checkpoints.OnResumeRequest(peer, bytes); break;
             case RecordType.Mark: checkpoints.OnCheckpoint(peer, bytes); break;
             case RecordType.Sync: local.OnSyncRequest(this, bytes); break;
-            case RecordType.Synced: replicas.OnSyncResponse(this, bytes); break;
+            case RecordType.Synced: peerCopies.OnSyncResponse(this, bytes); break;
         }
     }
 
-    public void AddRequests(List<LinkRecord> into) => replicas.AddSyncRequest(this, into);
+    public void AddRequests(List<LinkRecord> into) => peerCopies.AddSyncRequest(this, into);
 
     /// <summary>
     /// Sends the response to the peer's <c>Sync</c> request. See <see cref="DurabilityRequestCodec"/>.

@@ -122,7 +122,7 @@ internal sealed class LocalDurabilityTracker(
 
     /// <summary>
     /// Returns true if the message is not in the store or may have been lost. In case of doubt, the sender's append
-    /// then waits for another replica.
+    /// then waits for another peer.
     /// </summary>
     private bool IsMissing(MessagePositionLookupResult message) =>
         message.Position == NotPresent || (message.Position < _lostEnd && IsRecent(_lostAt));

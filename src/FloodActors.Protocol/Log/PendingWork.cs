@@ -52,11 +52,11 @@ internal enum PendingWork
     /// </summary>
     ProbeLinks = 1 << 8,
 
-    /// <summary>Request replica acknowledgements from peers. Stays set while an append waits for them.</summary>
+    /// <summary>Ask peers to acknowledge their copies. Stays set while an append waits for them.</summary>
     RequestReplicaAcks = 1 << 9,
 
     /// <summary>
-    /// Run the store write scheduler. Stays set while the node has a store or an append waits for replica
+    /// Run the store write scheduler. Stays set while the node has a store or an append waits for its peers'
     /// acknowledgements.
     /// </summary>
     Save = 1 << 10,

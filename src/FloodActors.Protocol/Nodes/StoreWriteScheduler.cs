@@ -48,15 +48,15 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
     // An extra timer for a store write that is due before the node's next periodic tick.
     private readonly Deadline _writeDeadline = node.State.Deadlines.AddPrecise();
     private readonly List<AppendAwaitingDurability> _waiters = [];
-    private readonly ExpectedReplicaCountTracker? _expectedPeers = node.Settings.AloneAfter > TimeSpan.Zero
-        ? new ExpectedReplicaCountTracker((long)node.Settings.AloneAfter.TotalMilliseconds) : null;
+    private readonly ExpectedPeerCopyCounter? _expectedPeers = node.Settings.AloneAfter > TimeSpan.Zero
+        ? new ExpectedPeerCopyCounter((long)node.Settings.AloneAfter.TotalMilliseconds) : null;
     private WriteBatch? _writing;
     private long _beganAt = -WriteIntervalMs;
     private long _syncedAt = -SyncIntervalMs;
     private long _fullWriteAt = -OffsetCommitIntervalMs;
     private long _retryAt;
     private long _nextTimeoutAt = long.MaxValue; // the earliest timeout of the waiting appends
-    private long _replicaAcksSeen;
+    private long _copyAcksSeen;
     private bool _mayComplete;
     // How far the log and the keyed values had been written at the last check. The initial value matches no real
     // position, because data found in the store at startup is not durable until it has been fsynced.
@@ -90,14 +90,14 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
         var (now, timeoutMs) = (node.At.Now, (long)until.Within.TotalMilliseconds);
         _nextTimeoutAt = Math.Min(_nextTimeoutAt, now + timeoutMs);
         _mayComplete |= !appended.IsNew || node.State.StoredLog.HasFailed;
-        var message = new PendingReplicaAck(appended.Id, log.Next, request.HasKey ? keys.Changes : 0)
+        var message = new PendingPeerCopies(appended.Id, log.Next, request.HasKey ? keys.Changes : 0)
         {
             Size = request.Body.Length, IsKeyed = request.HasKey, IsDuplicate = !appended.IsNew,
-            RequiredReplicas = until.Peers, OverdueAt = now + ReplicaSelector.WaitMsFor(timeoutMs),
+            RequiredCopies = until.Peers, OverdueAt = now + PeerCopySelector.WaitMsFor(timeoutMs),
         };
         if (until.Peers > 0)
         {
-            node.Durability.Replicas.Await(message);
+            node.Durability.PeerCopies.Await(message);
             if (request.HasKey) node.State.ExpediteKeys();
         }
         _waiters.Add(new AppendAwaitingDurability(request.Completion!, appended, message, now + timeoutMs));
@@ -117,7 +117,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
         _writeDeadline.At = DeadlineRegistry.Never;
         if (_expectedPeers?.Observe(node.Links.UpCount, now) == true) _mayComplete = true;
         if (_waiters.Count > 0
-            && (_mayComplete || _replicaAcksSeen != node.Durability.Replicas.ResponseCount || now >= _nextTimeoutAt))
+            && (_mayComplete || _copyAcksSeen != node.Durability.PeerCopies.ResponseCount || now >= _nextTimeoutAt))
             CompleteWaiters();
         UpdateStoreBackpressure();
         if (!state.StoredLog.HasStore || _writing is not null) return;
@@ -264,9 +264,9 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
     /// <summary>Completes the waiting appends that have become durable or have timed out.</summary>
     private void CompleteWaiters()
     {
-        (_mayComplete, _replicaAcksSeen, _nextTimeoutAt) =
-            (false, node.Durability.Replicas.ResponseCount, long.MaxValue);
-        if (_waiters.RemoveAll(TryComplete) > 0) node.Durability.Replicas.RemoveCompleted();
+        (_mayComplete, _copyAcksSeen, _nextTimeoutAt) =
+            (false, node.Durability.PeerCopies.ResponseCount, long.MaxValue);
+        if (_waiters.RemoveAll(TryComplete) > 0) node.Durability.PeerCopies.RemoveCompleted();
         // On a node without a store, the scheduler only completes waiting appends, so it need not run when none remain.
         if (_waiters.Count == 0 && !node.State.StoredLog.HasStore) node.State.Call.PendingWork &= ~PendingWork.Save;
     }
@@ -278,8 +278,8 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
         var (message, safe) = (waiter.Message, node.Durability.Local.Durable);
         var isHere = safe.Position >= message.Position && safe.KeyChange >= message.KeyChange
             && (!message.IsDuplicate || node.Durability.Local.Has(message.Id));
-        var peers = message.ReplicaCount;
-        var peersAwaitedUntil = peers >= message.RequiredReplicas
+        var peers = message.CopyCount;
+        var peersAwaitedUntil = peers >= message.RequiredCopies
             ? long.MinValue : _expectedPeers?.ExpectsMoreUntil(peers, hasOtherNodes()) ?? long.MaxValue;
         var awaitsPeers = node.At.Now < peersAwaitedUntil;
         if ((!isHere || awaitsPeers) && !isOver)
@@ -299,5 +299,5 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
     /// <param name="Message">The message to be stored.</param>
     /// <param name="TimeoutAt">The timeout, in milliseconds of the monotonic clock.</param>
     private sealed record AppendAwaitingDurability(
-        ICompletion<AppendResult> Answer, Appended Appended, PendingReplicaAck Message, long TimeoutAt);
+        ICompletion<AppendResult> Answer, Appended Appended, PendingPeerCopies Message, long TimeoutAt);
 }

@@ -154,7 +154,7 @@ internal sealed record DeadLetterDto(
     public MessageId SequenceId => Sequence is [var origin, var number] ? new MessageId(origin, number) : Id;
 }
 
-/// <summary>The state of a postponed message, in its copy, its replica or its relocation.</summary>
+/// <summary>The state of a postponed message, in its copy, its mirror or its relocation.</summary>
 /// <param name="Attempt">The message's id, attempt count and delay.</param>
 /// <param name="Sequence">The origin and number of the message, as two numbers.</param>
 internal sealed record PostponedDto(
@@ -166,8 +166,8 @@ internal sealed record PostponedDto(
     public byte[]? Message { get; init; }
 
     /// <summary>
-    /// Replaces <see cref="Message"/> in a replica or relocation with a rank. Earlier releases, which would queue the
-    /// replica out of order, therefore ignore it.
+    /// Replaces <see cref="Message"/> in a mirror or relocation with a rank. Earlier releases, which would queue the
+    /// mirror out of order, therefore ignore it.
     /// </summary>
     [JsonPropertyName("rankedMessage"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public byte[]? RankedMessage { get; init; }

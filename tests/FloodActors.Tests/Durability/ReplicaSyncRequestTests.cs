@@ -7,7 +7,7 @@ using static FloodActors.Tests.NodeStateHarness;
 namespace FloodActors.Tests.Durability;
 
 /// <summary>
-/// An append that waits for replicas sends each peer a <c>Sync</c> request. The peer answers <c>Synced</c> once the
+/// An append that waits for peerCopies sends each peer a <c>Sync</c> request. The peer answers <c>Synced</c> once the
 /// messages are on its disk, and lists those that it lacks.
 /// </summary>
 public sealed class ReplicaSyncRequestTests
@@ -75,13 +75,13 @@ public sealed class ReplicaSyncRequestTests
         var message = Await("value");
         Respond(a);
         Respond(b, "value");
-        Assert.Equal(1, message.ReplicaCount);
+        Assert.Equal(1, message.CopyCount);
         Respond(c);
-        Assert.Equal(2, message.ReplicaCount);
+        Assert.Equal(2, message.CopyCount);
         // A peer that reconnects still has the same store, so it must not count as a further replica.
         _node.State.Disconnect(a, keep: true, 0);
         Respond(Connect("a", 1));
-        Assert.Equal(2, message.ReplicaCount);
+        Assert.Equal(2, message.CopyCount);
     }
 
     [Fact]
@@ -95,7 +95,7 @@ public sealed class ReplicaSyncRequestTests
         Assert.Equal(sizeof(ulong), PullRequest(c).Length);
         _node.ReceiveControl(
             c, new LinkRecord(RecordType.Synced, null, DurabilityRequestCodec.EncodeResponse(~3UL, [])));
-        Assert.Equal(1, message.ReplicaCount);
+        Assert.Equal(1, message.CopyCount);
     }
 
     [Fact]
@@ -141,15 +141,15 @@ public sealed class ReplicaSyncRequestTests
         return peer;
     }
 
-    private PendingReplicaAck Await(string text)
+    private PendingPeerCopies Await(string text)
     {
         _node.Append(text);
-        var message = new PendingReplicaAck(IdOf(text), _node.State.Log.Next, 0)
+        var message = new PendingPeerCopies(IdOf(text), _node.State.Log.Next, 0)
         {
-            Size = text.Length, IsKeyed = false, IsDuplicate = false, RequiredReplicas = 3,
+            Size = text.Length, IsKeyed = false, IsDuplicate = false, RequiredCopies = 3,
             OverdueAt = long.MaxValue,
         };
-        _node.Durability.Replicas.Await(message);
+        _node.Durability.PeerCopies.Await(message);
         return message;
     }
 

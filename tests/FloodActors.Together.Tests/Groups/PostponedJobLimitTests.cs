@@ -7,7 +7,7 @@ public sealed class PostponedJobLimitTests : PostponedJobTestBase
     [Fact]
     public async Task Job_beyond_the_quota_for_replicas_releases_the_log_once_there_is_room()
     {
-        // The quota of 2 MiB holds only one of the large jobs, as a dead letter or as a replica.
+        // The quota of 2 MiB holds only one of the large jobs, as a dead letter or as a mirror.
         var large = new string('x', 900_000);
         await using var node = new TogetherNode("one", Folder).Start();
         await using var consumer = await node.Orders.ConsumeAsync(

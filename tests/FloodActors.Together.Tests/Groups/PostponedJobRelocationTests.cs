@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 
 namespace FloodActors.Together.Tests;
 
-/// <summary>Tests postponed jobs beyond the quota for replicas, with the shortest <c>keep-for</c>.</summary>
+/// <summary>Tests postponed jobs beyond the quota for mirrors, with the shortest <c>keep-for</c>.</summary>
 [Trait("Tier", "Integration")]
 public sealed class PostponedJobRelocationTests : InFolder
 {

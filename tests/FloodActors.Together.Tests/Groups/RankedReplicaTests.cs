@@ -2,7 +2,7 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Tests;
 
-/// <summary>Tests where the replicas of postponed messages enter the list of their ordering key.</summary>
+/// <summary>Tests where the mirrors of postponed messages enter the list of their ordering key.</summary>
 public sealed class RankedReplicaTests
 {
     [Theory]

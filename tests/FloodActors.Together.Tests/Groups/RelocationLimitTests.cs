@@ -31,7 +31,7 @@ public sealed class RelocationLimitTests : InFolder
         node.System.EventStream.Subscribe(log.Receiver, typeof(Warning));
         await using var consumer = await node.Orders.ConsumeAsync(
             "send", _ => throw new RetryAfterException(TimeSpan.FromDays(90)) { CountsAsAttempt = false });
-        // The job is too large for a replica.
+        // The job is too large for a mirror.
         await node.Orders.PublishAsync(new Order(1, new string('x', 1_800_000)));
         while (true)
         {

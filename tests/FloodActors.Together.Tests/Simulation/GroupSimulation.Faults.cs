@@ -249,7 +249,7 @@ internal sealed partial class GroupSimulation
         {
             if (value.Body is SimCheckpoint checkpoint) done.UnionWith(MessageIdRangeSet.Decode(checkpoint.Finished));
             if (value.Body is SimDeadLetter dead) done.Add(dead.Job.Id);
-            if (value.Body is SimPostponed replica) done.Add(replica.Entry.Id);
+            if (value.Body is SimPostponed mirror) done.Add(mirror.Entry.Id);
         }
         foreach (var stored in store.Retained)
             if (stored.Message.Body is SimCoordinationRecord { Payload: WorkCompleted completed })

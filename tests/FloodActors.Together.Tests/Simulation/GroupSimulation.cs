@@ -45,7 +45,7 @@ internal sealed partial class GroupSimulation
         {
             WindowSize = Random.Next(2) == 0 && !Has(Faults.BadBatch) ? 12 : 20_000, CheckpointGraceMs = 8_000,
             HandoverGraceMs = mutation == InjectedGroupDefect.NoHandoverGrace ? 0 : 1_000,
-            // A message without a replica reaches an empty store only while a log has it.
+            // A message without a mirror reaches an empty store only while a log has it.
             KeepForMs = KeepForMs, KeepUnhandledMs = Has(Faults.LostStores) ? long.MaxValue : KeepForMs,
             KeepBytes = Has(Faults.RelocationLimits) ? 8 * Random.Next(5, 40) * SimProcess.CopyBytes : long.MaxValue,
         };
@@ -285,7 +285,7 @@ internal sealed partial class GroupSimulation
             || process.Inbound.Exists(link => link.IsSending || link.SyncedAt is null))) return false;
         if (Has(Faults.Singleton))
             return _rounds.Count(round => round.EndedAt is null && !round.Process.Node.IsBroken) == 1;
-        // A member's lag includes a new replica only after its next sweep.
+        // A member's lag includes a new mirror only after its next sweep.
         if (Processes.SelectMany(process => process.Node.Store.Values.Values).Any(one => one.Value.Body is SimPostponed
             { Entry.Payload: SimWorkMessage { HasSucceeded: false, WasDeadLettered: false } })) return false;
         var statuses = Members.Select(process => process.Member!.Status).ToList();

@@ -140,7 +140,7 @@ internal sealed class SimStore
 
     public bool Holds(SimWorkMessage job) => Retained.Any(stored => stored.Job == job)
         || Values.Values.Any(one => one.Value.Body is SimDeadLetter dead && dead.Job == job)
-        || Values.Values.Any(one => one.Value.Body is SimPostponed replica && replica.Entry.Payload == job);
+        || Values.Values.Any(one => one.Value.Body is SimPostponed mirror && mirror.Entry.Payload == job);
 
     /// <summary>
     /// Since when the store has recorded the completion of a job; null if it does not. A checkpoint must cover every

@@ -2,7 +2,7 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Tests.Simulation;
 
-/// <content>Keeps the copies, replicas and relocations of postponed messages.</content>
+/// <content>Keeps the copies, mirrors and relocations of postponed messages.</content>
 internal sealed partial class SimProcess : IPostponedMessageStore
 {
     public const int CopyBytes = 100;
@@ -26,7 +26,7 @@ internal sealed partial class SimProcess : IPostponedMessageStore
 
     public void Replicate(WorkItem item, AttemptRecord attempt)
     {
-        // The messages of every other key find the quota for replicas full.
+        // The messages of every other key find the quota for mirrors full.
         if (_world.JobOf(item.Id).Key % 2 == 0) return;
         _world.Trace?.Invoke($"{this} replicates {_world.JobOf(item.Id)} with rank {item.Rank}");
         InOrder(() => Set(ConsumerGroupKeyFormat.Postponed(KeyHash, item.Id), CopyOf(item, attempt)));

@@ -265,7 +265,7 @@ internal sealed partial class SimProcess
             }
             else if (ConsumerGroupKeyFormat.PostponedIn(key) is { } postponed)
             {
-                if (value.Body is SimPostponed replica) member.Postponed.OnReplica(replica.Entry, replica.Attempt);
+                if (value.Body is SimPostponed mirror) member.Postponed.OnReplica(mirror.Entry, mirror.Attempt);
                 else member.Postponed.OnReplicaRemoved(postponed);
             }
             else if (ConsumerGroupKeyFormat.MessageIn(key) is { } id)

@@ -295,10 +295,10 @@ internal sealed partial class GroupRunner
             var finished = MessageIdRangeSet.Decode(progress);
             Enter(member => member.OnDeletedProgress(finished));
         }
-        else if (value.Postponed is { Exported: { } exported } replica && !_definition.IsSingleton)
+        else if (value.Postponed is { Exported: { } exported } mirror && !_definition.IsSingleton)
         {
-            var entry = DeadLetterStore.EntryOf(replica, DeadLetterStore.Import(_flood, replica.Attempt.Id, exported));
-            Enter(member => member.Postponed.OnReplica(entry, replica.Attempt));
+            var entry = DeadLetterStore.EntryOf(mirror, DeadLetterStore.Import(_flood, mirror.Attempt.Id, exported));
+            Enter(member => member.Postponed.OnReplica(entry, mirror.Attempt));
         }
         else if (value.DeadLetter is { } dead && !_definition.IsSingleton)
         {

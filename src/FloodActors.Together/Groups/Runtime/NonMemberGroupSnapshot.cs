@@ -11,7 +11,7 @@ namespace FloodActors.Together.Groups;
 internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupProgress progress)
 {
     private readonly Dictionary<MessageId, DeadLetterDto> _deadLetters = [];
-    private readonly Dictionary<MessageId, MessageId> _replicas = []; // the sequence ids of postponed messages
+    private readonly Dictionary<MessageId, MessageId> _mirrors = []; // the sequence ids of postponed messages
     private int _version;
 
     public string Id { get; } = GroupDefinition.IdOf(topic, name);
@@ -57,7 +57,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
                 // Skip the invalid value without logging it, because the group's members already count and log it.
             }
         }
-        // Omit a group that has only replicas, because those outlive its deletion.
+        // Omit a group that has only mirrors, because those outlive its deletion.
         return [.. groups.Values.Where(group => group.Checkpoints.Count + group._deadLetters.Count > 0)];
     }
 
@@ -106,7 +106,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
     {
         _version ^= version.GetHashCode();
         if (value.DeadLetter is { } dead) _deadLetters[dead.Id] = dead;
-        if (value.Postponed is { } replica) _replicas[replica.Attempt.Id] = replica.SequenceId;
+        if (value.Postponed is { } mirror) _mirrors[mirror.Attempt.Id] = mirror.SequenceId;
     }
 
     /// <summary>
@@ -127,11 +127,11 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
             lag += scanner.SkipBatch();
         }
         counts[Id] = new CachedGroupLag(_version, logEnd, lag);
-        // Replicas are counted separately, because retention may have deleted their messages from the log.
-        return lag + _replicas.Count(replica => !IsDone(replica.Key, replica.Value));
+        // Mirrors are counted separately, because retention may have deleted their messages from the log.
+        return lag + _mirrors.Count(mirror => !IsDone(mirror.Key, mirror.Value));
 
         bool IsDoneOrReplicated(MessageId id, MessageId sequenceId) =>
-            IsDone(id, sequenceId) || _replicas.ContainsKey(id);
+            IsDone(id, sequenceId) || _mirrors.ContainsKey(id);
 
         bool IsDone(MessageId id, MessageId sequenceId) =>
             Finished.Contains(id, sequenceId) || _deadLetters.ContainsKey(id);

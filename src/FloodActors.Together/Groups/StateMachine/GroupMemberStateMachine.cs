@@ -174,7 +174,7 @@ internal sealed partial class GroupMemberStateMachine
             if (_coordinator.Quorum is not null) StoreView();
             if (!_intake.IsSyncing && !_intake.IsReplaying) TickDeadLetters();
             if (!_coordinator.HasLeft) TickFailures();
-            Postponed.PlaceOrderedReplicas();
+            Postponed.PlaceOrderedMirrors();
             _calls.Tick();
             Postponed.Tick(View);
             Advertise();

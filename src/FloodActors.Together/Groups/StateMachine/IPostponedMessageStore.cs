@@ -22,9 +22,10 @@ internal interface IPostponedMessageStore
 
     void Delete(MessageId id);
 
-    /// <summary>Writes a message as a keyed value, if the size limits allow it.</summary>
+    /// <summary>Writes a message's mirror, which is a keyed value, if the size limits allow it.</summary>
     void Replicate(WorkItem item, AttemptRecord attempt);
 
+    /// <summary>Removes a message's mirror.</summary>
     void RemoveReplica(MessageId id);
 
     /// <summary>

@@ -1,7 +1,7 @@
 namespace FloodActors.Together.Groups;
 
 /// <content>
-/// Relocates the postponed messages that have no replica. The owner appends such a message to the log again, as a
+/// Relocates the postponed messages that have no mirror. The owner appends such a message to the log again, as a
 /// record of its own, shortly before <c>keep-for</c> ends. Every node then retains its log only from that record, from
 /// which a member with an empty store gets the message. While the group has no members, the record is protected like
 /// any unhandled message.
@@ -51,7 +51,7 @@ internal sealed partial class PostponedMessageKeeper
                 || view.OwnerOf(first.Partition).Id != context.Self.Id) continue;
             for (var item = first; item is not null && _relocating.Count < MaxRelocationsPerSweep; item = item.Next)
             {
-                if (_replicas.ContainsKey(item.Id)) continue;
+                if (_mirrors.ContainsKey(item.Id)) continue;
                 if (_copies.GetValueOrDefault(item.Id) is { IsSaved: true, Attempt: { } attempt } copy
                     && context.Now >= copy.RelocateAt && NeedsRelocation(item))
                 {

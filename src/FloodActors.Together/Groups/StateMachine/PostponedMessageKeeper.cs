@@ -5,10 +5,10 @@ namespace FloodActors.Together.Groups;
 /// <summary>
 /// Lets postponed messages outlive log retention, and tracks when the group's messages are due. Every member copies a
 /// postponed message, and those that wait behind it, within its node's store. If the delay exceeds <c>keep-for</c>, the
-/// owner also replicates them as keyed values, so that members with new stores get them without the log.
+/// owner also replicates each as a keyed value, its mirror, so that members with new stores get it without the log.
 /// </summary>
 /// <remarks>
-/// <para>Keyed values have no order, so the replicas of an ordering key carry a <see cref="WorkItem.Rank"/>. They also
+/// <para>Keyed values have no order, so the mirrors of an ordering key carry a <see cref="WorkItem.Rank"/>. They also
 /// have a small quota. The owner relocates each message beyond it to the end of the log before <c>keep-for</c> ends.
 /// If retention still deletes such a message, an owner that lacks it dead-letters it when asked.</para>
 /// <para>When the space for copies is full, the owner dead-letters each further message whose remaining delay exceeds
@@ -24,7 +24,7 @@ internal sealed partial class PostponedMessageKeeper(
     private const long HandoverMs = 2_000;
     private const int MaxPendingSaves = 20_000;
 
-    /// <summary>A new replica waits this long for those of lower ranks, because a sync has no order.</summary>
+    /// <summary>A new mirror waits this long for those of lower ranks, because a sync has no order.</summary>
     private const long EarlierRankWaitMs = 2_000;
 
     /// <summary>The part of a retention period after which a member acts, so that it is ahead of retention.</summary>
@@ -34,8 +34,8 @@ internal sealed partial class PostponedMessageKeeper(
         + "this message before it was due. Raise flood.store.keep-bytes, and retry the message.";
 
     private readonly Dictionary<MessageId, Copy> _copies = [];
-    private readonly Dictionary<MessageId, (LogEntry Entry, AttemptRecord Attempt)> _replicas = [];
-    private readonly HashSet<MessageId> _unplacedReplicas = [];
+    private readonly Dictionary<MessageId, (LogEntry Entry, AttemptRecord Attempt)> _mirrors = [];
+    private readonly HashSet<MessageId> _unplacedMirrors = [];
     private long _nextSweepAt = long.MinValue;
     private long _nextReplicateRetryAt = long.MinValue;
     private long _refusedAt = long.MinValue / 2;
@@ -74,25 +74,27 @@ internal sealed partial class PostponedMessageKeeper(
         else copy.Attempt = null;
     }
 
+    /// <summary>Receives a mirror that any member has written.</summary>
     public void OnReplica(in LogEntry entry, AttemptRecord attempt)
     {
-        _replicas[entry.Id] = (entry, attempt);
-        if (entry.Rank > 0) _unplacedReplicas.Add(entry.Id);
+        _mirrors[entry.Id] = (entry, attempt);
+        if (entry.Rank > 0) _unplacedMirrors.Add(entry.Id);
     }
 
+    /// <summary>Forgets a mirror that was removed or has expired.</summary>
     public void OnReplicaRemoved(MessageId id)
     {
-        _replicas.Remove(id);
-        // The replica of an unfinished message has expired, because the one ahead of it was postponed again.
+        _mirrors.Remove(id);
+        // Mirror an unfinished message again. Its mirror expires early if the message ahead of it is postponed again.
         _copies.GetValueOrDefault(id)?.SharedWith = null;
     }
 
-    /// <summary>Queues new replicas ahead of the later messages of their keys. Called before any call starts.</summary>
-    public void PlaceOrderedReplicas()
+    /// <summary>Queues new mirrors ahead of the later messages of their keys. Called before any call starts.</summary>
+    public void PlaceOrderedMirrors()
     {
-        foreach (var id in _unplacedReplicas)
-            if (_replicas.TryGetValue(id, out var replica)) AdmitReplica(replica.Entry, replica.Attempt);
-        _unplacedReplicas.Clear();
+        foreach (var id in _unplacedMirrors)
+            if (_mirrors.TryGetValue(id, out var mirror)) AdmitMirror(mirror.Entry, mirror.Attempt);
+        _unplacedMirrors.Clear();
     }
 
     /// <summary>Ends a message's delay early, unless the message has been delayed again since.</summary>
@@ -101,22 +103,22 @@ internal sealed partial class PostponedMessageKeeper(
         if (item.RetryAt == retryAt) context.Queues.Expedite(item);
     }
 
-    /// <summary>Updates the copies, the replicas and the due times.</summary>
+    /// <summary>Updates the copies, the mirrors and the due times.</summary>
     /// <param name="view">The current partition assignment.</param>
     /// <param name="isFinal">Whether the member is about to stop, and so cannot wait for the next interval.</param>
     public void Tick(View? view, bool isFinal = false)
     {
         if ((context.Now < _nextSweepAt && !isFinal)
-            || (!attempts.HasPostponed && _copies.Count + _replicas.Count == 0)) return;
-        // A sweep visits every queued message, so a member that has read far ahead sweeps less often.
+            || (!attempts.HasPostponed && _copies.Count + _mirrors.Count == 0)) return;
+        // A member that has read far ahead sweeps less often, because a sweep visits every queued message.
         _nextSweepAt = context.Now + (SweepIntervalMs * (1 + (context.Queues.Count / 100_000)));
         var isSettled = !intake.IsSyncing && !intake.IsReplaying;
         foreach (var (id, copy) in _copies)
             if (HasEnded(id, copy.SequenceId) && _copies.Remove(id)) Store!.Delete(id);
-        foreach (var (id, (entry, attempt)) in _replicas)
+        foreach (var (id, (entry, attempt)) in _mirrors)
         {
-            if (HasEnded(id, entry.SequenceId) && _replicas.Remove(id)) Store!.RemoveReplica(id);
-            else if (isSettled) AdmitReplica(entry, attempt);
+            if (HasEnded(id, entry.SequenceId) && _mirrors.Remove(id)) Store!.RemoveReplica(id);
+            else if (isSettled) AdmitMirror(entry, attempt);
         }
         DueUnixMs = intake.PendingSinceUnixMs;
         var (oldestNeeded, isAnyReleased) = (intake.AdmittedUpTo, false);
@@ -159,13 +161,13 @@ internal sealed partial class PostponedMessageKeeper(
         intake.Admit(entry);
     }
 
-    private void AdmitReplica(in LogEntry entry, AttemptRecord attempt)
+    private void AdmitMirror(in LogEntry entry, AttemptRecord attempt)
     {
         if (context.Finished.Match(entry.Id, entry.SequenceId) || deadLetters.Contains(entry.Id)) return;
         var isNew = context.Queues.Find(entry.Id) is null;
         if (isNew) Admit(entry with { Position = intake.AdmittedUpTo }, attempt);
         var item = context.Queues.Find(entry.Id)!;
-        // The payload cannot be read from the store until it has been copied.
+        // Keep the payload in memory, because the store does not have it until it has been copied.
         if (isNew && item.Payload is null) context.Queues.KeepPayload(item, entry);
         if (entry.Rank > 0) context.Queues.SetRank(item, entry.Rank);
         if (!isNew || entry.Rank <= 1 || attempts.Find(entry.Id) is not null) return;
@@ -178,17 +180,17 @@ internal sealed partial class PostponedMessageKeeper(
 
     // The offset passes a message shortly before retention would delete it, which would otherwise report a loss.
     private bool NeedsLog(WorkItem item) => _copies.GetValueOrDefault(item.Id) is not { IsSaved: true }
-        || !(_replicas.ContainsKey(item.Id) || item.LogPosition < Store!.LogStart
+        || !(_mirrors.ContainsKey(item.Id) || item.LogPosition < Store!.LogStart
             || context.Driver.UnixTimeMs - (item.Relocation?.ReceivedUnixMs ?? item.ReceivedUnixMs)
                 >= context.Timeouts.KeepUnhandledMs * RetentionMargin);
 
-    private bool IsOnlyInCopies(WorkItem item) => !NeedsLog(item) && !_replicas.ContainsKey(item.Id);
+    private bool IsOnlyInCopies(WorkItem item) => !NeedsLog(item) && !_mirrors.ContainsKey(item.Id);
 
     /// <summary>Whether a message has no copy, and the log will not keep it until it is due.</summary>
     private bool OutlastsLog(WorkItem item, long dueUnixMs)
     {
         var (remainingMs, timeouts) = (dueUnixMs - context.Driver.UnixTimeMs, context.Timeouts);
-        if (remainingMs <= 0 || _replicas.ContainsKey(item.Id)
+        if (remainingMs <= 0 || _mirrors.ContainsKey(item.Id)
             || _copies.GetValueOrDefault(item.Id) is { IsSaved: true } or { Attempt: not null }) return false;
         // A message that has left the log can be saved only from memory.
         if (item.LogPosition < Store!.LogStart) return item.Payload is not null;
@@ -215,7 +217,7 @@ internal sealed partial class PostponedMessageKeeper(
             (blockedUntil, DueUnixMs) = (dueUnixMs, Math.Min(DueUnixMs!.Value, item.DueUnixMs));
             postponedMs = Math.Max(postponedMs, history?.PostponedMs ?? 0);
         }
-        // The dead-letter queue already has a copy of each message that is retried from it.
+        // A retried dead letter gets no copy, because the dead-letter queue already has one.
         if (postponedMs == 0 || first.IsDeadLetterRetry || first.IsClosed || Store is null
             || context.Now - _refusedAt < SaveRetryMs) return;
         var end = postponedMs < PostponedCopies.MinDelayMs ? first.Next : null;
@@ -235,24 +237,24 @@ internal sealed partial class PostponedMessageKeeper(
     private void Share(View view)
     {
         var queries = new List<(ulong Owner, MessageId Id)>();
-        // All groups share the quota, so room for a refused replica can appear at any time.
-        var retriesReplicas = context.Now >= _nextReplicateRetryAt;
-        if (retriesReplicas) _nextReplicateRetryAt = context.Now + ReplicateRetryMs;
+        // Retry refused mirrors periodically. All groups share the quota, so room can appear at any time.
+        var retriesMirrors = context.Now >= _nextReplicateRetryAt;
+        if (retriesMirrors) _nextReplicateRetryAt = context.Now + ReplicateRetryMs;
         foreach (var (id, copy) in _copies)
         {
             if (context.Queues.Find(id) is not { } item || copy.Attempt is not { } attempt) continue;
             var owner = view.OwnerOf(item.Partition).Id;
-            if (copy.SharedWith == owner && !(retriesReplicas && owner == context.Self.Id)) continue;
+            if (copy.SharedWith == owner && !(retriesMirrors && owner == context.Self.Id)) continue;
             if (owner != context.Self.Id)
             {
                 if (!IsOnlyInCopies(item)) continue;
                 queries.Add((owner, id));
             }
-            else if (_replicas.GetValueOrDefault(id).Attempt != attempt)
+            else if (_mirrors.GetValueOrDefault(id).Attempt != attempt)
             {
                 if (item.DueUnixMs - item.ReceivedUnixMs < context.Timeouts.KeepForMs && NeedsLog(item)) continue;
-                // Only the front of a key's list has replicas, so a replica precedes every message that has none.
-                if (item.Previous is { } previous && !_replicas.ContainsKey(previous.Id)) continue;
+                // Only the front of a key's list has mirrors, so a mirror precedes every message that has none.
+                if (item.Previous is { } previous && !_mirrors.ContainsKey(previous.Id)) continue;
                 AssignRank(item);
                 Store!.Replicate(item, attempt);
             }

@@ -72,7 +72,7 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
     public bool IsOrdered { get; set; }
 
     /// <summary>
-    /// The message's place in its ordering key, from 1, once it has a replica or a relocation; otherwise 0.
+    /// The message's place in its ordering key, from 1, once it has a mirror or a relocation; otherwise 0.
     /// </summary>
     public int Rank { get; set; }
 

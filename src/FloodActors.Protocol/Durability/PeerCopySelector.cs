@@ -14,8 +14,8 @@ namespace FloodActors.Durability;
 /// <param name="awaited">The messages that appends wait for.</param>
 /// <param name="call">The node's clock.</param>
 /// <param name="deadlines">The node's timers.</param>
-internal sealed class ReplicaSelector(
-    IReadOnlyList<PendingReplicaAck> awaited, SharedNodeContext call, DeadlineRegistry deadlines)
+internal sealed class PeerCopySelector(
+    IReadOnlyList<PendingPeerCopies> awaited, SharedNodeContext call, DeadlineRegistry deadlines)
 {
     /// <summary>The longest time for which an append relies on the selected peers alone.</summary>
     internal const long MaxWaitMs = 100;
@@ -35,14 +35,14 @@ internal sealed class ReplicaSelector(
         || _selected.Exists(static selected => selected.IsClosed) || _selected.Contains(link);
 
     /// <summary>Called after a message has been added to the awaited messages.</summary>
-    public void OnAwaiting(PendingReplicaAck message)
+    public void OnAwaiting(PendingPeerCopies message)
     {
         if (call.Now - _selectionBeganAt >= SelectionIntervalMs)
         {
             _selected.Clear();
-            (_selectionBeganAt, _needed) = (call.Now, awaited.Max(static waiting => waiting.RequiredReplicas));
+            (_selectionBeganAt, _needed) = (call.Now, awaited.Max(static waiting => waiting.RequiredCopies));
         }
-        _needed = Math.Max(_needed, message.RequiredReplicas);
+        _needed = Math.Max(_needed, message.RequiredCopies);
         if (!_isAppendOverdue) _nextCheck.NoLaterThan(message.OverdueAt);
     }
 

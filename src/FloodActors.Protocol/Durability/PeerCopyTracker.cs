@@ -7,24 +7,24 @@ namespace FloodActors.Durability;
 
 /// <summary>
 /// Tracks which peers have stored the messages that appends wait for. After such messages are sent to a peer that the
-/// <see cref="ReplicaSelector"/> has chosen, a <c>Sync</c> request follows. Each link has at most one request
+/// <see cref="PeerCopySelector"/> has chosen, a <c>Sync</c> request follows. Each link has at most one request
 /// outstanding, and the next request batches the messages sent in the meantime.
 /// </summary>
-internal sealed class ReplicaAckTracker
+internal sealed class PeerCopyTracker
 {
     private readonly SharedNodeContext _call;
-    private readonly ReplicaSelector _selector;
-    private readonly List<PendingReplicaAck> _awaited = []; // ordered by Number
+    private readonly PeerCopySelector _selector;
+    private readonly List<PendingPeerCopies> _awaited = []; // ordered by Number
     private long _last;
     private ulong _requestNumber;
 
-    public ReplicaAckTracker(SharedNodeContext call, DeadlineRegistry deadlines) =>
-        (_call, _selector) = (call, new ReplicaSelector(_awaited, call, deadlines));
+    public PeerCopyTracker(SharedNodeContext call, DeadlineRegistry deadlines) =>
+        (_call, _selector) = (call, new PeerCopySelector(_awaited, call, deadlines));
 
     /// <summary>The number of responses from peers to requests to confirm that messages are on disk.</summary>
     public long ResponseCount { get; private set; }
 
-    public void Await(PendingReplicaAck message)
+    public void Await(PendingPeerCopies message)
     {
         message.Number = ++_last;
         _awaited.Add(message);
@@ -88,9 +88,9 @@ internal sealed class ReplicaAckTracker
     /// Returns the messages that were sent to the peer but not yet included in a request, up to the limit of one
     /// request.
     /// </summary>
-    private List<PendingReplicaAck> CollectUnrequested(LinkDurabilityRecordHandler exchange)
+    private List<PendingPeerCopies> CollectUnrequested(LinkDurabilityRecordHandler exchange)
     {
-        var (peer, messages) = (exchange.Peer, new List<PendingReplicaAck>());
+        var (peer, messages) = (exchange.Peer, new List<PendingPeerCopies>());
         for (var i = FirstAfter(exchange.RequestedUpTo); i < _awaited.Count && messages.Count < LinkRecord.MaxIds; i++)
         {
             var message = _awaited[i];
@@ -113,6 +113,6 @@ internal sealed class ReplicaAckTracker
         return low;
     }
 
-    private static List<MessageId> IdsOf(List<PendingReplicaAck> messages, bool areValues) =>
+    private static List<MessageId> IdsOf(List<PendingPeerCopies> messages, bool areValues) =>
         [.. messages.Where(message => message.IsKeyed == areValues).Select(message => message.Id)];
 }

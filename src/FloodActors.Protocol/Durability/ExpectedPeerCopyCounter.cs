@@ -5,7 +5,7 @@ namespace FloodActors.Durability;
 /// <c>alone-after</c> once its link has closed, because the peer may only be restarting.
 /// </summary>
 /// <param name="aloneAfterMs">The value of <c>alone-after</c>.</param>
-internal sealed class ExpectedReplicaCountTracker(long aloneAfterMs)
+internal sealed class ExpectedPeerCopyCounter(long aloneAfterMs)
 {
     // Element i is the time until which the node expects more than i peers.
     private readonly List<long> _expectedUntil = [];

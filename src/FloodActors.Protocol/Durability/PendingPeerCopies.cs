@@ -1,7 +1,7 @@
 namespace FloodActors.Durability;
 
 /// <summary>A message whose append is waiting for peers to acknowledge that they have stored it.</summary>
-internal sealed class PendingReplicaAck(MessageId id, long position, long keyChange)
+internal sealed class PendingPeerCopies(MessageId id, long position, long keyChange)
 {
     // The first answers are stored in the object, because most appends wait for only one or two peers.
     private (ulong Log, bool HasMessage) _first;
@@ -29,9 +29,9 @@ internal sealed class PendingReplicaAck(MessageId id, long position, long keyCha
     public required bool IsDuplicate { get; init; }
 
     /// <summary>The number of peers that must store the message.</summary>
-    public required int RequiredReplicas { get; init; }
+    public required int RequiredCopies { get; init; }
 
-    /// <summary>The monotonic time from which all peers are asked. See <see cref="ReplicaSelector"/>.</summary>
+    /// <summary>The monotonic time from which all peers are asked. See <see cref="PeerCopySelector"/>.</summary>
     public required long OverdueAt { get; init; }
 
     /// <summary>A serial number, assigned when the append starts to wait.</summary>
@@ -41,7 +41,7 @@ internal sealed class PendingReplicaAck(MessageId id, long position, long keyCha
     public bool IsCompleted { get; set; }
 
     /// <summary>The number of peers that have stored the message.</summary>
-    public int ReplicaCount { get; private set; }
+    public int CopyCount { get; private set; }
 
     /// <summary>
     /// Whether a peer, identified by the nonzero id of its stored log, has the message on disk; null if unknown.
@@ -54,7 +54,7 @@ internal sealed class PendingReplicaAck(MessageId id, long position, long keyCha
         set
         {
             var has = value == true;
-            ReplicaCount += (has ? 1 : 0) - (this[log] == true ? 1 : 0);
+            CopyCount += (has ? 1 : 0) - (this[log] == true ? 1 : 0);
             if (_first.Log == 0 || _first.Log == log) _first = (log, has);
             else if (_second.Log == 0 || _second.Log == log) _second = (log, has);
             else (_others ??= [])[log] = has;
