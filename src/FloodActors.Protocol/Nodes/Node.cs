@@ -19,11 +19,14 @@ namespace FloodActors.Nodes;
 /// in <c>Node.Links.cs</c>.</para>
 /// <para>
 /// <b>Message path.</b> An append or a received batch updates <see cref="FloodState"/>. <see cref="RunPendingWork"/>
-/// then dispatches the new messages to links and subscribers.
+/// then dispatches the new messages to subscribers, and to links by the flood rule,
+/// <see cref="ForwardingAndKeyConflictPolicy.ShouldSend"/>.
 /// </para>
-/// <para><b>Components.</b> This class is the only entry point and the only one that knows all components. Each
-/// component uses only those created before it. Other effects are returned to this class, which passes them
-/// on.</para></remarks>
+/// <para><b>Components.</b> Only this class knows all components. Each component uses only those created before it.
+/// Other effects are returned to this class, which passes them on.</para>
+/// <para><b>Direct access.</b> Appends, link events and ticks enter through this class. Other packages also use
+/// <see cref="State"/> directly, for queries and to change offsets and dead letters. They do so in a function that the
+/// driver runs, such as that of <c>Flood.Read</c>, so that no access is concurrent.</para></remarks>
 internal sealed partial class Node
 {
     /// <summary>The longest time for which an idle node skips its periodic work.</summary>

@@ -4,9 +4,14 @@ using FloodActors.Peers;
 namespace FloodActors.Scheduling;
 
 /// <summary>
-/// Decides which peers are sent a message, and which value of a key wins. The rule is evaluated at send time, so it
-/// uses what was learnt while the message waited. Simulations substitute other rules.
+/// The flood rule: a node forwards each new message to every peer that is not known to have it. See
+/// <see cref="ShouldSend"/>. The class also decides which value of a key wins. Simulations substitute other rules.
 /// </summary>
+/// <remarks>
+/// <c>LogIngest</c> drops a message whose id has been seen, and appends any other to the log. <c>LogSender</c> then
+/// applies the rule for each peer. It does so at send time, to use what was learnt while the message waited. On a lazy
+/// route of <c>BroadcastTrees</c>, it sends only the id (IHAVE).
+/// </remarks>
 internal class ForwardingAndKeyConflictPolicy
 {
     /// <summary>The production rule, which forwards each message to every peer that is not known to have it.</summary>
