@@ -46,6 +46,10 @@ internal sealed partial class JsonMemberScanner
         return unset;
     }
 
-    private static string Normalize(ReadOnlySpan<char> name) =>
-        name.ToString().Replace("_", "").Replace("-", "").ToUpperInvariant();
+    /// <summary>Leading underscores stay, because they mark metadata such as "_id", and separate no words.</summary>
+    private static string Normalize(ReadOnlySpan<char> name)
+    {
+        var words = name.TrimStart('_').ToString();
+        return string.Concat(name[..^words.Length], words.Replace("_", "").Replace("-", "").ToUpperInvariant());
+    }
 }

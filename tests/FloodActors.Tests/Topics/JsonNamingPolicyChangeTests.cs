@@ -59,6 +59,15 @@ public sealed partial class JsonNamingPolicyChangeTests
         Assert.Equal(new Order(17, 0), Read<Order>(json, Snake));
 
     [Fact]
+    public void Name_with_a_leading_underscore_does_not_set_a_member_without_one()
+    {
+        var json = """{"_id":"metadata","__type":"metadata","Id":"7"}"""u8.ToArray();
+
+        Assert.Equal(new Document("7"), FloodCodec.Json<Document>(Camel).Decode(json));
+        Assert.Equal(new Document("7"), FloodCodec.Json<Document>().Decode("""{"id":"7","_type":"x"}"""u8.ToArray()));
+    }
+
+    [Fact]
     public void Name_that_fits_two_members_sets_neither() =>
         Assert.Equal(new Twins(0, 0, 3), Read<Twins>("""{"A-B":1,"Third":3}""", Camel));
 
@@ -77,6 +86,8 @@ public sealed partial class JsonNamingPolicyChangeTests
     private sealed record Order(int OrderId, decimal NetTotal);
 
     private sealed record Customer(string Name, Dictionary<string, Order> OpenOrders);
+
+    private sealed record Document(string Id, string Type = "text");
 
     private sealed record Twins(
         [property: JsonPropertyName("ab")] int First, [property: JsonPropertyName("a_b")] int Second, int Third);
