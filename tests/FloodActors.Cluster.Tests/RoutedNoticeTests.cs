@@ -33,8 +33,19 @@ public sealed class RoutedNoticeTests : IDisposable
         Assert.Single(_received.OfType<MessagesMissed>());
     }
 
-    private async Task RunTwiceAsync(bool isRegion, bool hasOptions, Func<object, string> keyOf)
+    [Fact]
+    public async Task Notice_for_which_the_extractor_finds_no_shard_becomes_a_warning()
     {
+        await RunTwiceAsync(isRegion: true, hasOptions: false, _ => "entity", new ShardByValue());
+
+        Assert.DoesNotContain(_received, item => item is LogEvent { Cause: InvalidCastException });
+        Assert.Single(_received, item => $"{item}".Contains("may have missed messages", StringComparison.Ordinal));
+    }
+
+    private async Task RunTwiceAsync(
+        bool isRegion, bool hasOptions, Func<object, string> keyOf, IMessageExtractor? extractor = null)
+    {
+        extractor ??= HashCodeMessageExtractor.Create(1, keyOf);
         for (var run = 1; run <= 2; run++)
         {
             await using var node = (await ClusterNode.StartCluster(
@@ -44,7 +55,7 @@ public sealed class RoutedNoticeTests : IDisposable
             var recorder = node.System.ActorOf(props, "recorder");
             node.System.EventStream.Subscribe(recorder, typeof(LogEvent));
             var subscriber = isRegion
-                ? await sharding.StartAsync("all", props, sharding.Settings, HashCodeMessageExtractor.Create(1, keyOf))
+                ? await sharding.StartAsync("all", props, sharding.Settings, extractor)
                 : node.System.ActorOf(
                     new ConsistentHashingGroup("/user/recorder").WithHashMapping(keyOf.Invoke).Props(), "router");
             // Wait for both actors to start, because a starting router buffers messages without routing them.
@@ -65,6 +76,17 @@ public sealed class RoutedNoticeTests : IDisposable
             await node.Flood.LeaveAsync();
             await recorder.Ask<ActorIdentity>(new Identify(null));
         }
+    }
+
+    private sealed class ShardByValue : IMessageExtractor
+    {
+        public string EntityId(object message) => "entity";
+
+        public object EntityMessage(object message) => message;
+
+        public string ShardId(object message) => $"{((TopicMessage<int>)message).Value}";
+
+        public string ShardId(string entityId, object? messageHint = null) => ShardId(messageHint!);
     }
 
     private sealed class Recorder(ConcurrentQueue<object> received) : UntypedActor

@@ -59,7 +59,9 @@ internal sealed class SubscriberMailbox(IActorRef actor)
         if (ActorType.Assembly.GetType("Akka.Cluster.Sharding.IMessageExtractor") is not { } type
             || _owner?.Underlying.Props.Arguments.FirstOrDefault(type.IsInstanceOfType) is not { } extractor)
             return true;
-        return type.GetMethod("EntityId")?.Invoke(extractor, [message]) is not null
+        return type.GetMethod("EntityId")?.Invoke(extractor, [message]) is { } entityId
+            && type.GetMethod("ShardId", [typeof(string), typeof(object)])?.Invoke(extractor, [entityId, message])
+                is not null
             && type.GetMethod("EntityMessage")?.Invoke(extractor, [message]) is not null;
     }
 
