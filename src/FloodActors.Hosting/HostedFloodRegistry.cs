@@ -79,7 +79,7 @@ internal sealed class HostedFloodRegistry : Setup
         handlers?.Floods.Enqueue(flood);
         if (services.GetService<IHostApplicationLifetime>() is not { } lifetime) return;
         var starting = handlers?.HostStarting.Task ?? Task.CompletedTask;
-        // The node gets a startup of its own, because the application may start its host much later, or never.
+        // Track the node's startup period separately from the host's, because the host may start much later, or never.
         if (!starting.IsCompleted) _ = flood.TrackStartupAsync(Task.CompletedTask);
         _ = starting.ContinueWith(
             _ => flood.TrackStartupAsync(Task.WhenAny(flood.Completion.WaitAsync(lifetime.ApplicationStarted))),

@@ -20,7 +20,10 @@ internal static class PostedMessageParser
     private const string HeadersUsage =
         "\"headers\" must be an object of strings or arrays of strings, as in {\"tenant\": \"acme\"}.";
 
-    /// <summary>Further headers, or values of one header, are not kept: the message is too large already.</summary>
+    /// <summary>
+    /// The parser stops collecting headers, or values of one header, once their count exceeds this limit. Such a
+    /// message already exceeds the size limit for headers.
+    /// </summary>
     private const int MaxHeaders = 8192;
 
     // "headers" is not listed, because bodies with a similar field, such as "header", have always been accepted.

@@ -38,7 +38,8 @@ internal sealed class RequestSchedule
         // The wait begins as the expected arrival of the message, or of the response to the last request.
         ref var requestAt = ref announced.RequestAt;
 
-        // It is extended while that request's peer is still serving earlier ones, because a peer responds in order.
+        // Extend the wait while the peer that was last asked is still serving earlier requests, because a peer responds
+        // in order.
         if (announced is { GoneCount: 0, LastRequestedFrom: { Connected: true } last })
         {
             var turn = last.Inbox.Wants.LastProgressBefore(announced.RequestNumber) + TimeoutMs(announced);
@@ -47,12 +48,13 @@ internal sealed class RequestSchedule
         }
         if (requestAt == AnnouncedMessageFetchState.Immediately) return now;
 
-        // It is extended while a large message is arriving, which may be this one or be ahead of it.
+        // Extend the wait while a large message is arriving, because it may be the missing message or precede it.
         if (requestAt <= now && isLargeArriving
             && now - Math.Max(announced.Since, announced.RequestedAt) < TransitTimeEstimator.MaxMsFor(announced.Size))
             requestAt = now + MinDelayMs;
 
-        // A first request waits while a backlog arrives. History, which has no size here, is in no backlog.
+        // Delay the first request while a backlog is arriving. Messages offered as history have Size 0 and are exempt,
+        // because they are not part of that backlog.
         var dueAt = announced is { Size: > 0, Attempts: 0 }
             ? _backlog.RequestTimeOf(announced, now) : requestAt;
 

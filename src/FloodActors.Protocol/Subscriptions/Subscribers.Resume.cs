@@ -44,7 +44,9 @@ internal sealed partial class Subscribers
         _call.PendingWork |= PendingWork.Dispatch | PendingWork.RecomputeRetention;
     }
 
-    /// <summary>Starts a subscriber at the application's call, and returns the point from which it receives.</summary>
+    /// <summary>
+    /// Starts a subscriber at the point that the application requested, and returns the actual start point.
+    /// </summary>
     private SubscriptionStartPoint StartAsRequested(Subscriber subscriber, SubscriptionDescription description)
     {
         var requested = description.RequestedAt == SubscriptionStartPoint.NodeStart

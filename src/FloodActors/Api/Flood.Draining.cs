@@ -20,7 +20,10 @@ public sealed partial class Flood
     /// <summary>Makes this node's members leave their consumer groups. Null until a member has started.</summary>
     internal Func<Task>? LeaveGroups { get; set; }
 
-    /// <summary>Keeps messages for the subscriptions that a host creates until shortly after the task ends.</summary>
+    /// <summary>
+    /// Retains messages until shortly after <paramref name="startup"/> completes, so that the subscriptions created
+    /// during the startup can receive them.
+    /// </summary>
     internal async Task TrackStartupAsync(Task startup)
     {
         Tell((node, _) => node.BeginStartup());

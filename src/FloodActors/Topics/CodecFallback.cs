@@ -162,7 +162,8 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
                 original, result, blank => JsonNode.Parse(Encode(earlier, RoundTrip(Decode(blank))).Span));
             return isChanged ? Decode(result!) : passed;
         }
-        // The codec's value stands if the type or the codec needs a changed member, because that may be a secret.
+        // Keep the configured codec's result if restoring throws, because a member that the codec changed may be a
+        // secret.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             return passed;
@@ -178,7 +179,10 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
         return json.WrittenMemory;
     }
 
-    /// <summary>Encodes a value, or null if that throws, as a computed property of a misread value may.</summary>
+    /// <summary>
+    /// Encodes a value. Returns the JSON literal <c>null</c> if encoding throws, for example in a computed property of
+    /// a value that was decoded incorrectly.
+    /// </summary>
     private static ReadOnlyMemory<byte> EncodeOrNull(IFloodCodec<T> codec, T value)
     {
         try

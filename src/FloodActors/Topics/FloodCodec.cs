@@ -41,9 +41,10 @@ public static class FloodCodec
     /// </summary>
     /// <param name="options">
     /// The serializer's options; null for the defaults. An exact name wins when a value is read, and otherwise case is
-    /// ignored. In a JSON object without any exact name, separators are ignored too. Unless the options ignore case, an
-    /// object with an exact name must also have the exact name of a <see cref="JsonPropertyNameAttribute"/>, and with
-    /// the web defaults of every member. <see cref="CaseSensitiveJson"/> reads only exact names.
+    /// ignored. In a JSON object without any exact name, separators are ignored too. If the options do not ignore case
+    /// and an object has one exact name, each name set by a <see cref="JsonPropertyNameAttribute"/> must match exactly
+    /// too. With the web defaults, that rule applies to every member. <see cref="CaseSensitiveJson"/> reads only exact
+    /// names.
     /// </param>
     /// <exception cref="NotSupportedException">
     /// A value of this type would lose data. The message names the member.

@@ -13,7 +13,10 @@ internal sealed class BulkRateLimiter
     /// <summary>When the bucket has tokens again, if the rate stays the same.</summary>
     public long PausedUntil => _refilledAt - (long)Math.Min(0, _tokens / _costPerMs);
 
-    /// <summary>Refills the bucket at the previous rate, and then sets the rate to the floor over a divisor.</summary>
+    /// <summary>
+    /// Refills the bucket at the previous rate, and then sets the rate to <see cref="PacingFloor.CostPerMs"/> divided
+    /// by <paramref name="divisor"/>.
+    /// </summary>
     public void SetRate(int divisor, long now)
     {
         _tokens += (now - _refilledAt) * _costPerMs;

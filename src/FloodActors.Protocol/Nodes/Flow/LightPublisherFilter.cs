@@ -1,8 +1,9 @@
 namespace FloodActors.Nodes;
 
 /// <summary>
-/// Lets a few messages a second pass a <see cref="PublisherKind.Bulk"/> pause. Each topic has a small allowance. A bulk
-/// publisher uses it up and then waits, so the allowance is soon available again for other callers. Thread-safe.
+/// Exempts up to 50 messages and 256,000 bytes a second for each topic from a <see cref="PublisherKind.Bulk"/> pause. A
+/// caller that exceeds this allowance waits for the pause to end. Meanwhile the allowance refills for other callers.
+/// Thread-safe.
 /// </summary>
 internal sealed class LightPublisherFilter
 {

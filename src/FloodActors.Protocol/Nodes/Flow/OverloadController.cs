@@ -20,7 +20,9 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     /// <summary>A reader without progress for this long is frozen or cut off, and not starved.</summary>
     internal const long FrozenAfterMs = 3000;
 
-    /// <summary>Waiting publishers keep this fraction of their share, so that none stops altogether.</summary>
+    /// <summary>
+    /// Divides the rate of waiting publishers. The rate stays above zero, so that no publisher stops altogether.
+    /// </summary>
     private const int WaitDivisor = 256;
 
     private readonly StarvedNodes _starved = new();
@@ -97,7 +99,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         var (log, maxLag, starvation, peer) = (state.Log, state.Call.MaxLag, progress.Starvation, reader as Peer);
         // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
         var silentMs = Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0);
-        // Silence is tolerated for longer if much is at stake, or if a starved process may not have run.
+        // Use the longer timeout for a reader with a large lag, which risks losing messages, and for a starved reader
+        // in an overload, whose process may not have been scheduled.
         var isAtRisk = progress.Lag > maxLag / 8 || (starvation.IsStarved && _starved.IsOverloaded);
         var isFrozen = silentMs >= (isAtRisk ? FrozenAfterMs : ReaderProgress.StallTimeoutMs);
         // A stream is exempt, because it may lead to a slow application. So is a new peer that still reads history.
@@ -121,7 +124,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
 
     private void UpdateRate()
     {
-        // A node with less than its share may continue, unless its own links cannot take what it has published.
+        // A node below half of the highest publish rate need not wait, unless its own measurements show a quorum of
+        // starved nodes. Its links then cannot carry what it has already published.
         var mustWait = _awaited is not null
             && (Rates.IsAmongHighest(_ownRoute) || _foundHere.Count >= _quorum);
         _limiter.SetRate(Rates.Shares * (mustWait ? WaitDivisor : 1), Now);

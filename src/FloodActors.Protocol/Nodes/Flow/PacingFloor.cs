@@ -8,7 +8,9 @@ internal static class PacingFloor
 {
     public const long CostPerMs = (25 << 20) / 2000;
 
-    /// <summary>What a small message counts, because a reader's work for it does not depend on its size.</summary>
+    /// <summary>
+    /// The minimum cost of a message. A reader's work for a small message does not depend on its size.
+    /// </summary>
     public const long MinMessageCost = CostPerMs / 10;
 
     public static long CostOf(long count, long bytes) => Math.Max(bytes, count * MinMessageCost);

@@ -17,8 +17,8 @@ internal sealed class PublisherRates
     private long _highest;
 
     /// <summary>
-    /// The total rate as a multiple of the highest rate of one node. A bulk publisher that takes one such share of a
-    /// limit leaves the others what they use, so lighter publishers do not count in full.
+    /// The number of shares into which the rate limit is divided: the total publish rate divided by the highest rate of
+    /// one node, rounded. A light publisher therefore counts as only part of a share.
     /// </summary>
     public int Shares { get; private set; } = 1;
 

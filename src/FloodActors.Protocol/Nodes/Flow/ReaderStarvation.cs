@@ -13,7 +13,10 @@ internal readonly record struct ReaderSample(long At, long Position, long Bytes,
 /// </summary>
 internal sealed class ReaderStarvation
 {
-    /// <summary>A backlog for this long keeps a reader busy until waiting publishers have learned to resume.</summary>
+    /// <summary>
+    /// A reader is starved only if its backlog exceeds this much reading time, or an eighth of <c>max-lag</c>. The
+    /// remaining backlog keeps the reader busy until paused publishers resume.
+    /// </summary>
     private const long TargetBacklogMs = 500;
 
     private ReaderSample? _periodStart;

@@ -23,7 +23,9 @@ internal sealed class StarvationReports(FloodState state)
 
     public bool IsIdle => _received.Count + _sent.Count + _reach.Count == 0;
 
-    /// <summary>Notes a peer's report. Call this before the batch is processed, because it may be reused.</summary>
+    /// <summary>
+    /// Records a peer's report. Call this before processing the batch, because a processed batch may be reused.
+    /// </summary>
     public void OnReceiving(Peer from, ReceivedBatch batch)
     {
         for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
@@ -67,7 +69,8 @@ internal sealed class StarvationReports(FloodState state)
             {
                 var (node, reach) = (BinaryPrimitives.ReadUInt64BigEndian(entry), entry[EntrySize - 1] - 1);
                 if (reach > _reach.GetValueOrDefault(node)) _reach[node] = reach;
-                // This node judges its own peers, because a peer with a narrow uplink finds all of them starved.
+                // Ignore a peer's report about this node or its other peers, unless the reporter is the only peer. A
+                // reporter with a slow uplink sees all its peers as starved.
                 if (node == peer.Incarnation || hasOnePeer || !IsSelfOrPeer(node)) evidence.Add(node);
             }
         }

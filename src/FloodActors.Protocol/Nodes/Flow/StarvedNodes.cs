@@ -14,7 +14,7 @@ internal sealed class StarvedNodes
 
     public bool IsOverloaded { get; private set; }
 
-    /// <summary>True if a quorum is starved at this moment, so that waiting serves more than one node.</summary>
+    /// <summary>True if a quorum or one essential node is starved now. See <see cref="Evaluate"/>.</summary>
     public bool IsQuorumStarved { get; private set; }
 
     /// <summary>Adds a node that is starved now, for the next <see cref="Evaluate"/>.</summary>

@@ -24,14 +24,20 @@ internal sealed partial class RestartPositions
         previous is { Identity: not SubscriberIdentity.Any, AbsentCount: > 0 }
         && (!previous.IsAnonymous || _previous[(previous.Subject, SubscriberIdentity.Any)].AbsentCount > 0));
 
-    /// <summary>Makes an interrupted startup last, so that the subscribers which it has not reached resume.</summary>
+    /// <summary>
+    /// Keeps the startup period open if the shutdown interrupts it, so that subscribers that have not started yet can
+    /// resume in the next run.
+    /// </summary>
     public void OnShutdownBegun()
     {
         if (IsStarting) _startupEndMs = long.MaxValue;
         WarnOfExpiringPositions();
     }
 
-    /// <summary>Keeps the earliest point of all for the subscribers that a failed start has not created.</summary>
+    /// <summary>
+    /// Records the earliest of this run's start and all previous positions. Subscribers that the failed start never
+    /// created resume there in the next run.
+    /// </summary>
     public void OnStartFailed()
     {
         var earliest = _previous.Values.Aggregate(
@@ -122,8 +128,8 @@ internal sealed partial class RestartPositions
             UnresumedStart = claim.UnresumedStart?.Position ?? 0,
         };
         Record(position, into, progress.Overflow);
-        // A resuming subscriber's notice is deferred for the whole node, because peers of earlier releases pass on that
-        // form, but not HasLoss.
+        // Record a resuming subscriber's pending notice as a loss of the whole node. Peers on earlier releases return
+        // such a loss to the next run, but do not return a position's HasLoss.
         if (progress.OwesNotice && description.Resumes) DeferLossNotice();
     }
 

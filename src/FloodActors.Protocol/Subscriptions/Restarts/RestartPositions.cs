@@ -89,7 +89,8 @@ internal sealed partial class RestartPositions(
     }
 
     /// <summary>
-    /// True for a subscriber that has returned in time. In a host it needs no position, because a kill leaves none.
+    /// True if the subscriber may resume and has claimed a previous position. A hosted node that has run before
+    /// requires no position, because a killed process records none.
     /// </summary>
     public bool ShouldResume(RestartClaim claim) =>
         claim.MayResume && (claim.HasReturned || (_isHosted && _hasRunBefore));

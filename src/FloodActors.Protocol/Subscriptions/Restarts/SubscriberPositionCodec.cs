@@ -28,7 +28,10 @@ internal static class SubscriberPositionCodec
     /// </summary>
     private static readonly ResumePoint s_positionsMarker = new(ResumePoint.NoBacklog, long.MaxValue);
 
-    /// <summary>Encodes the positions inside the points by topic that earlier releases read from a store.</summary>
+    /// <summary>
+    /// Encodes one resume point for each topic, which is the store format that earlier releases read. An extra entry
+    /// holds the full positions as Base64 in its name.
+    /// </summary>
     public static byte[] EncodeForStore(List<SubscriberPosition> positions, bool hasLoss, long logEnd)
     {
         var points = positions.Where(position => position.Subject.Length > 0)
