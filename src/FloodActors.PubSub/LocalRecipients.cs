@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.PubSub;
 
@@ -11,6 +12,8 @@ namespace FloodActors.PubSub;
 /// </remarks>
 internal sealed class LocalRecipients(IActorRef akkaMediator)
 {
+    private static readonly Identify Barrier = new(null);
+
     private readonly ConcurrentDictionary<string, IActorRef> _byPath = new();
 
     public void Put(IActorRef actor) => _byPath[RegisteredPathOf(actor)] = actor;
@@ -23,24 +26,20 @@ internal sealed class LocalRecipients(IActorRef akkaMediator)
     /// <summary>Returns the actor that takes a destination's messages, or null if there is none.</summary>
     public IActorRef? Find(TopicOrActorPath to) =>
         to.IsPath ? _byPath.GetValueOrDefault(to.Name)
-        : to.Name.Length > 0 && ((IInternalActorRef)akkaMediator).GetChild([TopicActorName(to)]) is var topic
+        : to.Name.Length > 0 && ((IInternalActorRef)akkaMediator).GetChild([Uri.EscapeDataString(to.Name)]) is var topic
             && !topic.IsNobody() ? topic : null;
 
     /// <summary>
-    /// Delivers a message that was published on this node. A topic's message passes through the mailbox of Akka's
+    /// Delivers a message that was published on this node. A topic's message waits for the mailbox of Akka's
     /// mediator, so that it cannot overtake an earlier <c>Subscribe</c> or <c>Unsubscribe</c>.
     /// </summary>
     public void TellOwn(TopicOrActorPath to, object message, IActorRef sender)
     {
         if (to.IsPath) Find(to)?.Tell(message, sender);
-        else if (to.Name.Length > 0)
-            // With wildCardFanOut, a missing topic actor causes no dead letter.
-            akkaMediator.Tell(
-                new ActorSelectionMessage(message, [new SelectChildName(TopicActorName(to))], wildCardFanOut: true),
-                sender);
+        // The reply is handled on the thread of Akka's mediator, before that actor takes its next message. An actor
+        // selection would also keep the order, but causes an Akka dead letter if this node has no subscriber.
+        else akkaMediator.Tell(Barrier, new InlineActorRef(akkaMediator, _ => Find(to)?.Tell(message, sender)));
     }
-
-    private static string TopicActorName(TopicOrActorPath topic) => Uri.EscapeDataString(topic.Name);
 
     /// <summary>As in Akka, a remotely deployed actor is registered under its path on the deploying node.</summary>
     private static string RegisteredPathOf(IActorRef actor)

@@ -13,6 +13,7 @@ public sealed class TwoMemberClusterFixture : IAsyncLifetime
 {
     private readonly TestCluster _cluster = new(hocon: $$"""
         flood { append-queue = 64, max-message-size = 16 KiB }
+        akka { loglevel = INFO, loggers = [], log-dead-letters = on }
         akka.actor.serializers.poison = "{{typeof(FailingSerializer).AssemblyQualifiedName}}"
         akka.actor.serialization-bindings { "{{typeof(UnserializableMessage).AssemblyQualifiedName}}" = poison }
         """);
