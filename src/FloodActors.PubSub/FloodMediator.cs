@@ -29,6 +29,7 @@ internal sealed class FloodMediator(
     private readonly PublishWithAckWaitList _waitList = new(akkaMediator);
     private readonly Queue<Envelope> _deferredRequests = new();
     private readonly TaskCompletionSource _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private IActorRef? _detector;
     private bool _isDeferringRequests;
     private bool _isBatchOpen;
     private long _dropCount;
@@ -192,6 +193,9 @@ internal sealed class FloodMediator(
             return;
         }
         if (includesThisNode) _recipients.TellOwn(to, request.Message, sender);
+        // Members without this mediator miss nothing until this node publishes through the flood.
+        _detector ??= Context.ActorOf(
+            Akka.Actor.Props.Create<UnmigratedMemberDetector>(akkaMediator).WithDeploy(Deploy.Local), "members");
 
         var payload = new ArrayBufferWriter<byte>();
         try
