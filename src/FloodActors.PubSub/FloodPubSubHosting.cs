@@ -1,0 +1,37 @@
+using Akka.Cluster.Tools.PublishSubscribe;
+using Akka.Hosting;
+using FloodActors.Cluster;
+using FloodActors.Hosting;
+
+namespace FloodActors.PubSub;
+
+/// <summary>Adds the mediator of <see cref="FloodPubSub"/> to an application that is built with Akka.Hosting.</summary>
+public static class FloodPubSubHosting
+{
+    /// <summary>
+    /// Replaces <c>WithDistributedPubSub</c>: starts the mediator with the actor system, and registers it under the key
+    /// <see cref="DistributedPubSub"/>. Also call <c>WithClusteredFlood</c> to configure the mediator's flood, add its
+    /// health checks and select the FloodActors transport.
+    /// </summary>
+    /// <param name="builder">The builder.</param>
+    /// <param name="role">The role of the members with a mediator; by default <c>akka.cluster.pub-sub.role</c>.</param>
+    /// <exception cref="FloodConfigurationException">At start-up, if a mediator is already registered.</exception>
+    public static AkkaConfigurationBuilder WithFloodPubSub(this AkkaConfigurationBuilder builder, string? role = null)
+    {
+        ArgumentNullException.ThrowIfNull(builder);
+        if (!string.IsNullOrEmpty(role))
+            builder.AddHocon($"akka.cluster.pub-sub.role = {role.ToHocon()}", HoconAddMode.Prepend);
+        // Serializers and shutdown phases must be configured before the cluster starts.
+        builder.AddHocon(DistributedPubSub.DefaultConfig(), HoconAddMode.Append);
+        builder.AddHocon(ClusterFloodExtension.DefaultConfig(), HoconAddMode.Append);
+        return builder.WithActors((system, registry) =>
+        {
+            // Start the flood with the options of WithClusteredFlood, even if that call comes later.
+            if (HostedFloodRegistry.Of(system)?.Names.Contains(Flood.DefaultName) == true)
+                HostedFloodRegistry.GetOrStart(system, Flood.DefaultName);
+            if (!registry.TryRegister<DistributedPubSub>(FloodPubSub.Get(system).Mediator))
+                throw new FloodConfigurationException(
+                    "A mediator is already registered. Remove WithDistributedPubSub, and call WithFloodPubSub once.");
+        });
+    }
+}
