@@ -7,6 +7,7 @@ using FloodActors.Diagnostics;
 using FloodActors.Forwarding;
 using FloodActors.Nodes;
 using FloodActors.Sections;
+using FloodActors.Subscriptions;
 
 namespace FloodActors;
 
@@ -34,6 +35,7 @@ public sealed class FloodExtension : IExtension
         system.Settings.InjectTopLevelFallback(DefaultConfig());
         system.Settings.InjectTopLevelFallback(MessageEventSerializer.BindingsFor(system));
         _leaveTask = new ShutdownLeaveTask(system, Floods);
+        UnhandledDeliveryWarning.Enable(system);
         var config = system.Settings.Config;
         if (config.HasPath("akka.extensions")
             && config.GetStringList("akka.extensions")

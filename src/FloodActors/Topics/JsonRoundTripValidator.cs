@@ -27,6 +27,10 @@ internal static class JsonRoundTripValidator
     private const string Trimmed =
         "A member that was trimmed away is not found, and holds no value that could be lost.";
 
+    private const string AkkaCodecHint =
+        "Unless the actor system is hardened, flood.Topic(name, FloodCodec.Akka<T>(system)) uses Akka's serializers, "
+        + "which can send actor references, and several types in one topic";
+
     private static readonly ConcurrentDictionary<(Type Declared, Type Actual), string?> Additions = new();
 
     /// <param name="type">The contract.</param>
@@ -68,7 +72,7 @@ internal static class JsonRoundTripValidator
         throw new NotSupportedException(
             $"{lost} would be lost, because the value is declared as {declared.Name}: add "
             + $"[JsonDerivedType(typeof({actual.Name}), \"{actual.Name}\")] to {declared.Name}, including the "
-            + $"discriminator, or declare the value as {actual.Name}.");
+            + $"discriminator, or declare the value as {actual.Name}. {AkkaCodecHint}.");
     }
 
     /// <summary>True if a value of the type can be read back as it was written.</summary>
@@ -111,6 +115,8 @@ internal static class JsonRoundTripValidator
         {
             type = Nullable.GetUnderlyingType(type) ?? type;
             if (!seen.Add(type)) return null;
+            if (typeof(Akka.Actor.IActorRef).IsAssignableFrom(type))
+                return $"{path} has the type {type.Name}, which is not a data type. {AkkaCodecHint}";
             if (IsNonDataType(type)) return $"{path} has the type {type.Name}, which is not a data type";
             JsonTypeInfo contract;
             try
@@ -132,7 +138,6 @@ internal static class JsonRoundTripValidator
         private static bool IsNonDataType(Type type) =>
             typeof(Delegate).IsAssignableFrom(type) || typeof(MemberInfo).IsAssignableFrom(type)
             || typeof(Stream).IsAssignableFrom(type) || typeof(Exception).IsAssignableFrom(type)
-            || typeof(Akka.Actor.IActorRef).IsAssignableFrom(type)
             || type == typeof(IntPtr) || type == typeof(UIntPtr)
             // These types would lose their state, because only properties such as Length or IsRunning are serialized.
             || type == typeof(StringBuilder) || type == typeof(Stopwatch);
@@ -177,7 +182,7 @@ internal static class JsonRoundTripValidator
             if (type.IsAbstract)
                 return $"{path} is declared as {type.Name}, which has no instances; name the types that it can be with "
                     + $"[JsonDerivedType] on {type.Name}, each with a discriminator, as in "
-                    + "[JsonDerivedType(typeof(Card), \"card\")]";
+                    + $"[JsonDerivedType(typeof(Card), \"card\")]. {AkkaCodecHint}";
             if (FindConstructorDefect(contract, path) is { } missing) return missing;
 
             var sent = contract.Properties.Where(IsSerialized).ToList();
