@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Creates your own certificate authority and a certificate for each node, for tls.conf.
+# Creates your own certificate authority and a certificate for each node. See docs/guides/security.md.
 #   hocon/make-certs.sh DIRECTORY NODE...        for example: hocon/make-certs.sh certs a b
 # The password of the .pfx files is taken from FLOOD_PFX_PASSWORD, or is "change-me".
 # Keep ca.key away from the nodes: anyone who has it can create certificates that the flood accepts.

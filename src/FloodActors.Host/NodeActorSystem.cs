@@ -99,7 +99,7 @@ internal sealed class NodeActorSystem
         try
         {
             NodeAddressSettings.Check(config, VariableWith);
-            TlsCertificateCheck.Check(config);
+            if (TlsFiles.Read(config) is null) TlsCertificateCheck.Check(config);
             system = ActorSystem.Create(NodeOptions.SystemNameOf(config),
                 ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config), logs));
             var address = ((ExtendedActorSystem)system).Provider.DefaultAddress;
@@ -182,7 +182,7 @@ internal sealed class NodeActorSystem
     {
         // With TLS, the command that is printed for starting further nodes names this configuration file, because those
         // nodes need its certificates.
-        var tlsFile = config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl", false) ? configFile : null;
+        var tlsFile = NodeOptions.HasTls(config) ? configFile : null;
         return new LocalNodeDescription(flood)
         {
             TlsFile = tlsFile,

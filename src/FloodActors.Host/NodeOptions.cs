@@ -146,7 +146,7 @@ internal sealed record NodeOptions
     private Config WithSeeds(Config config)
     {
         const string Key = "akka.cluster.seed-nodes";
-        var scheme = config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl", false) ? "akka.ssl.tcp" : "akka.tcp";
+        var scheme = HasTls(config) ? "akka.ssl.tcp" : "akka.tcp";
         var seeds = Seeds?.Select(
             seed => seed.Contains("://", StringComparison.Ordinal)
                 ? seed : $"{scheme}://{SystemNameOf(Seeds)}@{seed}");
@@ -155,7 +155,7 @@ internal sealed record NodeOptions
             if (seed.StartsWith($"{scheme}://", StringComparison.Ordinal)) continue;
             var where = Seeds is null ? $"{Key}:" : "--seed";
             throw HostException.Usage($"{where} '{seed}' cannot be joined: the address of a seed begins with "
-                + $"{scheme}:// when akka.remote.dot-netty.tcp.enable-ssl is {(scheme == "akka.tcp" ? "off" : "on")}.");
+                + $"{scheme}:// when TLS is {(scheme == "akka.tcp" ? "off" : "on")}.");
         }
         return seeds is null ? config : Override(config, $"{Key} = {HoconList(seeds)}");
     }
@@ -178,6 +178,9 @@ internal sealed record NodeOptions
     /// </summary>
     public static bool IsClustered(Config config) =>
         config.GetString("akka.actor.provider", "").Contains("cluster", StringComparison.OrdinalIgnoreCase);
+
+    public static bool HasTls(Config config) => config.GetBoolean($"{Tcp}.enable-ssl", false)
+        || !string.IsNullOrWhiteSpace(config.GetString($"{TlsFiles.Section}.certificate", ""));
 
     /// <summary>Returns true if the configuration makes the node find its peers through Akka.Discovery.</summary>
     public static bool IsDiscovered(Config config) => config.GetString("flood.discovery.service-name", "").Length > 0;

@@ -16,7 +16,7 @@ internal sealed class ActorSystemService(IServiceProvider services, bool stopsLa
     private readonly AkkaHostedService _akka = ActivatorUtilities.CreateInstance<AkkaHostedService>(services);
 
     /// <summary>Replaces the service that <c>AddAkka</c> has registered, if any, and keeps its position.</summary>
-    public static void Decorate(IServiceCollection services, bool stopsLast)
+    public static void Decorate(IServiceCollection services, bool stopsLast, NodeConfigurationReader? node = null)
     {
         RunningHandlers.AddTo(services);
         for (var i = 0; i < services.Count; i++)
@@ -27,6 +27,7 @@ internal sealed class ActorSystemService(IServiceProvider services, bool stopsLa
             services[i] = ServiceDescriptor.Singleton<IHostedService>(
                 provider => new ActorSystemService(provider, stopsLast));
             services.AddSingleton(new DecoratedMarker());
+            StartupErrorUnwrapper.Decorate(services, node);
         }
     }
 

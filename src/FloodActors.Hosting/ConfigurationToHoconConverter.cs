@@ -166,7 +166,7 @@ internal static partial class ConfigurationToHoconConverter
         // list from a file.
         var rank = ConfigurationPrecedence.RankOf(setting);
         if (!string.IsNullOrEmpty(setting.Value) && elements.All(item => ConfigurationPrecedence.RankOf(item) <= rank))
-            return Quoted(ValueOf(setting.Value));
+            return Quoted(IsKey(setting, "password") ? setting.Value : ValueOf(setting.Value));
         // An empty value usually keeps the default, because containers often pass unset variables as empty strings.
         if (elements.Count == 0) return Empty(defaultValue);
         var values = elements.Select(item => RetainedRuleOf(item, elements) ?? item.Value)

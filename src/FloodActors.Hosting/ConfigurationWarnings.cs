@@ -76,7 +76,7 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
             _log.Warning(
                 "An empty {Key} overrides the value '{Value}', so {Effect}. Remove the empty environment variable or "
                     + "argument, or the value that it overrides",
-                empty.Path, erased,
+                empty.Path, ConfigurationToHoconConverter.IsKey(spellings.First(), "password") ? "***" : erased,
                 ConfigurationToHoconConverter.IsRetention(empty) ? "the larger of that value and the default applies"
                 : ConfigurationToHoconConverter.RetainedRuleOf(empty, entries) is not null
                     ? "a later rule would shorten retention, and the node keeps that value"

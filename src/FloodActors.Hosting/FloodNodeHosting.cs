@@ -19,6 +19,9 @@ public static class FloodNodeHosting
     /// <summary>The name of the actor system. It matches the CLI's, so that the two can link by HOST:PORT.</summary>
     private const string SystemName = "flood";
 
+    /// <summary>For an isolated node, because a test machine lacks the certificates of a deployment.</summary>
+    private const string NoTls = """flood.tls { certificate = "", key = "", password = "", authority = "" }""";
+
     /// <summary>
     /// Adds a node that starts with the host and leaves gracefully when the host stops. The call creates an actor
     /// system, sends its log to <c>ILogger</c>, adds the health checks, and registers <see cref="Flood"/> for
@@ -26,20 +29,20 @@ public static class FloodNodeHosting
     /// </summary>
     /// <param name="services">The services.</param>
     /// <param name="configuration">
-    /// A section with the flood's settings, such as <c>Seeds</c> and <c>Store:Path</c>, and with these keys:
+    /// A section with the flood's settings, such as <c>Seeds</c> and <c>Tls:Certificate</c>, and with these keys:
     /// <c>Hostname</c> (the address to listen on, by default 127.0.0.1; <c>*</c> listens on all addresses and
     /// advertises the machine's IP address), <c>Port</c> (by default a free port),
     /// <c>PublicHostname</c> and <c>PublicPort</c> (what other nodes dial, if that differs), and <c>Hardened</c> (by
     /// default true). With <c>Discovery:ServiceName</c>, the node finds its peers through Akka.Discovery. Each
     /// section <c>Instances:NAME</c> adds a named flood, which is injected as <c>[FromKeyedServices("NAME")] Flood</c>.
     /// It starts on first use, or with the host if the application also calls <c>AddFlood("NAME")</c>.
-    /// For tests, <c>Isolated</c> disables the address, peers, seeds and discovery, and makes the store temporary.
+    /// For tests, <c>Isolated</c> disables the address, TLS, peers, seeds and discovery; the store is temporary.
     /// </param>
     /// <param name="configure">
     /// Changes the default flood's options in code. <c>Configure&lt;FloodHostingOptions&gt;</c> and
     /// <c>PostConfigure</c> apply afterwards, and apply to a named flood if they are given its name.
     /// </param>
-    /// <param name="configureAkka">Changes the actor system, for example to add TLS or serializers.</param>
+    /// <param name="configureAkka">Changes the actor system, for example to add serializers.</param>
     /// <exception cref="FloodConfigurationException">
     /// The application already has an actor system. Invalid settings throw this exception when the host starts.
     /// </exception>
@@ -84,10 +87,10 @@ public static class FloodNodeHosting
             // The loopback address of an isolated node also overrides an address that configureAkka has set.
             if (node.IsIsolated)
                 akka.AddSetup(new IsolationSetup { Clock = provider.GetService<TimeProvider>() })
-                    .AddHocon(node.ToHocon(), HoconAddMode.Prepend);
+                    .AddHocon(node.ToHocon(), HoconAddMode.Prepend).AddHocon(NoTls, HoconAddMode.Prepend);
             AddNamedFloods(akka, provider, node);
         });
-        ActorSystemService.Decorate(services, stopsLast: true);
+        ActorSystemService.Decorate(services, stopsLast: true, new NodeConfigurationReader(configuration));
         foreach (var (name, section) in new NodeConfigurationReader(configuration).Instances)
         {
             if (name == Flood.DefaultName) continue;

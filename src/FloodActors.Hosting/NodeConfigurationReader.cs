@@ -94,6 +94,15 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
             """);
     }
 
+    /// <summary>Replaces Akka's names of the host and port in an error with the keys that have set them.</summary>
+    public string WithOwnKeys(string error)
+    {
+        foreach (var key in new[] { Hostname, Port })
+            if (Find(key) is { Path: var path })
+                error = error.Replace($"{SocketSettings.Section}.{key}", path, StringComparison.OrdinalIgnoreCase);
+        return error;
+    }
+
     /// <summary>Prefers IPv4, but not the link-local address that a pod on an IPv6 network may have.</summary>
     private IPAddress OwnAddress() =>
         LocalAddresses.All().MinBy(address => (EndpointResolver.IsLinkLocal(address), address.AddressFamily))

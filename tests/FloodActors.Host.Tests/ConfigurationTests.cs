@@ -145,6 +145,26 @@ public sealed class ConfigurationTests : IDisposable
             ["--config", Path.GetFullPath("hocon/tls.conf"), "--name", name, "--port", "0", "--cluster", .. arguments]);
     }
 
+    [ToolFact("openssl")]
+    public async Task TLS_options_link_with_both_sample_files_and_a_local_command_finds_the_certificates()
+    {
+        await MakeCertificates("certs");
+        // A command finds the nodes that share its data directory.
+        Dictionary<string, string> user =
+            new() { ["FLOOD__TLS__PASSWORD"] = "change-me", ["XDG_DATA_HOME"] = _certificates };
+        await using var hub = await NodeProcess.StartIn(
+            _certificates, user, "--tls-cert", "certs/node.pfx", "--tls-ca", "certs/ca/ca.pem");
+        await using var files = await Join("hocon/tls-files.conf", user);
+        await using var akka = await Join("hocon/tls.conf", Trusting(Path.Combine(_certificates, "certs", "ca")));
+        var (exitCode, _, error) = await CliProcessRunner.RunWith("", user, "send", "--peer", hub.Address, "hello");
+        Assert.True(exitCode == 0, error);
+        foreach (var node in new[] { hub, files, akka })
+            await node.Until("the message has arrived", () => node.Received.SequenceEqual(["hello"]));
+
+        Task<NodeProcess> Join(string file, Dictionary<string, string> environment) => NodeProcess.StartIn(
+            _certificates, environment, "--config", Path.GetFullPath(file), "--port", "0", "--peer", hub.Address);
+    }
+
     private static Dictionary<string, string> Trusting(string directory) =>
         new() { ["SSL_CERT_FILE"] = Path.Combine(directory, "ca.pem"), ["SSL_CERT_DIR"] = directory };
 

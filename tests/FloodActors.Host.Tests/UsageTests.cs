@@ -43,6 +43,8 @@ public sealed class UsageTests
         "ssl.certificate.path = /no/such.pfx: there is no such file")]
     [InlineData(Tls + "certificate.path = \"hocon/tls.conf\" }",
         "(.pfx), or akka.remote.dot-netty.tcp.ssl.certificate.password")]
+    [InlineData("flood.tls.password = c2VjcmV0==", "'***' is inside the value of flood.tls.password")]
+    [InlineData("flood.tls.password = open@sesame", "Quote values with special characters")]
     [InlineData(Tls + "x = 1 }", "akka.remote.dot-netty.tcp.ssl.certificate.path is not set")]
     public async Task Invalid_key_or_value_prints_one_line_and_exits_with_2(string hocon, string expected)
     {

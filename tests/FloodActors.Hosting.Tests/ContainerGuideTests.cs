@@ -137,6 +137,19 @@ public sealed class ContainerGuideTests : IDisposable
         async Task<bool> HasAsync(string text) => (await ScrapeAsync()).Contains(text, StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task TLS_from_settings_links_with_TLS_in_code(bool codeDials)
+    {
+        var (certificate, authority) = CreateCertificates("ours");
+        await using var code = await StartWithTlsAsync("code", certificate, authority, "Flood:Seeds=");
+        await using var files = await StartAsync("files", $"Flood:{certificate}", $"Flood:{authority}", "Flood:Seeds=");
+        var (from, to) = codeDials ? (code, files) : (files, code);
+        Assert.IsType<Connected>(
+            await FloodOf(from).ConnectAsync(TestHostHelpers.AddressOf(to)).WaitAsync(Eventually.DefaultTimeout));
+        await Task.WhenAll(code.StopAsync(), files.StopAsync());
+    }
+
     [Fact]
     [Trait("Tier", "Integration")]
     public async Task TLS_admits_only_certificates_of_the_given_authority()

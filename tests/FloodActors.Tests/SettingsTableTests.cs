@@ -10,13 +10,14 @@ namespace FloodActors.Tests;
 /// </summary>
 public sealed class SettingsTableTests
 {
-    /// <summary>Keys under <c>flood</c> that configure Akka's mailbox and dispatchers, not the node.</summary>
+    /// <summary>Keys under <c>flood</c> that configure the mailbox, dispatchers and transport, not the node.</summary>
     private static readonly string[] NotSettings =
     [
         "mailbox.mailbox-type", "mailbox.foreign-limit",
         "dispatcher.type", "dispatcher.executor", "dispatcher.throughput",
         "listener-dispatcher.type", "listener-dispatcher.executor", "listener-dispatcher.throughput",
         "listener-dispatcher.may-block",
+        "tls.certificate", "tls.key", "tls.password", "tls.authority",
     ];
 
     private static readonly Dictionary<string, string> Comments = ReadComments();

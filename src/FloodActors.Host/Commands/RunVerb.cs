@@ -22,6 +22,7 @@ internal static class RunVerb
         var name = command.AddText(
             "--name", "NAME", "The id under which other nodes know this one. Default: its address.");
         var config = command.AddConfig();
+        var tls = new TlsOptions(command);
         var hostname = command.AddHostname();
         var publicHostname = command.AddText(
             "--public-hostname", "HOST",
@@ -79,7 +80,7 @@ internal static class RunVerb
                 Seeds = parsed.ValuesOrNull(seeds),
                 Discover = parsed.GetValue(discover),
             };
-            return RunCommand.Run(options, parsed.GetValue(http), parsed.GetValue(json));
+            return RunCommand.Run(tls.Apply(parsed, options), parsed.GetValue(http), parsed.GetValue(json));
         });
         return command;
     }

@@ -31,6 +31,7 @@ internal static class SendVerb
         var json = command.AddFlag("--json", "TEXT, or each line of the file, is a JSON value.");
         var file = command.AddText("--file", "FILE", "Send each line of this file as a message; - is standard input.");
         var config = command.AddConfig();
+        var tls = new TlsOptions(command);
         var hostname = command.AddHostname();
         var messageId = command.AddMessageId();
         var timeout = command.AddNumber(
@@ -43,7 +44,7 @@ internal static class SendVerb
             var limit = TimeSpan.FromSeconds(parsed.GetValue(timeout) ?? 10);
             var (options, at) =
                 await VerbOptions.ResolveTransientNode(parsed, peer, config, hostname, messageId, limit);
-            var sending = new SendCommand(options, at, limit);
+            var sending = new SendCommand(tls.Apply(parsed, options), at, limit);
             var subject = new OutgoingMessage
             {
                 Topic = parsed.GetValue(topic),

@@ -18,6 +18,7 @@ internal static class SubscribeVerb
         var count = command.AddNumber("--count", 1, int.MaxValue, "N", "Exit after this many messages.");
         var all = command.AddFlag("--all", "Start with the messages that the flood still retains.");
         var config = command.AddConfig();
+        var tls = new TlsOptions(command);
         var hostname = command.AddHostname();
         var messageId = command.AddMessageId();
         var topics = command.AddArgument<string[]>(
@@ -33,7 +34,7 @@ internal static class SubscribeVerb
             var sub = new SubscribeCommand(
                 parsed.GetValue(topics) ?? [], format, parsed.GetValue(count), parsed.GetValue(all));
             var (options, at) = await VerbOptions.ResolveTransientNode(parsed, peer, config, hostname, messageId);
-            return await sub.Run(options, at);
+            return await sub.Run(tls.Apply(parsed, options), at);
         });
         return command;
     }

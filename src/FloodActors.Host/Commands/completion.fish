@@ -7,5 +7,5 @@ function __flood_suggest
 end
 complete -c flood -f \
     -n 'string match -q -- "-*" (commandline -ct)
-        or not contains -- (commandline -cpo)[-1] --config --file --store log' \
+        or not contains -- (commandline -cpo)[-1] --config --file --store --tls-cert --tls-key --tls-ca log' \
     -a '(__flood_suggest)'

@@ -94,7 +94,10 @@ internal static class ConfigFileReader
         // Akka's HOCON parser has no specific exception type for invalid input.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            throw HostException.Usage($"--config {path} is not HOCON: {e.Message}", e);
+            // The message's later lines quote the file.
+            var reason = text.Contains("password", StringComparison.OrdinalIgnoreCase)
+                ? $"{e.Message.Split('\n')[0].TrimEnd(':', ' ')}. Quote values with special characters." : e.Message;
+            throw HostException.Usage($"--config {path} is not HOCON: {reason}", e);
         }
         // Reject unresolved ${...} references. Akka resolves them to the root object, so the configuration would
         // contain itself and printing it would never end.

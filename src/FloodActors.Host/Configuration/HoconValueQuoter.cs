@@ -19,9 +19,10 @@ internal static class HoconValueQuoter
             foreach (var (start, end) in slot.Words)
             {
                 var word = text.AsSpan(start, end - start);
+                var shown = slot.Path.EndsWith("password", StringComparison.OrdinalIgnoreCase) ? "***" : word;
                 if (word.Contains('=') || word[^1] == ':')
                     throw new FormatException(
-                        $"line {HoconScanner.LineOf(text, start)}: '{word}' is inside the value of {slot.Path}. Write "
+                        $"line {HoconScanner.LineOf(text, start)}: '{shown}' is inside the value of {slot.Path}. Write "
                             + $"one setting per line, write a section as flood {{ ... }}, and quote values that "
                             + $"contain '='.");
                 if (!word.Contains(':')) continue;

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using FloodActors.Sections;
 
 namespace FloodActors.Hosting.Admin;
 
@@ -6,6 +7,8 @@ namespace FloodActors.Hosting.Admin;
 /// <param name="flood">The node's flood.</param>
 internal sealed class LocalNodeDescription(Flood flood)
 {
+    private readonly TlsFiles? _tls = TlsFiles.Read(((IInternalActorRef)flood.Actor).Provider.Settings.Config);
+
     public Flood Flood => flood;
 
     /// <summary>
@@ -28,8 +31,9 @@ internal sealed class LocalNodeDescription(Flood flood)
     /// <summary>The CLI command that starts a node linked to this node.</summary>
     public string JoinCommand
     {
-        get => field ?? $"flood --peer {Address}"
-            + (flood.Settings.MessageId == MessageIdMode.Sequence ? " --message-id sequence" : "");
+        get => (field ?? $"flood --peer {Address}"
+            + (flood.Settings.MessageId == MessageIdMode.Sequence ? " --message-id sequence" : ""))
+            + string.Concat(TlsPaths.Select(file => $" {file.Option} \"{file.Path}\""));
         init;
     }
 
@@ -40,5 +44,18 @@ internal sealed class LocalNodeDescription(Flood flood)
         ("flood.content-hash", $"{flood.Settings.ContentHash}"),
         ("flood.label", flood.Settings.Label),
         ("flood.max-message-size", $"{flood.Settings.MaxMessageSize}"),
+        .. TlsPaths.Select(file => ($"{TlsFiles.Section}.{file.Key}", file.Path)),
     ];
+
+    /// <summary>The files with which the CLI can join on this machine. The password never leaves the process.</summary>
+    private IEnumerable<(string Key, string Option, string Path)> TlsPaths
+    {
+        get
+        {
+            if (_tls is null) yield break;
+            yield return ("certificate", "--tls-cert", _tls.Certificate);
+            if (_tls.Key != _tls.Certificate) yield return ("key", "--tls-key", _tls.Key);
+            yield return ("authority", "--tls-ca", _tls.Authority);
+        }
+    }
 }

@@ -100,6 +100,7 @@ public sealed class FloodExtension : IExtension
         var shared = FloodSharedState.Create(settings, callbacks);
         AddressChecks.CheckPeers(settings, _system, actorName);
         FloodHardening.ThrowIfGuardsAreIneffective(_system);
+        TlsFiles.ThrowIfIneffective(_system, name);
         if (!_system.Dispatchers.HasDispatcher(settings.ListenerDispatcher))
             throw new FloodConfigurationException(
                 $"flood.listener.dispatcher = {settings.ListenerDispatcher} is wrong: "

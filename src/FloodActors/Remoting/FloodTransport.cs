@@ -63,7 +63,8 @@ internal sealed class FloodTransport : Transport
         _onlyDialled = config.GetBoolean("flood.only-dialled", false);
         _tcp = config.GetBoolean("flood.sockets", true)
             ? new SocketTransport(system, config)
-            : new DotNettyTransport(system, config);
+            : TlsFiles.Read(system.Settings.Config) is null ? new DotNettyTransport(system, config)
+            : throw new FloodConfigurationException($"flood.tls needs {SocketSettings.Section}.flood.sockets = on.");
         if (_tcp is not SocketTransport sockets) return;
         _dials.Preconnect = address => Preconnect(sockets, address);
         _watch = _watch with

@@ -8,31 +8,34 @@ using Akka.Event;
 namespace FloodActors.Remoting.Sockets;
 
 /// <summary>
-/// Reloads this node's certificate when its file changes, so that the certificate can be rotated without a restart.
+/// Reloads this node's certificate when its files change, so that the certificate can be rotated without a restart.
 /// Open connections keep the old certificate.
 /// </summary>
-/// <param name="path">The .pfx file.</param>
-/// <param name="read">Parses the file's bytes, or throws.</param>
-/// <param name="log">Receives a line when the file has changed.</param>
-internal sealed class ReloadingCertificateFile(string path, Func<byte[], X509Certificate2> read, ILoggingAdapter log)
+/// <param name="path">The file or the settings section that the log names.</param>
+/// <param name="read">Reads the contents of each file.</param>
+/// <param name="parse">Parses the contents, or throws.</param>
+/// <param name="log">Receives a line when a file has changed.</param>
+internal sealed class ReloadingCertificateFile(
+    string path, Func<byte[][]> read, Func<byte[][], TlsCredentials> parse, ILoggingAdapter log)
 {
     /// <summary>The minimum interval between reads of the file.</summary>
     private static readonly TimeSpan s_minReadInterval = TimeSpan.FromSeconds(1);
 
     private readonly Lock _gate = new();
-    private byte[] _bytes = [];
+    private byte[][] _contents = [];
     private long _readAt;
-    private SslStreamCertificateContext? _current;
+    private TlsCredentials? _current;
+    private string? _loggedProblem;
 
     /// <summary>The certificate for a new connection.</summary>
     /// <exception cref="Exception">The initial certificate is unusable. An unusable replacement is ignored.</exception>
-    public SslStreamCertificateContext Current
+    public TlsCredentials Current
     {
         get
         {
             lock (_gate)
             {
-                if (_current is null) Renew(File.ReadAllBytes(path));
+                if (_current is null) Renew(read());
                 else if (Stopwatch.GetElapsedTime(_readAt) >= s_minReadInterval) ReloadIfChanged();
                 return _current!;
             }
@@ -49,35 +52,31 @@ internal sealed class ReloadingCertificateFile(string path, Func<byte[], X509Cer
     private void ReloadIfChanged()
     {
         _readAt = Stopwatch.GetTimestamp();
-        byte[] bytes;
         try
         {
-            bytes = File.ReadAllBytes(path);
+            var contents = read();
+            var hasChanged = contents.Zip(_contents).Any(file => !file.First.AsSpan().SequenceEqual(file.Second));
+            // Parsing an unchanged file again reports that its certificate has expired.
+            if (hasChanged || _current!.Certificate.TargetCertificate.NotAfter < DateTime.Now) Renew(contents);
+            if (hasChanged) log.Info("New connections use the updated certificate in {Path}.", path);
+            _loggedProblem = null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return; // The file is being replaced, or was removed after use.
+            // Akka's certificate.path is being replaced, or was removed after use.
         }
-        if (bytes.AsSpan().SequenceEqual(_bytes)) return;
-        try
+        catch (Exception e) when (e is CryptographicException or ConfigurationException or FloodConfigurationException)
         {
-            Renew(bytes);
-            log.Info("New connections use the updated certificate in {Path}.", path);
-        }
-        catch (Exception e) when (e is CryptographicException or ConfigurationException)
-        {
-            // The file may be only partly written. Remember its contents, so that loading is retried when it next
-            // changes.
-            _bytes = bytes;
-            log.Warning(
-                "{Path} has changed and cannot be used, so the previous certificate is kept: {Reason}",
-                path, e.Message);
+            // The next read tries again, because a file may be partly written, or a certificate not yet valid.
+            if (e.Message == _loggedProblem) return;
+            _loggedProblem = e.Message;
+            log.Warning("{Path} cannot be used, so the previous certificate is kept: {Reason}", path, e.Message);
         }
     }
 
-    private void Renew(byte[] bytes)
+    private void Renew(byte[][] contents)
     {
-        _current = CreateContext(read(bytes));
-        (_bytes, _readAt) = (bytes, Stopwatch.GetTimestamp());
+        _current = parse(contents);
+        (_contents, _readAt) = (contents, Stopwatch.GetTimestamp());
     }
 }

@@ -8,6 +8,7 @@ using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
 using FloodActors.Remoting.Sockets.Linux;
+using FloodActors.Sections;
 
 namespace FloodActors.Remoting.Sockets;
 
@@ -50,8 +51,9 @@ internal sealed class SocketTransport : Transport
             config, system.Settings.Config.GetConfig("akka.remote"), all: system.Settings.Config);
         _log = new SocketLog(log, _settings.LogTransport);
         if (_settings.UsesPollerThreads && !isClient) _poller = SocketPoller.Shared;
-        if (_settings.HasTls) _tls = TlsHandshaker.Read(system, config, log);
-        SchemeIdentifier = _settings.HasTls ? "ssl.tcp" : "tcp";
+        if (TlsFiles.Read(system.Settings.Config) is { } files) _tls = TlsHandshaker.Read(files, config, log);
+        else if (_settings.HasTls) _tls = TlsHandshaker.Read(system, config, log);
+        SchemeIdentifier = HasTls ? "ssl.tcp" : "tcp";
         MaximumPayloadBytes = _settings.MaxFrameBytes;
         if (_settings.IgnoredKeys.Count > 0)
         {
@@ -94,8 +96,15 @@ internal sealed class SocketTransport : Transport
         catch (Exception e) when (e is SocketException or InvalidDataException)
         {
             Server?.Dispose();
+            var problem = (e as SocketException)?.SocketErrorCode switch
+            {
+                SocketError.AddressAlreadyInUse =>
+                    $"the port is in use. Stop the process that uses it, or change {SocketSettings.Section}.port",
+                SocketError.AccessDenied => $"permission denied. Change {SocketSettings.Section}.port",
+                _ => $"{e.Message.TrimEnd('.')}. Set {SocketSettings.Section}.hostname to an address of this machine",
+            };
             throw new RemoteTransportException(
-                $"Cannot listen on {_settings.Hostname}:{_settings.Port}: {e.Message}", e);
+                $"Cannot listen on {_settings.Hostname}:{_settings.Port}: {problem}.", e);
         }
         var listener = new TaskCompletionSource<IAssociationEventListener>();
         _ = Accept(Server, listener.Task);

@@ -7,12 +7,13 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.IO;
 using Akka.Remote.Transport.DotNetty;
+using FloodActors.Sections;
 
 namespace FloodActors.Remoting.Sockets;
 
 /// <summary>
-/// Performs TLS handshakes with the same settings as Akka's own transport. They come from the system's
-/// <see cref="DotNettySslSetup"/> if it has one, and otherwise from the <c>ssl</c> configuration section.
+/// Performs TLS handshakes with the <see cref="TlsFiles"/>, or else with the settings of Akka's own transport. Those
+/// come from the system's <see cref="DotNettySslSetup"/> if it has one, and otherwise from the <c>ssl</c> section.
 /// </summary>
 internal sealed class TlsHandshaker
 {
@@ -34,7 +35,28 @@ internal sealed class TlsHandshaker
         _validate = setup.CustomValidator ?? Validator(setup);
     }
 
-    private SslStreamCertificateContext Certificate => _file?.Current ?? _source!.Current;
+    private TlsCredentials Credentials => _file?.Current ?? new TlsCredentials(_source!.Current);
+
+    /// <summary>Creates a handshaker that always requires a certificate from the configured authority.</summary>
+    /// <exception cref="FloodConfigurationException">A file cannot be used.</exception>
+    public static TlsHandshaker Read(TlsFiles files, Config config, ILoggingAdapter log)
+    {
+        if (config.GetBoolean("enable-ssl", false))
+            log.Warning("flood.tls replaces the certificate and validator of Akka's TLS settings. Remove enable-ssl.");
+        var ignored = config.GetBoolean("ssl.validate-certificate-hostname", false)
+            ? SslPolicyErrors.None : SslPolicyErrors.RemoteCertificateNameMismatch;
+        var file = new ReloadingCertificateFile(
+            TlsFiles.Section, () => TlsCredentials.Read(files), contents => TlsCredentials.Parse(files, contents), log);
+        var setup = new DotNettySslSetup(
+            file.Current.Certificate.TargetCertificate, suppressValidation: false, requireMutualAuthentication: true,
+            // Throw instead of returning false, so that the handshake's error has the reason.
+            (peer, chain, _, errors, _) => (errors & ~ignored) == SslPolicyErrors.None ? true
+                : throw new AuthenticationException(
+                    $"The certificate '{peer?.Subject}' from '{peer?.Issuer}' was rejected "
+                    + $"({(chain?.ChainStatus is [_, ..] ? TlsCredentials.ProblemsOf(chain) : errors)}). "
+                    + $"This node trusts {files.Authority}"));
+        return new TlsHandshaker(setup, log, file);
+    }
 
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
     public static TlsHandshaker Read(ActorSystem system, Config config, ILoggingAdapter log)
@@ -55,12 +77,16 @@ internal sealed class TlsHandshaker
     /// <exception cref="AuthenticationException">The remote side failed validation or does not use TLS.</exception>
     public async Task<Stream> Dial(Stream connection, Address remote, CancellationToken cancel)
     {
+        var own = _setup.RequireMutualAuthentication ? Credentials : null;
         var tls = new SslStream(connection);
         await tls.AuthenticateAsClientAsync(
             new SslClientAuthenticationOptions
             {
                 TargetHost = remote.Host.Trim('[', ']'),
-                ClientCertificateContext = _setup.RequireMutualAuthentication ? Certificate : null,
+                ClientCertificateContext = own?.Certificate,
+                CertificateChainPolicy = own?.Trust?.Clone(),
+                // A resumed session would keep the certificates from before a renewal.
+                AllowTlsResume = own?.Trust is null,
                 RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                     _validate(certificate as X509Certificate2, chain, remote.ToString(), errors, _log),
             },
@@ -72,7 +98,13 @@ internal sealed class TlsHandshaker
     public async Task<Stream> Accept(Stream connection, EndPoint? remote)
     {
         var tls = new SslStream(connection);
-        var options = new SslServerAuthenticationOptions { ServerCertificateContext = Certificate };
+        var own = Credentials;
+        var options = new SslServerAuthenticationOptions
+        {
+            ServerCertificateContext = own.Certificate,
+            CertificateChainPolicy = own.Trust?.Clone(),
+            AllowTlsResume = own.Trust is null,
+        };
         if (_setup.RequireMutualAuthentication)
         {
             options.ClientCertificateRequired = true;
@@ -125,9 +157,11 @@ internal sealed class TlsHandshaker
         var password = ssl.GetString("certificate.password", "");
         if (Directory.Exists(path))
             return Rotating(TlsCertificateSource.FromFolder(path, password is "" ? null : password, flags));
-        var file =
-            new ReloadingCertificateFile(path, bytes => X509CertificateLoader.LoadPkcs12(bytes, password, flags), log);
-        return new TlsHandshaker(SetupOf(file.Current.TargetCertificate), log, file);
+        var file = new ReloadingCertificateFile(path, () => [File.ReadAllBytes(path)], Parse, log);
+        return new TlsHandshaker(SetupOf(file.Current.Certificate.TargetCertificate), log, file);
+
+        TlsCredentials Parse(byte[][] contents) =>
+            new(ReloadingCertificateFile.CreateContext(X509CertificateLoader.LoadPkcs12(contents[0], password, flags)));
 
         DotNettySslSetup SetupOf(X509Certificate2 certificate) => new(certificate, suppress, isMutual, checksHost);
 
