@@ -130,7 +130,7 @@ spec:
               cpu: 50m
               memory: 128Mi
             limits:
-              # Peak usage with the default settings and a few peers; see docs/reference/limits.md.
+              # Peak usage with the default settings and a few peers; see docs/internals/memory.md.
               memory: 640Mi
           securityContext:
             allowPrivilegeEscalation: false

@@ -45,7 +45,7 @@ public sealed class HttpAttackTests(ITestOutputHelper output)
             using var honest = await Post(http, "honest");
             Assert.Equal(HttpStatusCode.OK, honest.StatusCode);
             var peak = node.Memory("VmHWM") - before;
-            // The formula in docs/reference/limits.md: the body budget, plus two connection buffers per client.
+            // The formula in docs/internals/memory.md: the body budget, plus two connection buffers per client.
             var formula = (6 * 16) + ((Attackers + 1) * 128 / 1024);
             output.WriteLine($"{Attackers} unfinished bodies of {Size / MiB} MiB: {peak:n0} MiB; allowed {formula}");
             Assert.InRange(peak, 0, formula);

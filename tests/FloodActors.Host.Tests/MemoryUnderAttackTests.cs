@@ -8,14 +8,14 @@ using Xunit.Abstractions;
 namespace FloodActors.Host.Tests;
 
 /// <summary>
-/// Checks a node's process memory under memory-exhaustion attacks against the formula in docs/reference/limits.md.
+/// Checks a node's process memory under memory-exhaustion attacks against the formula in docs/internals/memory.md.
 /// <see cref="HttpAttackTests"/> covers unfinished HTTP requests.
 /// </summary>
 [Collection(ExclusiveCollection.Name)]
 [Trait("Tier", "Integration")]
 public sealed class MemoryUnderAttackTests(ITestOutputHelper output)
 {
-    /// <summary>The allowance for uncollected garbage in MiB; see docs/reference/limits.md.</summary>
+    /// <summary>The allowance for uncollected garbage in MiB; see docs/internals/memory.md.</summary>
     private const int GarbageMiB = 80;
 
     [Fact]

@@ -125,7 +125,7 @@ public sealed partial class DeploymentTests
     }
 
     /// <summary>
-    /// Uses the memory formula in docs/reference/limits.md for three peers and one slow consumer. Stalled clients of
+    /// Uses the memory formula in docs/internals/memory.md for three peers and one slow consumer. Stalled clients of
     /// <c>/api/events</c> would need additional memory.
     /// </summary>
     [Fact]

@@ -2,7 +2,7 @@ using static FloodActors.Tests.KeyValueTestHelpers;
 
 namespace FloodActors.Tests.Keys;
 
-/// <summary>Verifies the memory figures for keys in docs/reference/limits.md.</summary>
+/// <summary>Verifies the memory figures for keys in docs/internals/memory.md.</summary>
 public sealed class KeyValueMemoryUsageTests
 {
     [Fact]

@@ -2,7 +2,7 @@ using FloodActors.Nodes;
 
 namespace FloodActors.Tests.Log;
 
-/// <summary>Verifies the memory figures for the log in docs/reference/limits.md.</summary>
+/// <summary>Verifies the memory figures for the log in docs/internals/memory.md.</summary>
 public sealed class MessageLogMemoryUsageTests
 {
     [Theory]

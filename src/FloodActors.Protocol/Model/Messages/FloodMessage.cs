@@ -14,7 +14,7 @@ public sealed class FloodMessage
     /// The bytes added to each message's size when it is counted against <c>capacity-bytes</c> and <c>max-lag</c>.
     /// <para>
     /// Without this overhead, a log of one-byte messages would use a hundred times its limit in memory. With it, such a
-    /// log uses about twice its limit. docs/reference/limits.md has the formula.
+    /// log uses about twice its limit. docs/internals/memory.md has the formula.
     /// </para>
     /// </summary>
     public const int Overhead = 128;
