@@ -15,6 +15,9 @@ internal sealed class BudgetedSubscriber : SimSubscriber
     /// <summary>How long the handler waits for each message.</summary>
     public long HandlerMicros { get; init; }
 
+    /// <inheritdoc cref="OverloadScenario.WaitsInCodec"/>
+    public bool WaitsInCodec { get; init; }
+
     /// <summary>The work of decoding a message, as a multiple of the work of receiving it.</summary>
     public int DecodingFactor { get; init; }
 
@@ -26,7 +29,7 @@ internal sealed class BudgetedSubscriber : SimSubscriber
         var count = demand.Notices.Count(notice => notice.Message is { Position: >= 0 });
         Received += count;
         _cpu.Charge(Owner, count * DecodingFactor * _cpu.MicrosPerCopy);
-        _batch.Handle(count * HandlerMicros);
+        if (!WaitsInCodec) _batch.Handle(count * HandlerMicros);
         Owner.World.Later(count * HandlerMicros, SignalDemand);
     }
 

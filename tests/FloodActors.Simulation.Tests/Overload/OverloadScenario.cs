@@ -40,6 +40,9 @@ internal sealed record OverloadScenario(string Shape, int Nodes, int Publishers)
 
     public Func<int, long> HandlerMicros { get; init; } = _ => 0;
 
+    /// <summary>Whether <see cref="HandlerMicros"/> is spent in the codec, so that it is not handler time.</summary>
+    public bool WaitsInCodec { get; init; }
+
     public int DecodingFactor { get; init; } = 1;
 
     /// <summary>The total rate at which the application offers messages.</summary>
@@ -77,8 +80,12 @@ internal sealed record OverloadScenario(string Shape, int Nodes, int Publishers)
             foreach (var node in world.Alive)
             {
                 node.Unsubscribe(node.Subscribers[0]);
-                subscribers.Add(
-                    new(node, cpu) { HandlerMicros = HandlerMicros(node.Index), DecodingFactor = DecodingFactor });
+                subscribers.Add(new(node, cpu)
+                {
+                    HandlerMicros = HandlerMicros(node.Index),
+                    WaitsInCodec = WaitsInCodec,
+                    DecodingFactor = DecodingFactor,
+                });
                 node.Subscribe(subscribers[^1]);
             }
         });

@@ -67,6 +67,23 @@ public sealed class OverloadTests
     public void Handlers_that_await_slow_io_leave_the_publisher_the_floor(int firstNode, int lastNode) =>
         AssertKeepsFloor(s_single with { HandlerMicros = node => node >= firstNode && node <= lastNode ? 10_000 : 0 });
 
+    [Theory]
+    [InlineData(0), InlineData(3)]
+    public void One_slow_codec_leaves_the_publisher_the_floor(int slowNode) => AssertKeepsFloor(
+        s_single with { HandlerMicros = node => node == slowNode ? 10_000 : 0, WaitsInCodec = true });
+
+    [Fact]
+    public void Slow_peer_holds_the_publisher_only_while_a_second_peer_is_slow_too()
+    {
+        var recoversAt = SimWorld.Micros(OverloadScenario.Start) + 500_000;
+        var result = (s_single with
+        {
+            Cores = node => node.Index == 3 || (node.Index == 2 && node.World.Time < recoversAt) ? 0.01 : 1,
+        }).Run();
+
+        Assert.InRange(result.PublishSeconds, 0, SecondsAtFloor + 0.5);
+    }
+
     [Fact]
     public void Light_publisher_is_never_paused_and_keyed_values_and_links_survive_an_overload()
     {

@@ -28,7 +28,7 @@ public sealed class OverloadControllerTests
     }
 
     [Theory]
-    [InlineData("withdrawn"), InlineData("expired"), InlineData("node ended")]
+    [InlineData("withdrawn"), InlineData("one node left"), InlineData("expired"), InlineData("node ended")]
     public void Wait_for_reported_nodes_ends(string how)
     {
         var peer = _node.Link("peer", 2, LinkFeatures.StarvationReports);
@@ -37,6 +37,7 @@ public sealed class OverloadControllerTests
         Assert.True(IsWaiting);
 
         if (how == "withdrawn") peer.Receive(Report());
+        else if (how == "one node left") peer.Receive(Report(100));
         else if (how == "expired") Advance(StarvedNodes.MemoryMs);
         else _node.Node.Fail("A test ended the node.");
         Assert.False(IsWaiting);

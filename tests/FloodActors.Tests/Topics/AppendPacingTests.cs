@@ -38,14 +38,15 @@ public sealed class AppendPacingTests
         await using var local = new LocalOnlyActorSystem();
         var flood = Flood.Get(local.System);
         var (bulk, light) = (flood.Topic<string>("bulk"), flood.Topic<string>("light"));
-        var reply = new TaskCompletionSource<bool>();
-        await light.SubscribeAsync(_ => Task.FromResult(reply.TrySetResult(bulk.PublishAsync("reply").IsCompleted)));
+        var (reply, large) = (new TaskCompletionSource<bool>(), new string('x', 8000));
+        await light.SubscribeAsync(_ => Task.FromResult(reply.TrySetResult(bulk.PublishAsync(large).IsCompleted)));
         var gate = flood.Throttle.GateOf(PublisherKind.Bulk);
         gate.CloseFor(3_600_000);
 
-        // One large message uses up the topic's allowance.
+        // One large message uses up the topic's allowance for large messages.
         await bulk.PublishAsync(new string('x', 3 << 20)).Soon();
-        var held = bulk.PublishAsync("held");
+        var held = bulk.PublishAsync(large);
+        Assert.True(bulk.PublishAsync("small").IsCompletedSuccessfully);
         Assert.True(light.PublishAsync("request").IsCompletedSuccessfully);
         Assert.False(held.IsCompleted);
         Assert.True(await reply.Task.Soon());

@@ -3,7 +3,7 @@ namespace FloodActors.Nodes;
 /// <summary>
 /// Exempts up to 50 messages and 256,000 bytes a second for each topic from a <see cref="PublisherKind.Bulk"/> pause. A
 /// caller that exceeds this allowance waits for the pause to end. Meanwhile the allowance refills for other callers.
-/// Thread-safe.
+/// Small and large messages have separate allowances, because one large message uses up seconds. Thread-safe.
 /// </summary>
 internal sealed class LightPublisherFilter
 {
@@ -16,7 +16,7 @@ internal sealed class LightPublisherFilter
 
     public bool TryPass(ReadOnlySpan<byte> topic, long bytes, long now)
     {
-        var hash = 0u;
+        var hash = bytes > MsPerMessage * BytesPerMs ? 1u : 0u;
         foreach (var letter in topic) hash = unchecked((hash * 31) + letter);
         lock (_fullAt)
         {

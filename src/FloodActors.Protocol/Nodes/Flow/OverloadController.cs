@@ -13,6 +13,8 @@ namespace FloodActors.Nodes;
 /// <item>While the flood is overloaded (see <see cref="StarvedNodes"/>), the floor does not apply: publishers wait
 /// until no reader is starved. The nodes with the highest rates wait first, and all keep to their shares between the
 /// waits, which makes the result fair.</item>
+/// <item>A single publishing node waits only while a quorum is starved at the same time, so that one slow reader never
+/// holds it below the floor.</item>
 /// </list>
 /// </summary>
 internal sealed class OverloadController(FloodState state, PauseRequests requests)
@@ -70,10 +72,15 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         _foundHere.Clear();
         (_backlogged, _awaited, IsIdle) = (null, null, true);
         object? ignored = null;
-        var (self, peers, lastPeer) = (state.Self.Incarnation, 0, 0UL);
+        ulong? activePeer = null;
+        var (self, peers) = (state.Self.Incarnation, 0);
         foreach (var (reader, progress) in readers)
         {
-            if (reader is Peer { IsStream: false } peer) (peers, lastPeer) = (peers + 1, peer.Incarnation);
+            if (reader is Peer { IsStream: false } peer)
+            {
+                peers++;
+                if (SilentMs(peer, progress) < FlowController.PacingTimeoutMs) activePeer = peer.Incarnation;
+            }
             if (!IsStarved(reader, progress)) continue;
             var node = (reader as Peer)?.Incarnation ?? self;
             _starved.Add(node);
@@ -83,13 +90,13 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             if (_awaited == reader) _foundHere.Add(node);
         }
         _awaited = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? _awaited;
-        // A node's only peer stands for the whole flood, unless the load comes from a single publisher.
-        var hasEssentialPeer = peers == 1 && (Rates.Shares > 1 || _starved.IsOverloaded);
+        // With several publishers, this node stands for the whole flood. So does its only peer, unless that is silent.
+        ReadOnlySpan<ulong> essential = peers == 1 && activePeer is { } onlyPeer ? [self, onlyPeer] : [self];
         _quorum = Math.Max(2, (peers + 1) / 2);
-        _starved.Evaluate(_quorum, hasEssentialPeer ? [self, lastPeer] : [self], Now);
+        _starved.Evaluate(_quorum, Rates.HasSeveralPublishers ? essential : [], Now);
         if (_starved.IsQuorumStarved) _awaited ??= ignored;
+        else if (!_starved.IsOverloaded || !Rates.HasSeveralPublishers) _awaited = null;
         if (_starved.IsOverloaded) IsIdle = false;
-        else _awaited = null;
         UpdateRate();
     }
 
@@ -97,8 +104,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private bool IsStarved(object reader, ReaderProgress progress)
     {
         var (log, maxLag, starvation, peer) = (state.Log, state.Call.MaxLag, progress.Starvation, reader as Peer);
-        // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
-        var silentMs = Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0);
+        var silentMs = SilentMs(peer, progress);
         // Use the longer timeout for a reader with a large lag, which risks losing messages, and for a starved reader
         // in an overload, whose process may not have been scheduled.
         var isAtRisk = progress.Lag > maxLag / 8 || (starvation.IsStarved && _starved.IsOverloaded);
@@ -121,6 +127,10 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             _backlogged = reader;
         return starvation.IsStarved;
     }
+
+    // A peer that still sends is not silent, although it may hold this link back for messages on other links.
+    private long SilentMs(Peer? peer, ReaderProgress progress) =>
+        Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0);
 
     private void UpdateRate()
     {

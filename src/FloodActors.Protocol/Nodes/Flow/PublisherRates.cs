@@ -11,6 +11,9 @@ internal sealed class PublisherRates
 {
     private const long HalfLifeMs = 1000;
 
+    /// <summary>The recent cost of about 100 small messages a second. Less than that is not a bulk load.</summary>
+    private const long MinBulkCost = 150 * PacingFloor.MinMessageCost;
+
     // The recent cost of each origin, by its route number. Origins share an entry only in a very large flood.
     private readonly long[] _costs = new long[64];
     private long _halvedAt;
@@ -21,6 +24,9 @@ internal sealed class PublisherRates
     /// one node, rounded. A light publisher therefore counts as only part of a share.
     /// </summary>
     public int Shares { get; private set; } = 1;
+
+    /// <summary>True unless nearly all of the load comes from one node.</summary>
+    public bool HasSeveralPublishers { get; private set; }
 
     /// <summary>True if an origin publishes at least half as much as any other.</summary>
     public bool IsAmongHighest(int route) => _costs[route % _costs.Length] >= _highest / 2;
@@ -47,12 +53,13 @@ internal sealed class PublisherRates
         _costs[route % _costs.Length] += cost;
     }
 
-    /// <summary>Recomputes <see cref="Shares"/>.</summary>
+    /// <summary>Recomputes <see cref="Shares"/> and <see cref="HasSeveralPublishers"/>.</summary>
     [MethodImpl(Compilation.Untiered)]
     public void Update()
     {
         var (total, highest) = (0L, 1L);
         foreach (var cost in _costs) (total, highest) = (total + cost, Math.Max(highest, cost));
-        (_highest, Shares) = (highest, (int)Math.Max(1, (total + (highest / 2)) / highest));
+        (_highest, HasSeveralPublishers) = (highest, total - highest > Math.Max(MinBulkCost, highest / 8));
+        Shares = HasSeveralPublishers ? (int)((total + (highest / 2)) / highest) : 1;
     }
 }
