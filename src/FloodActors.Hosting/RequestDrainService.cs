@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using Akka.Event;
 using Microsoft.Extensions.Hosting;
 
@@ -10,10 +11,19 @@ namespace FloodActors.Hosting;
 /// This service stops the server itself, because no service can be registered between the server and the application's
 /// services. It does so only if stopping the server is the host's next step. Otherwise the application may still need
 /// the server, for example while it waits for a load balancer, or may have yet to end its long-running requests.
+/// If only a <c>StoppingAsync</c> call may be outstanding, the requests that have already begun still finish first.
 /// </remarks>
-internal sealed class RequestDrainService(RunningHandlers handlers) : IHostedLifecycleService
+internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticListener? listener = null)
+    : IHostedLifecycleService
 {
-    public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    private RunningRequests? _requests;
+
+    public Task StartingAsync(CancellationToken cancellationToken)
+    {
+        if (listener is not null && handlers is { ServiceAfterWebServer: null, ServiceStillStopping: not null })
+            _requests = new RunningRequests(listener);
+        return Task.CompletedTask;
+    }
 
     public Task StartAsync(CancellationToken cancellationToken) => Task.CompletedTask;
 
@@ -28,10 +38,12 @@ internal sealed class RequestDrainService(RunningHandlers handlers) : IHostedLif
             handlers.Floods.First().Log.Warning(
                 "The service {Service} is registered after the web server, or its StoppingAsync may still need the "
                     + "server, so durable subscriptions stop while requests still run. A request that awaits a durable "
-                    + "handler will fail. Add the service with AddHostedService before the web server, and turn off "
+                    + "handler can fail. Add the service with AddHostedService before the web server, and turn off "
                     + "ServicesStopConcurrently",
                 service.GetType());
         else await server.StopAsync(cancellationToken).ConfigureAwait(false);
+        if (_requests is not null)
+            await handlers.DrainAsync(this, _requests.WaitAsync, cancellationToken).ConfigureAwait(false);
         await handlers.StopDurableAsync(cancellationToken).ConfigureAwait(false);
     }
 

@@ -30,18 +30,30 @@ public sealed class DelayedStopTests : IDisposable
             .Insert(isConcurrent ? builder.Services.Count : 0, ServiceDescriptor.Singleton<IHostedService>(delay));
         await using var app = builder.Build();
         app.MapGet("/", () => "ok");
+        TaskCompletionSource begun = new(), released = new();
+        app.MapGet("/running", async (Flood node) =>
+        {
+            begun.SetResult();
+            await released.Task;
+            return node.DurableSubscriptions.IsEmpty ? "stopped" : "subscribed";
+        });
         await app.StartAsync();
         var (flood, address) = (app.Services.GetRequiredService<Flood>(), app.Urls.Single());
         using var http = new HttpClient();
+        var running = http.GetStringAsync($"{address}/running");
+        await begun.Task;
 
         var stopped = app.StopAsync();
+        await log.ExpectAsync(nameof(StopDelay));
+        await Task.Delay(200); // lets a subscription stop if it does not wait for the request
+        released.SetResult();
         await Eventually.Holds(() => flood.DurableSubscriptions.IsEmpty, "the durable subscription has stopped");
         var failure = await Record.ExceptionAsync(() => http.GetStringAsync(address));
         delay.End.SetResult();
         await stopped;
 
         Assert.Null(failure);
-        await log.ExpectAsync(nameof(StopDelay));
+        Assert.Equal("subscribed", await running);
     }
 
     private sealed class StopDelay : BackgroundService, IHostedLifecycleService
