@@ -185,7 +185,8 @@ public sealed partial class DeploymentTests
             var name = instrument.Name.Replace('.', '_');
             var unit = instrument.Unit switch { "By" => "bytes", "s" => "seconds", _ => "" };
             if (!name.EndsWith(unit, StringComparison.Ordinal)) name += $"_{unit}";
-            lock (names) names.Add(instrument is ObservableCounter<long> ? $"{name}_total" : name);
+            var isCounter = instrument is ObservableCounter<long> or ObservableCounter<double>;
+            lock (names) names.Add(isCounter ? $"{name}_total" : name);
         };
         listener.Start();
         // The first flood creates the instruments.

@@ -9,7 +9,8 @@ namespace FloodActors.AspNetCore;
 /// </summary>
 internal static class PrometheusNameConverter
 {
-    public static bool IsCounter(Instrument instrument) => instrument is ObservableCounter<long> or Counter<long>;
+    public static bool IsCounter(Instrument instrument) =>
+        instrument is ObservableCounter<long> or ObservableCounter<double> or Counter<long>;
 
     public static string Of(Instrument instrument)
     {

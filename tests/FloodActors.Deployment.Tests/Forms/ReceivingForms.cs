@@ -31,6 +31,9 @@ internal static class ReceivingForms
         new Called(
             "Wildcard", to => to.Keep(to.Flood.SubscribeAsync<OrderBody>(to.Pattern, to.OnContext, to.Options)),
             StoppedByHost),
+        new Called(
+            "MessagesAsync(start)",
+            to => to.Loop(to.Topic.MessagesAsync(StartPosition.Now, to.OnEvent), to.OnTopicMessage)),
         new Called("Subscribe(actor)", to => to.Keep(to.Topic.Subscribe(to.Actor())), Batched),
         new Called("Listen(action)", to => to.Keep(to.Topic.Listen(to.Handle, to.OnEvent)), MayBeTold),
         new Called("Listen(function)", to => to.Keep(to.Topic.Listen(to.OnTopicMessage, to.OnEvent)), MayBeTold),

@@ -67,9 +67,9 @@ internal sealed partial class RestartPositions
         if (count < positions.Count)
             LogWarning?.Invoke(
                 $"Peers cannot keep the positions of {positions.Count - count} of {positions.Count} subscribers, so "
-                + "the node forgets those that have been absent longest. If they return, they can repeat messages, or "
-                + "miss some without a notice. Use StartPosition.Live for subscribers that need no position, or set "
-                + "flood.store.path");
+                + "the node forgets them, beginning with those that have been absent longest. Such a subscriber can "
+                + "repeat messages, or miss some without a notice. Use StartPosition.Live for subscribers that need "
+                + "no position, or set flood.store.path");
         return bytes;
     }
 
