@@ -24,8 +24,11 @@ internal sealed class ActorSystemService(IServiceProvider services, bool stopsLa
             if (services[i].ServiceType != typeof(IHostedService) || services[i].IsKeyedService
                 || services[i].ImplementationType != typeof(AkkaHostedService)) continue;
             stopsLast |= services.Take(i).Any(IsWebServer);
-            services[i] = ServiceDescriptor.Singleton<IHostedService>(
-                provider => new ActorSystemService(provider, stopsLast));
+            services[i] = ServiceDescriptor.Singleton<IHostedService>(provider =>
+            {
+                UnsubscribedHandlerWarning.Write(services, provider);
+                return new ActorSystemService(provider, stopsLast);
+            });
             services.AddSingleton(new DecoratedMarker());
             StartupErrorUnwrapper.Decorate(services, node);
         }

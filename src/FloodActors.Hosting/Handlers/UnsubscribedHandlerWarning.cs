@@ -1,0 +1,40 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.Hosting;
+
+/// <summary>Warns of handler classes that are registered as services, but for no topic.</summary>
+internal static partial class UnsubscribedHandlerWarning
+{
+    public static void Write(IServiceCollection services, IServiceProvider provider)
+    {
+        if (provider.GetService<ILoggerFactory>() is not { } loggers) return;
+        var subscribed = provider.GetServices<HandlerRegistration>().Select(one => one.Handler).ToHashSet();
+        // A handler may be subscribed under an interface, or be registered a second time under one.
+        subscribed.UnionWith([.. services.Where(one => subscribed.Contains(one.ServiceType)).Select(ClassOf)]);
+        foreach (var type in services.Select(ClassOf).Distinct())
+        {
+            if (ValueTypeOf(type) is not { IsGenericParameter: false } value || subscribed.Any(type.IsAssignableFrom))
+                continue;
+            var logger = loggers.CreateLogger(typeof(UnsubscribedHandlerWarning));
+            LogUnsubscribed(logger, type.Name.Split('`')[0], value.Name);
+        }
+    }
+
+    /// <summary>Returns the class of a service. For a factory, only the service type is known.</summary>
+    private static Type ClassOf(ServiceDescriptor service) => (service.IsKeyedService
+        ? service.KeyedImplementationType ?? service.KeyedImplementationInstance?.GetType()
+        : service.ImplementationType ?? service.ImplementationInstance?.GetType()) ?? service.ServiceType;
+
+    [UnconditionalSuppressMessage("Trimming", "IL2070", Justification = "A trimmed interface only omits the warning.")]
+    private static Type? ValueTypeOf(Type type) => type.GetInterfaces().Append(type)
+        .FirstOrDefault(one => one.IsGenericType && one.GetGenericTypeDefinition() == typeof(IFloodHandler<>))
+        ?.GetGenericArguments()[0];
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The handler {Handler} of {Type} is registered only with dependency injection, so it gets no messages unless "
+            + "your own code calls it. Register it with AddFloodSubscriber or AddFloodConsumer")]
+    private static partial void LogUnsubscribed(ILogger logger, string handler, string type);
+}
