@@ -88,6 +88,13 @@ internal sealed class HttpApiHandlers(
         await HttpResponses.Json(context, json => AdminJson.WriteSubscribers(json, corrected));
     }
 
+    /// <summary>Lists the topics whose name contains the <c>?find=</c> text, with their subscribers.</summary>
+    public async Task Topics(HttpContext context)
+    {
+        var view = await TopicView.ReadAsync(node.Flood, context.Request.Query["find"].ToString());
+        await HttpResponses.Json(context, json => AdminJson.WriteTopics(json, view));
+    }
+
     /// <summary>Lists the consumer groups and singleton tasks.</summary>
     public async Task Groups(HttpContext context)
     {

@@ -51,6 +51,7 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         MapRead("/api/values", (here, context) => here._api.Values(context));
         MapRead("/api/nodes", (here, context) => here._api.Nodes(context));
         MapRead("/api/subscribers", (here, context) => here._api.Subscribers(context));
+        MapRead("/api/topics", (here, context) => here._api.Topics(context));
         MapRead("/api/groups", (here, context) => here._api.Groups(context));
         MapRead("/api/dead-letters", (here, context) => here._api.DeadLetters.List(context));
         MapRoute("/api/dead-letters/retry", (here, context) => here._api.DeadLetters.Retry(context), HttpMethods.Post);

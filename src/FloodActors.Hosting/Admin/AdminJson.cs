@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Hosting.Admin;
 
@@ -13,6 +14,7 @@ namespace FloodActors.Hosting.Admin;
 [JsonSerializable(typeof(IEnumerable<NodeJson>))]
 [JsonSerializable(typeof(IEnumerable<PeerJson>))]
 [JsonSerializable(typeof(IEnumerable<SubscriberJson>))]
+[JsonSerializable(typeof(IEnumerable<TopicJson>))]
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 internal sealed partial class AdminJson : JsonSerializerContext
 {
@@ -40,6 +42,13 @@ internal sealed partial class AdminJson : JsonSerializerContext
         Write(json, "subscribers", Default.IEnumerableSubscriberJson, subscribers.Select(one => new SubscriberJson(
             one.Name, one.Topic, one.IsPresent, one.Behind, Time(one.Oldest), (long)one.Running.TotalMilliseconds,
             one.SetAside, one.Trouble)));
+
+    public static void WriteTopics(Utf8JsonWriter json, TopicView view)
+    {
+        json.WriteNumber("total", view.Total);
+        json.WriteNumber("untracked", view.Untracked);
+        Write(json, "topics", Default.IEnumerableTopicJson, view.Topics);
+    }
 
     /// <summary>Formats a time in UTC, with all seven decimals.</summary>
     public static string? Time(DateTimeOffset? time) => time?.UtcDateTime.ToString("O", CultureInfo.InvariantCulture);
@@ -79,3 +88,7 @@ internal sealed record PeerJson(
 internal sealed record SubscriberJson(
     string Subscriber, string? Topic, bool Present, long Behind, string? Oldest, long RunningMs, int SetAside,
     string? Trouble);
+
+internal sealed record TopicJson(
+    string? Topic, long Messages, double Rate, string? Last, string? Problem, IReadOnlyList<string> Patterns,
+    int SubscriberCount, IEnumerable<SubscriberStatistics> Subscribers);

@@ -11,4 +11,7 @@ internal static class AdminQueryNames
     public const string Groups = "groups";
     public const string Stats = "stats";
     public const string Data = "data";
+
+    /// <summary>A space and a text to find may follow this name.</summary>
+    public const string Topics = "topics";
 }

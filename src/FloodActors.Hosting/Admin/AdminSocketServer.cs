@@ -11,7 +11,7 @@ namespace FloodActors.Hosting.Admin;
 /// </summary>
 internal sealed class AdminSocketServer : IAsyncDisposable
 {
-    /// <summary>The maximum length of a query, including its line ending. Queries are single words.</summary>
+    /// <summary>The maximum length of a query, including its line ending.</summary>
     private const int MaxQueryBytes = 256;
 
     /// <summary>The time that a client has to send its query.</summary>
@@ -148,6 +148,10 @@ internal sealed class AdminSocketServer : IAsyncDisposable
                 break;
             case AdminQueryNames.Groups:
                 AdminJson.WriteGroups(json, await _node.Flood.GetGroupsAsync(_end.Token).ConfigureAwait(false));
+                break;
+            case var _ when query.Split(' ')[0] == AdminQueryNames.Topics:
+                var find = query[AdminQueryNames.Topics.Length..].Trim();
+                AdminJson.WriteTopics(json, await TopicView.ReadAsync(_node.Flood, find).ConfigureAwait(false));
                 break;
             case AdminQueryNames.Stats:
                 NodeStateJsonWriter.Stats(json, await _node.Flood.StatsAsync().ConfigureAwait(false));

@@ -27,7 +27,8 @@ internal sealed class SubjectTrie
         _children.Count > 0 && MessageHeader.TopicOf(header) is { IsEmpty: false } topic && !ReservedTopics.Has(header)
         && MatchWords(topic, into);
 
-    private bool MatchWords(ReadOnlySpan<byte> words, List<SubscribedTopic>? into)
+    /// <summary>Returns true if any pattern matches a topic's name, and collects those patterns.</summary>
+    public bool MatchWords(ReadOnlySpan<byte> words, List<SubscribedTopic>? into)
     {
         var word = SplitFirst(words, out var rest, out var isLast);
         var isMatch = Collect(Child(">"u8), into) | Descend(Child("*"u8), rest, isLast, into);

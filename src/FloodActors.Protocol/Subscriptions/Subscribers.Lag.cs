@@ -112,7 +112,8 @@ internal sealed partial class Subscribers
     /// <summary>The number of messages that a subscriber has received or is still due to receive.</summary>
     public long CountDue(Subscriber subscriber)
     {
-        var waiting = subscriber.AwakeIndex < 0 ? 0 : CountFor(subscriber, subscriber.Next, _log.Next);
+        var isAsleep = subscriber is { Topic: not null, AwakeIndex: < 0 };
+        var waiting = isAsleep ? 0 : CountFor(subscriber, subscriber.Next, _log.Next);
         return subscriber.DeliveredMessages + waiting + (subscriber.Overflow?.Count ?? 0)
             + (subscriber.DirtyKeys?.Count ?? 0);
     }

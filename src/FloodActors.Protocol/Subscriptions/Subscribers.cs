@@ -43,6 +43,9 @@ internal sealed partial class Subscribers
     /// <summary>Called for every new message and keyed value, whatever its topic. It must not block or throw.</summary>
     public Action<FloodMessage>? Observer { get; set; }
 
+    /// <summary>Counts every new message and keyed value. It must not block or throw.</summary>
+    public Action<FloodMessage>? CountMessage { get; set; }
+
     /// <summary>
     /// True if any subscriber is notified when messages are dropped from the recent history (<c>data</c>).
     /// </summary>
@@ -164,6 +167,7 @@ internal sealed partial class Subscribers
     /// <summary>Marks the subscribers of a new message's topic as having a backlog, so that they are served.</summary>
     public void OnMessage(FloodMessage message)
     {
+        CountMessage?.Invoke(message);
         Observer?.Invoke(message);
         Positions.MarkUnhandled(_topics.WholeLog, message);
         if (message.Header is null) return;
@@ -190,6 +194,7 @@ internal sealed partial class Subscribers
     /// <summary>Queues a key's new value or tombstone.</summary>
     public void OnChanged(KeyEntry entry)
     {
+        CountMessage?.Invoke(entry.Message);
         Observer?.Invoke(entry.Message);
         _byChange = null;
         KeyChangeCount++;

@@ -33,6 +33,9 @@ internal sealed record SubscriptionDescription(string? Topic = null, bool Replay
     /// <summary>True for an enumeration that omits the messages and losses from before the node's start.</summary>
     public bool IsLive { get; init; }
 
+    /// <summary>True for library code that only watches the application's messages, such as the dashboard.</summary>
+    public bool IsObserver { get; init; }
+
     /// <summary>The topic or pattern; empty for all topics.</summary>
     public string Subject => Pattern ?? Topic ?? "";
 }

@@ -80,6 +80,8 @@ public sealed partial class FloodActor
         if (sink.CommitsManually) added.ManualOffset = added.Next;
         if (sink is ActorSink actorSink) actorSink.MaxBatchSize = _shared.Settings.ListenerBatch;
         _sinks.Add(sink);
+        if (description.Pattern is { } pattern) _diagnostics.TopicCase.CheckPattern(pattern);
+        else if (sink.IsListed) _diagnostics.TopicCase.CheckTopic(description.Subject);
         sink.OnStarted(Self, state.Counters, _subscriptionLog);
     }
 

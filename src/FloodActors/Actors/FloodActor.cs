@@ -90,13 +90,14 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             warning => _log.Warning("{Text}", warning);
         _node.State.Subscribers.LogWarning = _node.State.Gaps.LogWarning = _node.Flow.LogWarning;
         _node.Flow.LogInformation = text => _log.Info("{Text}", text);
-        shared.Subscribers = _node.State.Subscribers;
+        (shared.Subscribers, shared.Sinks) = (_node.State.Subscribers, _sinks);
         if (validator is not null) validator.Counters = _node.State.Counters;
         _diagnostics = shared.Diagnostics =
             new NodeDiagnostics(Self.Path.Name, _node, shared.RejectedAppends, shared.GroupLags, validator, _log)
             {
                 Throttle = shared.Throttle,
             };
+        _node.State.Subscribers.CountMessage = _diagnostics.Topics.Count;
     }
 
     /// <inheritdoc/>
@@ -253,6 +254,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         if (FloodDiagnostics.WantsGauges) _diagnostics.Publish();
         _diagnostics.LogWarnings();
         _node.Tick(Now);
+        _diagnostics.Topics.Sample(_node.State.Call.UptimeMs);
     }
 
     private void OnTerminated(IActorRef actor)

@@ -59,6 +59,9 @@ internal sealed record FloodSharedState(
     /// </summary>
     public Subscribers? Subscribers { get; set; }
 
+    /// <summary>The running subscriptions. Only the node's thread may enumerate them.</summary>
+    public IEnumerable<SubscriberDeliverySink> Sinks { get; set; } = [];
+
     /// <summary>The active subscriptions with a handler function, as a set.</summary>
     public ConcurrentDictionary<FloodSubscription, object?> HandlerSubscriptions { get; } = new();
 

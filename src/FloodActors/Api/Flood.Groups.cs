@@ -74,9 +74,12 @@ public sealed partial class Flood
     /// <param name="lag">Returns the group's lag, which becomes <see cref="NamedSubscriber.Behind"/>.</param>
     /// <returns>The registration. Dispose it when the member stops.</returns>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public IAsyncDisposable RegisterGroupMember(string topic, string group, Func<long> lag) =>
-        _shared.GroupLags.Register(
+    public IAsyncDisposable RegisterGroupMember(string topic, string group, Func<long> lag)
+    {
+        Tell((_, _) => _shared.Diagnostics!.TopicCase.CheckTopic(topic));
+        return _shared.GroupLags.Register(
             topic, group, lag, ConsumerGroupRetentionGuard.Of(this).RegisterMember(topic, group));
+    }
 
     /// <summary>
     /// Returns true if a durable name on this node belongs to a consumer group. Earlier releases did not mark a group's

@@ -86,7 +86,8 @@ public sealed partial class Flood
 
     /// <summary>Enumerates the recent and subsequent events for a client that keeps its own position.</summary>
     internal IAsyncEnumerable<FloodEvent> ObserveEventsAsync(CancellationToken cancellation) =>
-        ReadChannel<FloodEvent>(new(Replay: true), decode: null, onEvent: null, drops: false, cancellation);
+        ReadChannel<FloodEvent>(
+            new(Replay: true) { IsObserver = true }, decode: null, onEvent: null, drops: false, cancellation);
 
     /// <summary>Returns the log position from which a replay has every message.</summary>
     internal Task<long> ReplayStartAsync() => Read(node => node.State.Log.DataStart);

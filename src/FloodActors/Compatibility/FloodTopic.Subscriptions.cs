@@ -69,7 +69,7 @@ public sealed partial class FloodTopic<T>
 
     /// <summary>Subscribes library code, which keeps no position across restarts, to an application's topic.</summary>
     internal Task<IAsyncDisposable> ObserveAsync(Action<TopicMessage<T>> onMessage) =>
-        Flood.AddListener(SinkOf(onMessage, onEvent: null, _strictReader), new(Name));
+        Flood.AddListener(SinkOf(onMessage, onEvent: null, _strictReader), new(Name) { IsObserver = true });
 
     private SubscriptionDescription Describe(Action<FloodEvent>? onEvent, bool replay) =>
         new(Name, replay) { Identity = SubscriberIdentity.Listener, LogsLoss = onEvent is null };

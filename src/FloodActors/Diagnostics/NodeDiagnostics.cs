@@ -53,6 +53,10 @@ internal sealed class NodeDiagnostics(
     private bool _loggedShortenedBaggage;
     private bool _loggedReservedViolation;
 
+    public TopicCaseWarning TopicCase { get; } = new(log);
+
+    public TopicCounters Topics => field ??= new TopicCounters(TopicCase.CheckTopic);
+
     /// <summary>
     /// Adds this node to the process-wide meter, and logs any failure to create the metrics or the activity source.
     /// </summary>

@@ -28,6 +28,9 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     private ForwardedBacklog? _forwarded;
     private ILoggingAdapter _log = null!;
     private long _maxLag;
+    private long _sentMessages;
+    private long _refusedMessages;
+    private long _processedMessages;
     private volatile bool _hidesBacklog;
 
     public override IActorRef? Watched => _actor;
@@ -45,6 +48,10 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
     /// False, because a message in the actor's mailbox is not yet handled and is lost if the actor stops.
     /// </summary>
     protected override bool AcksOnDelivery => false;
+
+    protected override (string Kind, string Name) Label => ("actor", _actor.Path.ToStringWithoutAddress());
+
+    protected override (long Handled, long Finished) Progress => (HandledMessages, _processedMessages);
 
     public override void OnStarted(IActorRef node, FloodCounters counters, ILoggingAdapter log)
     {
@@ -73,8 +80,11 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         _losses.Dispose();
     }
 
-    public override void OnMessage(FloodMessage message, bool isDrop) =>
+    public override void OnMessage(FloodMessage message, bool isDrop)
+    {
         _losses.Send(_decode?.Invoke(message) ?? EventOf(message, isDrop), NodeActor, message);
+        if (!isDrop) _sentMessages++;
+    }
 
     public override void OnEvent(FloodEvent @event)
     {
@@ -136,10 +146,12 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         foreach (var notice in Batch.Notices.Take(DeliveredCount))
         {
             if (notice.Message is not { } handled) continue;
+            _processedMessages++;
             if (!notice.WasDeadLettered) Batch.Handled = Math.Max(Batch.Handled, handled.Position + 1);
             else if (!_deadLettered.Contains(handled.Id))
                 Batch.DeadLetterUpdates.Enqueue(new DeadLetterUpdate(handled, DeadLetterCause.None, "", 1));
         }
+        HandledMessages = _sentMessages - Volatile.Read(ref _refusedMessages);
         _deadLettered.Clear();
         SignalDemand();
     }
@@ -179,8 +191,10 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
             if (lost.Item is SubscriberLagged lagged) unreported += lagged.Skipped;
             else if (lost.Item is MessagesMissed missed) unreported += missed.Count;
             else refused++;
-            if (lost.Source is { } source)
-                DeadLetterIfDurable(source, "The actor's mailbox was full, or its child had stopped.");
+            if (lost.Source is not { } source) continue;
+            Interlocked.Increment(ref _refusedMessages);
+            CountFailure(source);
+            DeadLetterIfDurable(source, "The actor's mailbox was full, or its child had stopped.");
         }
         if (unreported > 0) await Task.Delay(NoticeRetryDelay).ConfigureAwait(false);
         if (refused + unreported > 0) ReportOverflow(refused, unreported);

@@ -88,6 +88,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             {
                 await invoker.InvokeAsync(WithDecodedObject(message), _retry.Attempts + 1).ConfigureAwait(false);
                 _retry.Succeeded(batch);
+                HandledMessages++;
             }
             catch (Exception e) when (e is UnreadableMessageException or UndecodablePayloadException)
             {

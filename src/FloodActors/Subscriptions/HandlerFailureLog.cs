@@ -42,7 +42,7 @@ internal sealed class HandlerFailureLog
     }
 
     /// <summary>Names a handler. A lambda is named after the type and the method that contain it.</summary>
-    private static string NameOf(object handler)
+    public static string NameOf(object handler)
     {
         if (handler is IActorRef actor) return actor.Path.ToString();
         if (handler is not Delegate { Method: { DeclaringType: { } type } method }) return NameOf(handler.GetType());

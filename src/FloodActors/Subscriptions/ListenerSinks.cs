@@ -12,6 +12,9 @@ internal sealed class CallbackSink(FloodCallbacks callbacks) : SubscriberDeliver
 
     public override object Handler => callbacks;
 
+    public override bool IsListed =>
+        callbacks is not { OnMessage: null, OnChange: null, OnEvent: null, IsAwaited: false };
+
     public static SubscriptionDescription Describe(FloodCallbacks callbacks, bool replay) => new(Topic: null, replay)
     {
         Identity = SubscriberIdentity.Listener,
@@ -91,6 +94,11 @@ internal sealed class ChannelSink<T>(int capacity, Func<FloodMessage, T>? decode
             lock (_readGate) return _inLoop ?? (_channel.Reader.TryPeek(out var next) ? next.Start : null);
         }
     }
+
+    protected override (string Kind, string Name) Label => ("stream", "await foreach");
+
+    protected override (long Handled, long Finished) Progress =>
+        (HandledMessages - _channel.Reader.Count, FinishedMessages - _channel.Reader.Count);
 
     public override void OnMessage(FloodMessage message, bool isDrop)
     {

@@ -42,6 +42,7 @@ internal abstract partial class SubscriberDeliverySink
     {
         if (IsClosed) MarkInterrupted();
         _counters.CountCallbackFailure();
+        CountFailure(message);
         _failures.Write(_log, e, this, message, consequence);
     }
 
@@ -49,6 +50,7 @@ internal abstract partial class SubscriberDeliverySink
     protected void ReportUndecodable(FloodMessage message, string reason)
     {
         _counters.CountUndecodable();
+        CountFailure(message);
         // Log the undecodable message only for a non-durable subscription, because the node already logs it for a
         // durable one.
         if (!_hasWarned && Name is null)

@@ -257,6 +257,8 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
     {
         if (WasAbandoned || Batch.Notices[DeliveredCount - 1] is not { Message: { } message } notice) return;
         FinishedMessages++;
+        if (_countsAsHandled) HandledMessages++;
+        _countsAsHandled = false;
         if (_wasInterrupted && Name is null) return;
         if (!notice.WasDeadLettered && message.Position >= 0) Batch.Handled = message.Position + 1;
     }
@@ -322,6 +324,7 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
     {
         try
         {
+            _countsAsHandled = !notice.IsDrop;
             OnMessage(notice.IsDrop ? message : WithDecodedObject(message), notice.IsDrop);
         }
         catch (UnreadableMessageException e)

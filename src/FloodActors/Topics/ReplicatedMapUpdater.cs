@@ -29,6 +29,8 @@ internal sealed class ReplicatedMapUpdater<T>(
 
     public ConcurrentDictionary<string, T> Values { get; } = new(StringComparer.Ordinal);
 
+    protected override (string Kind, string Name) Label => ("map", $"FloodMap<{typeof(T).Name}>");
+
     private KeyDictionarySynchronizer Mirror => field ??= new KeyDictionarySynchronizer(Set, Remove);
 
     /// <summary>
@@ -71,6 +73,7 @@ internal sealed class ReplicatedMapUpdater<T>(
     {
         var snapshot = await flood.Read(node => node.State.SnapshotKeys(topic)).ConfigureAwait(false);
         Mirror.Load(snapshot);
+        if (!_loaded.Task.IsCompleted) HandledMessages += Values.Count;
         Writes.OnSnapshot(snapshot.Change);
     }
 
@@ -90,8 +93,14 @@ internal sealed class ReplicatedMapUpdater<T>(
     {
         if (reader.TryRead(message, out var read, out var undecodable)) Set(key, read.Value);
         else if (TryConvert(message, out var converted)) Set(key, converted);
+        else OnUndecodable(key, undecodable);
+    }
+
+    private void OnUndecodable(string key, MessageUndecodable undecodable)
+    {
+        CountFailure(undecodable.Message);
         // Without a callback, the application cannot tell a removal from a mistyped value, so keep the last good one.
-        else if (onUndecodable is null) UndecodableValueLog.Log(flood, undecodable, Values.ContainsKey(key));
+        if (onUndecodable is null) UndecodableValueLog.Log(flood, undecodable, Values.ContainsKey(key));
         else
         {
             Remove(key);

@@ -35,7 +35,8 @@ internal static class TopicPattern
         ? !IsReserved(topic)
         : patterns.Any(pattern => Matches(pattern, topic) && (IsReserved(pattern) || !IsReserved(topic)));
 
-    public static bool Matches(ReadOnlySpan<char> pattern, ReadOnlySpan<char> topic)
+    public static bool Matches(
+        ReadOnlySpan<char> pattern, ReadOnlySpan<char> topic, StringComparison comparison = StringComparison.Ordinal)
     {
         if (topic.IsEmpty) return false;
         var words = topic.Split('.');
@@ -44,7 +45,7 @@ internal static class TopicPattern
             if (!words.MoveNext()) return false;
             var expected = pattern[range];
             if (expected is ">" && range.End.GetOffset(pattern.Length) == pattern.Length) return true;
-            if (expected is not "*" && !expected.SequenceEqual(topic[words.Current])) return false;
+            if (expected is not "*" && !expected.Equals(topic[words.Current], comparison)) return false;
         }
         return !words.MoveNext();
     }

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using FloodActors.Diagnostics;
+using FloodActors.Subscriptions;
 
 namespace FloodActors.Together.Groups;
 
@@ -71,6 +72,10 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
             : outcome == HandlerCallOutcome.Postponed ? "postponed" : "failed";
         Interlocked.Increment(ref _calls[Array.IndexOf(Outcomes, name)]);
     }
+
+    public SubscriberStatistics Statistics(long lag) => new(
+        definition.Name, "group", _calls[Array.IndexOf(Outcomes, "succeeded")],
+        _calls[Array.IndexOf(Outcomes, "failed")], lag);
 
     public void OnDeadLettered() => Interlocked.Increment(ref _deadLettered);
 
