@@ -20,7 +20,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, build, default, integration, compatibility, deployment]
+        stage: [lint, build, default, integration, compatibility, deployment, docs]
     env:
       XDG_CACHE_HOME: /tmp/cache
     steps:
