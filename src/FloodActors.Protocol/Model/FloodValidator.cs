@@ -108,6 +108,10 @@ public readonly struct FloodCandidate
     public string? Topic => MessageHeader.TextOf(MessageHeader.TopicOf(_header.Span));
 
     /// <inheritdoc cref="FloodMessage.Codec"/>
+    /// <remarks>
+    /// Typed subscribers and maps also read <c>text</c> as JSON. To check a topic's values, inspect <see cref="Body"/>
+    /// for both <c>json</c> and <c>text</c>, or reject every codec that you do not inspect.
+    /// </remarks>
     public string? Codec => NonceEnvelope.CodecOf(_header.Span, Kind, _encoded.Span);
 
     /// <inheritdoc cref="FloodMessage.Key"/>

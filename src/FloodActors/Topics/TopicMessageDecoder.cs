@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
+using System.Text.Json;
 using FloodActors.Subscriptions;
 using FloodActors.Topics;
 
@@ -65,9 +66,12 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         if (message.Header != _checkedHeader)
         {
             if (!HasCodec(message))
-                writer = Fallback?.CodecNamedBy(message) ?? throw new UnreadableMessageException(
-                    $"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
-                    + $"'{message.Topic}' reads '{codec.Name}'.{Fallback?.AdviceFor(message)}");
+            {
+                // A topic of strings is exempt, because reading its text as JSON would strip quotation marks.
+                if (codec is JsonCodec<T> json && typeof(T) != typeof(string) && message.Codec == FloodCodec.Text.Name)
+                    return message.IsRemoval ? default! : DecodeText(message, json.Reader);
+                writer = Fallback?.CodecNamedBy(message) ?? throw OtherCodec(message, Fallback?.AdviceFor(message));
+            }
             if (message.IsRemoval) return default!;
             // Remember the header only for these kinds, because the others can name their codec in the body.
             if (writer == codec && message.Kind is PayloadKind.Json or PayloadKind.Text)
@@ -102,11 +106,36 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         return value is not null || AllowsNull ? value : throw Unreadable("it is null");
     }
 
+    /// <summary>
+    /// Reads text as JSON. The CLI and the dashboard do not know a topic's codec, so they send text unless the operator
+    /// asks for JSON. The codec's refusal is final: no <see cref="Fallback"/> applies.
+    /// </summary>
+    private T DecodeText(FloodMessage message, JsonValueReader<T> reader)
+    {
+        try
+        {
+            var value = reader.Read(message.Body.Span, out var scan);
+            reader.ReadRenamed(message.Body.Span, ref value, ref scan);
+            if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
+            return value ?? throw new JsonException("it is null");
+        }
+        // Converters and constructors are application code and may throw any exception.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            throw OtherCodec(
+                message, $" The text is not JSON for {typeof(T)}: {UntrustedTextSanitizer.EscapeMessage(e.Message)}");
+        }
+    }
+
     /// <summary>True if the message was encoded with this codec.</summary>
     public bool HasCodec(FloodMessage message) =>
         // Compare the bytes first, because FloodMessage.Codec allocates a string.
         Ascii.Equals(NonceEnvelope.Utf8CodecOf(message.Header, message.Kind, message.Encoded.Span), codec.Name)
         || message.Codec == codec.Name;
+
+    private UnreadableMessageException OtherCodec(FloodMessage message, string? details) =>
+        new($"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
+            + $"'{message.Topic}' reads '{codec.Name}'.{details}");
 
     private UnreadableMessageException Unreadable(string why, Exception? inner = null) =>
         new($"The codec '{codec.Name}' cannot read it as {typeof(T)}: {UntrustedTextSanitizer.EscapeMessage(why)}",
