@@ -28,6 +28,7 @@ internal static class DeadLetterCommands
             }
             return ExitCodes.Done;
         }
+        selection = await selection.WithTopicAsync();
         var omissions = new List<string>();
         var all = await selection.ListAsync(omissions.Add);
         foreach (var omission in omissions) Console.Error.WriteLine(TerminalSanitizer.Of(omission));
@@ -40,8 +41,12 @@ internal static class DeadLetterCommands
     /// <summary>Requests redelivery of dead-lettered messages, or discards them.</summary>
     public static async Task<int> Retry(DeadLetterSelection selection, bool discards)
     {
-        var count = await selection.ChangeAsync(discards);
-        if (count == 0) throw await NothingFound(selection);
+        var found = await selection.WithTopicAsync();
+        // Discarding cannot be undone, and the command may be meant for an all-topics subscription of the same name.
+        if (discards && found.Topic != selection.Topic)
+            throw HostException.Failed($"to discard the dead letters of {found.Name}, add --topic {found.Topic}.");
+        var count = await found.ChangeAsync(discards);
+        if (count == 0) throw await NothingFound(found);
         var what = Plural.Count(count, "message");
         Console.Out.WriteLine(
             discards ? $"{what} discarded." : $"{what} will be retried now, or when {selection.Name} next starts.");
@@ -82,6 +87,7 @@ internal static class DeadLetterCommands
             .Select(one => one.Topic is null ? "without --topic" : $"with --topic {one.Topic}").ToList();
         return HostException.Failed(
             $"no dead letters for {name}{(topic is null ? "" : $" in topic {topic}")}"
+            + (selection.Message is { } id ? $" with the id {id}" : "")
             + (others.Count > 0 ? $"; there are some {string.Join(", ", others)}."
                 : topic is not null && selection.Node is null
                     ? ". For a consumer group without a member on this node, use --node." : "."));

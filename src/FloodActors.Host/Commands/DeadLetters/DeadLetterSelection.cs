@@ -18,11 +18,35 @@ internal sealed record DeadLetterSelection(string? Store, string? Node, string? 
     /// <summary>Returns the subscriptions and groups that have dead letters.</summary>
     public async Task<IEnumerable<(string Name, string? Topic, int Count)>> QueuesAsync()
     {
-        var queues = Node is null ? [] : await QueryQueuesAsync(AdminQueryNames.Groups, "name", "deadLetters");
-        queues.AddRange(DashboardClient.IsUrl(Node, out _)
-            ? await QueryQueuesAsync("subscribers", "subscriber", "setAside")
-            : await WithFileAsync(file => file.SubscribersAsync()));
+        var queues = await GroupQueuesAsync();
+        queues.AddRange(await StoredQueuesAsync());
         return queues.DistinctBy(queue => (queue.Name, queue.Topic)).Where(queue => queue.Count > 0).Order();
+    }
+
+    /// <summary>
+    /// Supplies a missing <c>--topic</c>, unless the name has dead letters as a subscription to all topics.
+    /// </summary>
+    /// <exception cref="HostException">The source or the topic is ambiguous.</exception>
+    public async Task<DeadLetterSelection> WithTopicAsync()
+    {
+        if (Node is not null && Store is not null) throw HostException.Usage("specify either --store or --node.");
+        if (Topic is not null) return this;
+        var topics = TopicsIn(await StoredQueuesAsync());
+        if (topics.Contains(null)) return this;
+        // Ask the default node too, because its store lacks the groups that have no member there.
+        var source = (Store ?? Node) is not null ? this
+            : this with { Node = (await LocalNodeFinder.FindAsync(null)).Select(null)?.Name };
+        topics = [.. topics.Union(TopicsIn(await source.GroupQueuesAsync())).OfType<string>().Order()];
+        return topics switch
+        {
+            [] => this,
+            [var topic] => source with { Topic = topic },
+            _ => throw HostException.Failed(
+                $"{Name} has dead letters in several topics: add --topic {string.Join(" or --topic ", topics)}."),
+        };
+
+        List<string?> TopicsIn(IEnumerable<(string Name, string? Topic, int Count)> queues) =>
+            [.. queues.Where(queue => queue.Name == Name && queue.Count > 0).Select(queue => queue.Topic)];
     }
 
     /// <summary>Returns the dead letters as JSON objects, oldest first.</summary>
@@ -99,7 +123,6 @@ internal sealed record DeadLetterSelection(string? Store, string? Node, string? 
     /// </summary>
     private async Task<bool> IsReplicatedGroupAsync()
     {
-        if (Node is not null && Store is not null) throw HostException.Usage("specify either --store or --node.");
         if (Node is null || Topic is null) return false;
         var isUrl = DashboardClient.IsUrl(Node, out _);
         if (!isUrl && (await LocalNodeFinder.FindAsync(Node)).Matching(Node).Count == 0) return true;
@@ -107,6 +130,23 @@ internal sealed record DeadLetterSelection(string? Store, string? Node, string? 
         return answer.RootElement.TryGetProperty("groups", out var groups) && groups.EnumerateArray().Any(group =>
             group.GetProperty("name").GetString() == Name && group.GetProperty("topic").GetString() == Topic
             && (isUrl || !group.GetProperty("local").GetBoolean()));
+    }
+
+    private async Task<List<(string Name, string? Topic, int Count)>> GroupQueuesAsync() =>
+        Node is null ? [] : await QueryQueuesAsync(AdminQueryNames.Groups, "name", "deadLetters");
+
+    private async Task<IReadOnlyList<(string Name, string? Topic, int Count)>> StoredQueuesAsync()
+    {
+        if (DashboardClient.IsUrl(Node, out _)) return await QueryQueuesAsync("subscribers", "subscriber", "setAside");
+        try
+        {
+            return await WithFileAsync(file => file.SubscribersAsync());
+        }
+        catch (HostException e) when (Store is null)
+        {
+            throw new HostException(
+                e.ExitCode, $"{e.Message} To reach a group without a local store, give NAME, --topic and --node.", e);
+        }
     }
 
     private async Task<List<(string Name, string? Topic, int Count)>> QueryQueuesAsync(

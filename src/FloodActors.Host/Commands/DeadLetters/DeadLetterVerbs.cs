@@ -70,7 +70,9 @@ internal static class DeadLetterVerbs
             "A running node instead of a file: the name, address or port of a local node, a dashboard URL (--http), "
                 + "or for a consumer group the HOST:PORT of any node.");
         var topic = command.AddText(
-            "--topic", "TOPIC", "The topic of the subscription or group. Omit it for a subscription to all topics.");
+            "--topic", "TOPIC",
+            "The topic of the subscription or group; omit it for a subscription to all topics. Default: the only topic "
+                + "in which NAME has dead letters.");
         var message = command.AddParsed(
             "--message", "ID", messageDescription, "an id of 32 hexadecimal digits, as listed by flood dead-letters",
             DeadLetterRequest.TryParseId);
