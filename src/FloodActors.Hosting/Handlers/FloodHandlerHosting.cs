@@ -42,7 +42,7 @@ public static class FloodHandlerHosting
         string flood = Flood.DefaultName)
         where THandler : class, IFloodHandler<T> =>
         services.AddHandler<THandler, T>(
-            topic, flood, isDurable: options?.DurableName is not null,
+            topic, flood, options?.DurableName,
             async (_, source, handler, cancellation) =>
             {
                 var registered = (options ?? new SubscriptionOptions()) with { HandlerClass = typeof(THandler) };
@@ -70,7 +70,7 @@ public static class FloodHandlerHosting
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(group);
         return services.AddHandler<THandler, T>(
-            topic, flood, isDurable: true,
+            topic, flood, durableName: group,
             (provider, source, handler, _) => ConsumerGroupStarter.StartAsync(
                 cancellation => source.ConsumeAsync(group, handler, options, cancellation), $"{topic}/{group}",
                 provider.GetRequiredService<ILogger<GroupConsumer>>()),
@@ -80,7 +80,7 @@ public static class FloodHandlerHosting
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     private static IServiceCollection AddHandler<THandler, T>(
-        this IServiceCollection services, string topic, string flood, bool isDurable, StartHandler<T> start,
+        this IServiceCollection services, string topic, string flood, string? durableName, StartHandler<T> start,
         string? group = null)
         where THandler : class, IFloodHandler<T>
     {
@@ -89,7 +89,7 @@ public static class FloodHandlerHosting
         services.TryAddScoped<THandler>();
         RunningHandlers.AddTo(services);
         var registration = new HandlerRegistration(
-            typeof(THandler), topic, flood, isDurable, (provider, node, cancellation) =>
+            typeof(THandler), topic, flood, durableName, (provider, node, cancellation) =>
             {
                 // Without a named codec, a topic also reads the default JSON. Other formats accept only their own.
                 var source = provider.GetService<IFloodCodec<T>>() is { Name: not "json" } codec

@@ -14,12 +14,16 @@ namespace FloodActors.Hosting;
 /// </summary>
 internal delegate Task StopHandler(CancellationToken deadline);
 
-/// <summary>A handler class that <see cref="FloodHandlerService"/> starts. Consumers count as durable.</summary>
+/// <summary>
+/// A handler class that <see cref="FloodHandlerService"/> starts. A consumer's durable name is that of its group.
+/// </summary>
 internal sealed record HandlerRegistration(
-    Type Handler, string Topic, string FloodName, bool IsDurable,
+    Type Handler, string Topic, string FloodName, string? DurableName,
     Func<IServiceProvider, Flood, CancellationToken, Task<StopHandler>> StartAsync)
 {
     public bool IsConsumer { get; init; }
+
+    public bool IsDurable => DurableName is not null;
 }
 
 /// <summary>
@@ -170,6 +174,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     private Dictionary<HandlerRegistration, Flood> Prepare()
     {
         var floods = registrations.ToDictionary(registration => registration, FloodOf);
+        ThrowIfNameIsShared();
         // The host stops the actor system first if the handlers were registered before it.
         if (services.GetService<ActorSystem>() is { } system && HostedFloodRegistry.Of(system) is not null)
             CoordinatedShutdown.Get(system).AddTask(HostShutdownConfig.DrainPhase, "stop handler classes", async () =>
@@ -182,6 +187,18 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
                 return Done.Instance;
             });
         return floods;
+    }
+
+    private void ThrowIfNameIsShared()
+    {
+        var shared = registrations.Where(handler => handler.IsDurable)
+            .GroupBy(each => (each.FloodName, each.Topic, each.DurableName, each.IsConsumer), each => each.Handler)
+            .FirstOrDefault(classes => classes.Count() > 1);
+        if (shared is null) return;
+        var kind = shared.Key.IsConsumer ? "group" : nameof(SubscriptionOptions.DurableName);
+        throw new InvalidOperationException(
+            $"The handlers {string.Join(" and ", shared)} share the {kind} '{shared.Key.DurableName}' of the topic "
+            + $"'{shared.Key.Topic}'. Give each handler its own {kind}, or register only one of them.");
     }
 
     private Flood FloodOf(HandlerRegistration registration)

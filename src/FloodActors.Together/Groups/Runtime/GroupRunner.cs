@@ -111,8 +111,10 @@ internal sealed partial class GroupRunner
         {
             if (handler.Actor is { } actor && await WaitForStoppingActorAsync(key, actor, cancellation)
                 .ConfigureAwait(false)) continue;
+            var holder = IfCreated(Running.GetValueOrDefault(key))?._handler.Actor;
             throw new InvalidOperationException(
-                $"This node already has a member of '{definition.Id}': dispose of it first.");
+                $"This node already has a member of '{definition.Id}'{(holder is null ? "" : $" ({holder.Path})")}: "
+                + $"dispose of it first, or use another name for {handler.Actor?.Path.ToString() ?? "this handler"}.");
         }
         GroupRunner runner;
         try
