@@ -19,4 +19,15 @@ public sealed class SeedTests
         await c.Type("without the seed");
         await b.Until("the message has arrived", () => b.Received.Contains("without the seed"));
     }
+
+    [Theory]
+    [InlineData("--seed")]
+    [InlineData("--peer")]
+    public async Task Node_links_with_every_address_of_a_list(string option)
+    {
+        await using var a = await NodeProcess.Start("a");
+        await using var b = await NodeProcess.Start("b");
+        await using var c = await NodeProcess.Start("c", option, $"{a.Address}, {b.Address}");
+        await c.Until("c has both links", () => c.Count("connected", "a") > 0 && c.Count("connected", "b") > 0);
+    }
 }

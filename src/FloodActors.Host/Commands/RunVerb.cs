@@ -30,7 +30,7 @@ internal static class RunVerb
                 + "container, or with --hostname 0.0.0.0. Default with 0.0.0.0: an address of this machine.");
         var port = command.AddNumber(
             "--port", 0, 65535, "PORT", "The port to listen on; 0 selects a free port. Default: 0.");
-        var peers = command.AddRepeatable("--peer", "HOST:PORT", "A node to link with.");
+        var peers = command.AddAddresses("--peer", "A node to link with.");
         var capacity = command.AddNumber(
             "--capacity", 1, 10_000_000, "N",
             "How many recent messages to retain in memory, as listed by /data. Default: 100.");
@@ -41,16 +41,16 @@ internal static class RunVerb
             "--store", "FILE", "The file in which the node persists its messages and keys across restarts.");
         var cluster = command.AddFlag(
             "--cluster", "Use the members of an Akka cluster as peers. Without --seed, starts a new cluster.");
-        var seeds = command.AddRepeatable(
-            "--seed", "HOST:PORT", "A node through which to find all others, or a member of the cluster to join.");
+        var seeds = command.AddAddresses(
+            "--seed", "A node through which to find all others, or a member of the cluster to join.");
         var discover = command.AddText(
             "--discover", "NAME",
             "Discover peers under this service name with Akka.Discovery: in DNS, or by the configured method.");
-        var listenJson = command.AddRepeatable(
-            "--listen-json", "HOST:PORT",
+        var listenJson = command.AddAddresses(
+            "--listen-json",
             "Where to listen for peers that speak JSON over TCP, such as those written in JavaScript.");
-        var connectJson = command.AddRepeatable(
-            "--connect-json", "HOST:PORT", "A JSON peer to connect to; the node reconnects automatically.");
+        var connectJson = command.AddAddresses(
+            "--connect-json", "A JSON peer to connect to; the node reconnects automatically.");
         var http = command.AddText(
             "--http", "HOST:PORT",
             "Where to serve the dashboard, /metrics, /healthz and /api. Anyone who reaches it can read and "
@@ -70,14 +70,14 @@ internal static class RunVerb
                 Hostname = parsed.GetValue(hostname),
                 PublicHostname = parsed.GetValue(publicHostname),
                 Port = parsed.GetValue(port),
-                Peers = parsed.ValuesOrNull(peers) ?? VerbOptions.PeersOfEnvironment(),
+                Peers = parsed.AddressesOrNull(peers) ?? VerbOptions.PeersOfEnvironment(),
                 Capacity = parsed.GetValue(capacity),
                 MessageId = VerbOptions.MessageIdOf(parsed.GetValue(messageId)),
                 Store = parsed.GetValue(store),
-                ListenJson = parsed.ValuesOrNull(listenJson),
-                ConnectJson = parsed.ValuesOrNull(connectJson),
+                ListenJson = parsed.AddressesOrNull(listenJson),
+                ConnectJson = parsed.AddressesOrNull(connectJson),
                 Cluster = parsed.GetValue(cluster),
-                Seeds = parsed.ValuesOrNull(seeds),
+                Seeds = parsed.AddressesOrNull(seeds),
                 Discover = parsed.GetValue(discover),
             };
             return RunCommand.Run(tls.Apply(parsed, options), parsed.GetValue(http), parsed.GetValue(json));

@@ -26,7 +26,8 @@ internal static class SendVerb
         var peer = command.AddPeer("The node to send the message to.");
         var topic = command.AddText("--topic", "TOPIC", "The topic to send to. Default: no topic.");
         var key = command.AddText("--key", "KEY", "Set the latest value of this key in the topic.");
-        var header = command.AddRepeatable("--header", "NAME=VALUE", "Add this header to each message.");
+        var header = command.AddRepeatable(
+            "--header", "NAME=VALUE", "Add this header to each message; curl's form 'NAME: VALUE' works too.");
         var remove = command.AddFlag("--remove", "Remove the key. Takes no TEXT.");
         var json = command.AddFlag("--json", "TEXT, or each line of the file, is a JSON value.");
         var file = command.AddText("--file", "FILE", "Send each line of this file as a message; - is standard input.");
@@ -100,11 +101,23 @@ internal static class SendVerb
         var headers = new Dictionary<string, string>();
         foreach (var argument in arguments)
         {
-            if (argument.Split('=', 2) is not [{ Length: > 0 } name, var value] || !headers.TryAdd(name, value))
+            if (SplitHeader(argument) is not [{ Length: > 0 } name, var value] || !headers.TryAdd(name, value))
                 throw HostException.Usage(
-                    $"--header '{HumanFormat.Truncate(argument, 60)}': write NAME=VALUE, and each name only once.");
+                    $"--header '{HumanFormat.Truncate(argument, 60)}': write NAME=VALUE or 'NAME: VALUE', and each "
+                        + "name only once.");
         }
         return headers;
+    }
+
+    /// <summary>
+    /// Splits a header into its name and value. A name may contain a colon, as in <c>urn:tenant=acme</c>, so a colon
+    /// before an equals sign is the separator only if there is a space between them.
+    /// </summary>
+    private static string[] SplitHeader(string argument)
+    {
+        var parts = argument.Split('=', 2);
+        var isCurlForm = parts[0].Split(':', 2) is [_, var rest] && (parts.Length == 1 || rest.Contains(' '));
+        return isCurlForm ? argument.Split(':', 2, StringSplitOptions.TrimEntries) : parts;
     }
 
     private static byte[] JsonOf(string value)

@@ -23,6 +23,9 @@ internal static class VerbOptions
         "--message-id", ["content", "sequence"],
         description ?? "How messages are deduplicated: content or sequence. Default: the peer's mode.");
 
+    public static Option<string[]> AddAddresses(this Command command, string name, string description) =>
+        command.AddRepeatable(name, "HOST:PORT", $"{description} Accepts a comma-separated list.");
+
     public static Argument<string?> AddStoreFile(this Command command) => command.AddArgument<string?>(
         "FILE", ArgumentArity.ZeroOrOne,
         "The store file, or the name, address or port of one of your local nodes. Default: your only local node.");
@@ -64,6 +67,9 @@ internal static class VerbOptions
             MessageId = MessageIdOf(parsed.GetValue(messageId)),
         };
         var given = parsed.GetValue(peer) ?? PeersOfEnvironment()?[0];
+        // A list means its first address, as in FLOOD_PEER. Other text with a comma or a space may be a node's name.
+        if (SplitAddresses(given) is [var first, ..] list && list.All(each => NodeOptions.ProblemWith(each) is null))
+            given = first;
         var local = await LocalNodeFinder.FindAsync(given, timeout);
         var node = given is not null
             ? local.Matching(given).Count > 0 ? local.Select(given) : null
@@ -83,14 +89,19 @@ internal static class VerbOptions
     /// <exception cref="HostException">An address is invalid.</exception>
     public static string[]? PeersOfEnvironment()
     {
-        var peers = Variable(PeerVariable)?.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries);
-        foreach (var peer in peers ?? []) NodeOptions.CheckPeer(peer, PeerVariable);
+        var peers = SplitAddresses(Variable(PeerVariable));
+        foreach (var peer in peers) NodeOptions.CheckPeer(peer, PeerVariable);
         return peers is { Length: > 0 } ? peers : null;
     }
 
-    /// <summary>Returns the option's values, or null if the option is absent.</summary>
-    public static string[]? ValuesOrNull(this ParseResult parsed, Option<string[]> option) =>
-        parsed.GetValue(option) is { Length: > 0 } given ? given : null;
+    /// <summary>Returns the addresses in all of the option's values, or null if the option is absent.</summary>
+    public static string[]? AddressesOrNull(this ParseResult parsed, Option<string[]> option) =>
+        parsed.GetValue(option) is { Length: > 0 } given
+            // An empty value is kept, so that it is reported as an invalid address.
+            ? [.. given.SelectMany(list => SplitAddresses(list).DefaultIfEmpty(list))] : null;
+
+    private static string[] SplitAddresses(string? list) =>
+        list?.Split([',', ' '], StringSplitOptions.RemoveEmptyEntries) ?? [];
 
     /// <summary>Reads an environment variable. An empty value counts as unset.</summary>
     private static string? Variable(string name) =>

@@ -29,6 +29,7 @@ public readonly record struct HostPort(string Host, int Port)
         problem = (text.Length, colon) switch
         {
             (0, _) => "it is empty; write HOST:PORT",
+            _ when text.Contains(',') => "a list is not allowed here; write HOST:PORT",
             (_, < 0) => "the port is missing; write HOST:PORT",
             (_, 0) => "the host is missing; write HOST:PORT",
             _ when !isBracketed && text.StartsWith('[') => "the port is missing; write [IPV6]:PORT",
