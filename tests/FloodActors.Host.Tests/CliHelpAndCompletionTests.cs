@@ -110,7 +110,7 @@ public sealed class CliHelpAndCompletionTests
     [InlineData(
         "flood ",
         "backup check completion dead-letters delete-group demo get groups help keys log man nodes peers retry run "
-            + "send simulate stats sub")]
+            + "send simulate stats sub topics")]
     [InlineData("flood s", "send simulate stats sub")]
     [InlineData("flood --pe", "--peer")]
     [InlineData("flood run --pe", "--peer")]

@@ -25,6 +25,7 @@ internal static class CommandLine
             QueryVerbs.CreateKeys(),
             QueryVerbs.CreatePeers(),
             QueryVerbs.CreateNodes(),
+            QueryVerbs.CreateTopics(),
             QueryVerbs.CreateGroups(),
             QueryVerbs.CreateStats(),
             LogVerb.Create(),

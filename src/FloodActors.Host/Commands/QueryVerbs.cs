@@ -3,8 +3,8 @@ using System.CommandLine;
 namespace FloodActors.Host.Commands;
 
 /// <summary>
-/// Declares the verbs that query a running node: <c>peers</c>, <c>nodes</c>, <c>groups</c>, <c>stats</c>, <c>keys</c>
-/// and <c>get</c>.
+/// Declares the verbs that query a running node: <c>peers</c>, <c>nodes</c>, <c>topics</c>, <c>groups</c>,
+/// <c>stats</c>, <c>keys</c> and <c>get</c>.
 /// </summary>
 internal static class QueryVerbs
 {
@@ -24,6 +24,20 @@ internal static class QueryVerbs
     public static Command CreateGroups() => WithListing(GroupsCommand.Run, new CliSubcommand(
         "groups", "Lists the consumer groups and singleton tasks, with members, quorum, lag and dead letters.",
         "flood groups", "flood groups --node alice --json"));
+
+    public static Command CreateTopics()
+    {
+        var command = new CliSubcommand(
+            "topics", "Lists the topics of a running node, with their messages and subscribers.", "flood topics",
+            "flood topics orders --node alice");
+        var node = AddNode(command);
+        var json = command.AddFlag("--json", "Write one JSON object.");
+        var text = command.AddArgument<string?>(
+            "TEXT", ArgumentArity.ZeroOrOne, "Only the topics whose name contains this text, ignoring case.");
+        command.SetAction(
+            parsed => TopicsCommand.Run(parsed.GetValue(node), parsed.GetValue(text), parsed.GetValue(json)));
+        return command;
+    }
 
     public static Command CreateStats()
     {

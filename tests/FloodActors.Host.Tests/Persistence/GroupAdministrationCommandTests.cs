@@ -40,6 +40,9 @@ public sealed class GroupAdministrationCommandTests : IDisposable
             "the hub has both dead letters");
 
         Assert.Equal("2  billing --topic orders", (await Succeed("dead-letters", "--node", url)).Trim());
+        Assert.Contains($"{first}", await Succeed("dead-letters", "billing", "--node", url));
+        Assert.StartsWith("orders: ", await Succeed("topics", "ORDER", "--node", url));
+        Assert.StartsWith("no topics", await Succeed("topics", "orders&more", "--node", url));
         Assert.Contains(
             $"  {first}  tried once, payload \"first\": no such customer\n",
             await Succeed(Group("dead-letters", "hub")));

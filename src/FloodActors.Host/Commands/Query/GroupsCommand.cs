@@ -1,7 +1,7 @@
-using System.Globalization;
 using System.Text.Json;
 using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
+using static FloodActors.Host.Commands.JsonFieldFormatter;
 
 namespace FloodActors.Host.Commands;
 
@@ -51,15 +51,4 @@ internal static class GroupsCommand
         }
         foreach (var problem in Texts(group, "problems")) yield return $"  problem  {problem}";
     }
-
-    private static string Text(JsonElement value, string name) => value.GetProperty(name).GetString()!;
-
-    private static List<string> Texts(JsonElement value, string name) =>
-        [.. value.GetProperty(name).EnumerateArray().Select(text => text.GetString()!)];
-
-    private static string Number(JsonElement value, string name) =>
-        value.GetProperty(name).GetInt64().ToString("n0", CultureInfo.InvariantCulture);
-
-    private static string Count(JsonElement value, string name, string noun) =>
-        Number(value, name) is var number && number == "1" ? $"1 {noun}" : $"{number} {noun}s";
 }

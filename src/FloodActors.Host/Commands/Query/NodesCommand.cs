@@ -1,6 +1,7 @@
 using System.Text.Json;
 using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
+using static FloodActors.Host.Commands.JsonFieldFormatter;
 
 namespace FloodActors.Host.Commands;
 
@@ -56,6 +57,4 @@ internal static class NodesCommand
                 + $"{Plural.Count(links, "link")}{about}"));
         }
     }
-
-    private static string Text(JsonElement node, string name) => node.GetProperty(name).GetString()!;
 }

@@ -1,0 +1,19 @@
+using System.Globalization;
+using System.Text.Json;
+
+namespace FloodActors.Host.Commands;
+
+/// <summary>Formats the fields of a node's JSON response for text output.</summary>
+internal static class JsonFieldFormatter
+{
+    public static string Text(JsonElement value, string name) => value.GetProperty(name).GetString()!;
+
+    public static List<string> Texts(JsonElement value, string name) =>
+        [.. value.GetProperty(name).EnumerateArray().Select(text => text.GetString()!)];
+
+    public static string Number(JsonElement value, string name) =>
+        value.GetProperty(name).GetInt64().ToString("n0", CultureInfo.InvariantCulture);
+
+    public static string Count(JsonElement value, string name, string noun) =>
+        Number(value, name) is var number && number == "1" ? $"1 {noun}" : $"{number} {noun}s";
+}
