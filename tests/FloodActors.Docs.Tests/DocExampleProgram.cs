@@ -1,80 +1,75 @@
 using System.Text.RegularExpressions;
-using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
-using Microsoft.CodeAnalysis.CSharp.Syntax;
 
 namespace FloodActors.Docs.Tests;
 
 /// <summary>
-/// A program that is assembled from a page's code blocks as a reader would assemble it:
+/// The program that a reader gets by pasting a page's code blocks. Nothing is added or reordered:
 /// <list type="bullet">
-/// <item>The first C# block starts a program, and so does each block that creates a builder or an actor system.</item>
-/// <item>Later blocks continue it, before a final <c>app.Run()</c>. Calls on the builder go before Build().</item>
-/// <item>Using directives and types stay in scope for the rest of the page.</item>
-/// <item>JSON blocks are the program's appsettings.json, and <c>curl --json</c> lines are requests to it.</item>
+/// <item>A C# block is a complete Program.cs, unless its first line says where to paste it.</item>
+/// <item>A block that begins with <c>// Add above TEXT</c> goes above the latest program's line with that text.</item>
+/// <item>A block that begins with <c>// Add at the end</c> goes at the end of that program.</item>
+/// <item>Later JSON blocks are the program's appsettings.json, and <c>curl --json</c> lines are requests to it.</item>
 /// <item>A comment <c>// prints: TEXT</c>, or <c># prints: TEXT</c> in a shell block, is an expected line.</item>
 /// </list>
 /// </summary>
-internal sealed partial class DocExampleProgram
+internal sealed partial class DocExampleProgram(int line)
 {
-    private readonly List<string> _usings;
-    private readonly List<string> _types;
-    private readonly List<string> _statements = [];
+    private const string AddAbove = "// Add above ";
+    private const string AddAtEnd = "// Add at the end";
 
-    private DocExampleProgram(int line, DocExampleProgram? previous) =>
-        (Line, _usings, _types) = (line, [.. previous?._usings ?? []], [.. previous?._types ?? []]);
+    private readonly List<string> _lines = [];
 
     /// <summary>The line of the page at which the program starts.</summary>
-    public int Line { get; }
+    public int Line => line;
+
+    /// <summary>The text of Program.cs.</summary>
+    public string Source => string.Join('\n', _lines);
 
     public List<string> Settings { get; } = [];
 
-    public List<(string Path, string Json)> Requests { get; } = [];
+    /// <summary>The requests, each with the number of expected lines that earlier blocks contain.</summary>
+    public List<(string Path, string Json, int EarlierLines)> Requests { get; } = [];
 
     public List<string> ExpectedLines { get; } = [];
-
-    /// <summary>Whether the program ends with <c>app.Run()</c>, which blocks until the host is stopped.</summary>
-    public bool RunsUntilStopped => _statements is [.., var last] && last.Contains("app.Run();");
 
     public static IReadOnlyList<DocExampleProgram> Assemble(IEnumerable<CodeBlock> blocks)
     {
         var examples = new List<DocExampleProgram>();
         foreach (var block in blocks)
         {
-            if (block.Language == "csharp" && (examples.Count == 0 || ProgramStart().IsMatch(block.Text)))
-                examples.Add(new DocExampleProgram(block.Line, examples.LastOrDefault()));
+            if (IsAddition(block)) Assert.True(examples.Count > 0, $"No program precedes line {block.Line}.");
+            else if (block.Language == "csharp") examples.Add(new DocExampleProgram(block.Line));
             examples.LastOrDefault()?.Add(block);
         }
         return examples;
     }
 
-    /// <summary>Returns Program.cs, with one more statement at its end while its variables are still alive.</summary>
-    public string ToSource(string lastStatement) =>
-        string.Join('\n', [.. _usings.Distinct(), .. _statements, lastStatement, .. _types]);
+    public static bool IsAddition(CodeBlock block) =>
+        block.Text.StartsWith(AddAbove, StringComparison.Ordinal)
+        || block.Text.StartsWith(AddAtEnd, StringComparison.Ordinal);
 
-    private void Add(CodeBlock block)
+    public void Add(CodeBlock block)
     {
+        foreach (Match curl in Curl().Matches(block.Text))
+            Requests.Add((curl.Groups[2].Value, curl.Groups[1].Value, ExpectedLines.Count));
         ExpectedLines.AddRange(Prints().Matches(block.Text).Select(match => match.Groups[1].Value.Trim()));
-        Requests.AddRange(Curl().Matches(block.Text).Select(match => (match.Groups[2].Value, match.Groups[1].Value)));
         if (block.Language == "json") Settings.Add(block.Text);
         if (block.Language != "csharp") return;
 
-        var unit = SyntaxFactory.ParseCompilationUnit(block.Text);
-        Assert.Empty(unit.GetDiagnostics().Select(error => $"The block at line {block.Line}: {error}"));
-        _usings.AddRange(unit.Usings.Select(directive => directive.ToString()));
-        foreach (var member in unit.Members)
-        {
-            var code = member.ToString();
-            var build = _statements.FindIndex(statement => statement.Contains("builder.Build()"));
-            if (member is not GlobalStatementSyntax) _types.Add(code);
-            else if (build >= 0 && code.StartsWith("builder.", StringComparison.Ordinal))
-                _statements.Insert(build, code);
-            else _statements.Insert(_statements.Count - (RunsUntilStopped ? 1 : 0), code);
-        }
+        var lines = block.Text.Split('\n');
+        var isAbove = lines[0].StartsWith(AddAbove, StringComparison.Ordinal);
+        _lines.InsertRange(isAbove ? FindLine(lines[0][AddAbove.Length..], block) : _lines.Count, lines);
     }
 
-    [GeneratedRegex(@"var builder = |ActorSystem\.Create\(")]
-    private static partial Regex ProgramStart();
+    private int FindLine(string text, CodeBlock block)
+    {
+        var matches = _lines.Index()
+            .Where(code => !code.Item.StartsWith("//", StringComparison.Ordinal) && code.Item.Contains(text)).ToList();
+        Assert.True(
+            matches.Count == 1,
+            $"The block at line {block.Line} goes above '{text}', but {matches.Count} lines match.");
+        return matches[0].Index;
+    }
 
     [GeneratedRegex("(?://|#) .*?prints: (.+)")]
     private static partial Regex Prints();

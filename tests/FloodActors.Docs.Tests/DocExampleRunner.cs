@@ -14,8 +14,9 @@ using Microsoft.Extensions.Hosting;
 namespace FloodActors.Docs.Tests;
 
 /// <summary>
-/// Runs an example in this process until it has printed its expected lines. The code is unchanged, except that hosts
-/// become the loopback address, ports become free ports, and <c>data/</c> becomes a temporary folder.
+/// Runs an example in this process until it waits and has printed its expected lines, and then stops it as Ctrl+C
+/// would. The code is unchanged, except that hosts become the loopback address, ports become free ports, and
+/// <c>data/</c> becomes a temporary folder.
 /// </summary>
 internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
@@ -55,7 +56,7 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
     {
         if (hostingEvent is not { Key: "HostBuilt", Value: IHost host }) return;
         (_host, _lifetime) = (host, host.Services.GetRequiredService<IHostApplicationLifetime>());
-        if (_example.RunsUntilStopped) _lifetime.ApplicationStarted.Register(() => _ready.TrySetResult());
+        if (RunCall().IsMatch(_example.Source)) _lifetime.ApplicationStarted.Register(() => _ready.TrySetResult());
     }
 
     public void OnCompleted()
@@ -67,10 +68,10 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
     private async Task RunAsync()
     {
         using var output = new RecordingWriter();
-        var main = ExampleCompiler.Compile(Localize(_example.ToSource(ExampleCompiler.LastStatement)), output, () =>
+        var main = ExampleCompiler.Load(Localize(_example.Source), output, () =>
         {
             _ready.TrySetResult();
-            return _example.RunsUntilStopped ? Task.CompletedTask : StopWhenCheckedAsync();
+            return _checked.Task;
         });
         WriteSettings();
         string[] args = [$"--contentRoot={_folder}", "--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=Error"];
@@ -80,24 +81,32 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
         try
         {
             await await Task.WhenAny(program, _ready.Task).WaitAsync(Eventually.DefaultTimeout);
-            foreach (var (path, json) in _example.Requests) await PostAsync(path, json);
-            foreach (var lines in _example.ExpectedLines.GroupBy(line => line))
-                await Eventually.Holds(
-                    () => output.Lines.Count(line => line == lines.Key) >= lines.Count(),
-                    $"the example at line {_example.Line} has printed '{lines.Key}' {lines.Count()} time(s)");
+            var startsNode = _host is not null || _example.Source.Contains("ActorSystem.Create");
+            Assert.True(
+                _ready.Task.IsCompleted || !startsNode,
+                $"The example at line {_example.Line} exits without waiting. End it with app.Run(), "
+                + "await app.WaitForShutdownAsync() or Console.ReadLine().");
+            foreach (var (path, json, earlierLines) in _example.Requests)
+            {
+                await WaitForAsync(output, _example.ExpectedLines.Take(earlierLines));
+                await PostAsync(path, json);
+            }
+            await WaitForAsync(output, _example.ExpectedLines);
         }
         finally
         {
+            if (!program.IsCompleted) _lifetime?.StopApplication();
             _checked.SetResult();
-            if (_example.RunsUntilStopped) _lifetime?.StopApplication();
         }
         await program.WaitAsync(Eventually.DefaultTimeout);
     }
 
-    private async Task StopWhenCheckedAsync()
+    private async Task WaitForAsync(RecordingWriter output, IEnumerable<string> expected)
     {
-        await _checked.Task;
-        if (_lifetime is { ApplicationStarted.IsCancellationRequested: true }) await _host!.StopAsync();
+        foreach (var (text, count) in expected.CountBy(line => line))
+            await Eventually.Holds(
+                () => output.Lines.Count(line => line == text) >= count,
+                $"the example at line {_example.Line} has printed '{text}' {count} time(s)");
     }
 
     private async Task PostAsync(string path, string json)
@@ -128,6 +137,9 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
 
     private string FreePortFor(Match documented) =>
         _ports.GetOrAdd(documented.Value, _ => FreePort.Next()).ToString(CultureInfo.InvariantCulture);
+
+    [GeneratedRegex(@"\.Run(Async)?\(\);")]
+    private static partial Regex RunCall();
 
     [GeneratedRegex(@"\b(node|web)-\d:\d+")]
     private static partial Regex RemoteAddress();

@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using Xunit.Sdk;
 
 namespace FloodActors.Docs.Tests;
 
@@ -8,39 +7,8 @@ namespace FloodActors.Docs.Tests;
 /// </summary>
 public sealed partial class ExampleTests
 {
-    /// <summary>
-    /// The documentation pages whose code this class compiles and runs. The C# blocks of every other page must appear
-    /// in a test or a sample.
-    /// </summary>
-    private static readonly string[] s_pages =
-    [
-        "README.md",
-        "docs/guides/consumer-groups.md",
-        "docs/guides/dead-letters.md",
-        "docs/guides/discovery.md",
-        "docs/guides/durable-subscriptions.md",
-        "docs/guides/fusioncache.md",
-        "docs/guides/hosting.md",
-        "docs/guides/javascript-peers.md",
-        "docs/guides/migrating-from-distributed-pubsub.md",
-        "docs/guides/persistence.md",
-        "docs/guides/presence-and-queries.md",
-        "docs/guides/publish-subscribe.md",
-        "docs/guides/pubsub-mediator.md",
-        "docs/guides/replicated-maps.md",
-        "docs/guides/security.md",
-        "docs/guides/signalr.md",
-        "docs/guides/singletons.md",
-        "docs/guides/validators.md",
-        "src/FloodActors/README.md",
-        "src/FloodActors.AspNetCore/README.md",
-        "src/FloodActors.Cluster/README.md",
-        "src/FloodActors.Discovery/README.md",
-        "src/FloodActors.Hosting/README.md",
-        "src/FloodActors.Simulation/README.md",
-        "src/FloodActors.Streams/README.md",
-        "src/FloodActors.Together/README.md",
-    ];
+    private static readonly List<string> s_testedCode =
+        [.. Sources("tests").Concat(Sources("samples")).Select(File.ReadAllText).Select(Normalize)];
 
     /// <summary>The READMEs whose code is one function, each with a program that calls the function.</summary>
     private static readonly Dictionary<string, string> s_callers = new()
@@ -52,6 +20,7 @@ public sealed partial class ExampleTests
             await app.StartAsync();
             var cache = app.Services.GetRequiredService<ZiggyCreatures.Caching.Fusion.IFusionCache>();
             Console.WriteLine(cache.HasBackplane); // prints: True
+            await app.WaitForShutdownAsync();
             """,
         ["src/FloodActors.PubSub/README.md"] = """
             using var system = ActorSystem.Create("shop", @"
@@ -60,6 +29,7 @@ public sealed partial class ExampleTests
             var cluster = Akka.Cluster.Cluster.Get(system);
             await cluster.JoinAsync(cluster.SelfAddress);
             Announce(system, system.ActorOf<Printer>()); // prints: EUR 1.09
+            Console.ReadLine();
 
             class Printer : ReceiveActor
             {
@@ -74,12 +44,17 @@ public sealed partial class ExampleTests
             var hubs = app.Services.GetRequiredService<Microsoft.AspNetCore.SignalR.HubLifetimeManager<ChatHub>>();
             await hubs.SendAllAsync("message", ["hello"]);
             Console.WriteLine(hubs.GetType().Assembly.GetName().Name); // prints: FloodActors.SignalR
+            await app.WaitForShutdownAsync();
 
             class ChatHub : Microsoft.AspNetCore.SignalR.Hub;
             """,
     };
 
-    public static TheoryData<string> Pages => [.. s_pages];
+    public static TheoryData<string> Pages =>
+    [
+        .. MarkdownPageReader.Pages().Except([TutorialTests.Page, .. s_callers.Keys])
+            .Where(page => BlocksToRun(page).Any(block => block.Language == "csharp")),
+    ];
 
     public static TheoryData<string> FunctionPages => [.. s_callers.Keys];
 
@@ -87,7 +62,7 @@ public sealed partial class ExampleTests
     [MemberData(nameof(Pages))]
     public async Task Examples_compile_and_print_what_the_page_says(string page)
     {
-        var examples = DocExampleProgram.Assemble(MarkdownPageReader.Blocks(page));
+        var examples = DocExampleProgram.Assemble(BlocksToRun(page));
         Assert.NotEmpty(examples);
         await Task.WhenAll(examples.Select(example => Task.Run(() => DocExampleRunner.RunAsync(example))));
     }
@@ -111,35 +86,29 @@ public sealed partial class ExampleTests
         Assert.All(commands, command => Assert.Matches("--Flood:Port [1-9]", command));
     }
 
-    [Fact]
-    public void Every_CSharp_block_of_the_documentation_is_covered_by_a_test()
+    [Theory]
+    [InlineData("CS0103", "Console.WriteLine(undeclared);")]
+    [InlineData("not a number", "int.Parse(\"not a number\");")]
+    [InlineData("without waiting", "await using var app = WebApplication.Create(args); await app.StartAsync();")]
+    [InlineData("CS8803", "Console.WriteLine(1); record Price;", "// Add at the end\nConsole.WriteLine(2);")]
+    [InlineData("CS0246", "using System.Text; new StringBuilder();", "new StringBuilder();")]
+    [InlineData("0 lines match", "Console.WriteLine(1);", "// Add above app.Run()\nConsole.WriteLine(2);")]
+    public async Task Example_that_does_not_work_as_pasted_fails_its_test(string error, params string[] blocks)
     {
-        var sources = Sources("tests").Concat(Sources("samples")).Select(File.ReadAllText).Select(Normalize).ToList();
-        var uncovered = Directory.GetFiles(
-            Path.Combine(MarkdownPageReader.Root, "docs"), "*.md", SearchOption.AllDirectories)
-            .Concat(Directory.GetDirectories(Path.Combine(MarkdownPageReader.Root, "src"))
-                .SelectMany(project => Directory.GetFiles(project, "README.md")))
-            .Select(path => Path.GetRelativePath(MarkdownPageReader.Root, path).Replace('\\', '/')).Except(s_pages)
-            .Except(s_callers.Keys)
-            .SelectMany(page => MarkdownPageReader.Blocks(page)
-                .Where(block => block.Language == "csharp" && !IsInAny(sources, Normalize(block.Text)))
-                .Select(block => $"{page}:{block.Line}"))
-            .ToList();
-        Assert.True(
-            uncovered.Count == 0,
-            $"No test covers the C# at {string.Join(", ", uncovered)}. Add the page to {nameof(s_pages)}, or copy "
-            + "the block into a test that runs it.");
+        var page = blocks.Select(code => new CodeBlock("csharp", code, Line: 1));
 
-        static bool IsInAny(List<string> sources, string code) =>
-            sources.Exists(source => source.Contains(code, StringComparison.Ordinal));
+        var failure = await Record.ExceptionAsync(
+            () => DocExampleRunner.RunAsync(DocExampleProgram.Assemble(page)[^1]));
+
+        Assert.Contains(error, failure?.Message, StringComparison.Ordinal);
     }
 
-    [Theory]
-    [InlineData("Console.WriteLine(undeclared);", typeof(TrueException))]
-    [InlineData("int.Parse(\"not a number\");", typeof(FormatException))]
-    public Task Example_that_does_not_compile_or_throws_fails_its_test(string code, Type failure) => Assert.ThrowsAsync(
-        failure, () => DocExampleRunner.RunAsync(
-            DocExampleProgram.Assemble(MarkdownPageReader.Parse($"```csharp\n{code}\n```")).Single()));
+    /// <summary>Returns a page's blocks, without the C# that it quotes from another test or from a sample.</summary>
+    private static IEnumerable<CodeBlock> BlocksToRun(string page) =>
+        MarkdownPageReader.Blocks(page).Where(block => block.Language != "csharp" || !IsTested(Normalize(block.Text)));
+
+    private static bool IsTested(string code) =>
+        s_testedCode.Exists(source => source.Contains(code, StringComparison.Ordinal));
 
     private static IEnumerable<string> Sources(string folder)
     {

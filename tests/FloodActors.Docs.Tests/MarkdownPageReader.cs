@@ -11,6 +11,13 @@ internal static partial class MarkdownPageReader
 {
     public static string Root { get; } = Path.GetFullPath(Path.Combine(ThisFile(), "../../.."));
 
+    /// <summary>Returns the paths of the manual's pages and the READMEs, relative to <see cref="Root"/>.</summary>
+    public static IEnumerable<string> Pages() =>
+        Directory.GetDirectories(Path.Combine(Root, "src")).Append(Root)
+            .SelectMany(folder => Directory.GetFiles(folder, "README.md"))
+            .Concat(Directory.GetFiles(Path.Combine(Root, "docs"), "*.md", SearchOption.AllDirectories))
+            .Select(path => Path.GetRelativePath(Root, path).Replace('\\', '/')).Order();
+
     /// <param name="page">The page's path, relative to <see cref="Root"/>.</param>
     public static IReadOnlyList<CodeBlock> Blocks(string page) => Parse(File.ReadAllText(Path.Combine(Root, page)));
 

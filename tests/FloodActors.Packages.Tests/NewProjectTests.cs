@@ -29,11 +29,11 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
     {
         var readme = File.ReadAllText(RepositoryLayout.PathOf("README.md")).ReplaceLineEndings("\n");
         var section = readme[readme.IndexOf("## Install", StringComparison.Ordinal)..];
-        // Between the fences are the commands for the checkout, those for another folder, and the example program.
+        // Between the fences are the commands for the checkout, and those for another folder.
         var blocks = section.Split("```").Where((_, i) => i % 2 == 1).Select(block => block.Split('\n', 2)[1]).ToList();
         var home = packages.NewFolder("home");
         File.Delete(Path.Combine(home, "nuget.config"));
-        File.WriteAllText(Path.Combine(home, "Program.cs"), blocks[2]);
+        File.WriteAllText(Path.Combine(home, "Program.cs"), readme.Split("```csharp\n")[1].Split("```")[0]);
         // The fixture has run the pack command. Running it again would rebuild the checkout while other tests use it.
         var (pack, register) = (blocks[0].Split('\n', 2)[0], blocks[0].Split('\n', 2)[1]);
         Assert.Equal("dotnet pack FloodActors.sln -c Release -o artifacts/packages -p:TrialPack=true", pack);

@@ -22,6 +22,7 @@ internal static class ExternalProgramLocator
 {
     private static readonly Dictionary<string, string> s_packages = new()
     {
+        ["curl"] = "curl 7.82 or later",
         ["gcc"] = "gcc (Debian: gcc libc6-dev)",
         ["node"] = "Node.js 20 or later, with npm",
         ["nginx"] = "nginx (Debian: nginx-light)",
