@@ -20,7 +20,9 @@ internal sealed class TopicCounters(Action<string> onNewTopic)
     /// <summary>A full table evicts the topics that have been idle for this long.</summary>
     private const long EvictionIdleMs = 600_000;
 
-    private readonly Dictionary<byte[], Counter> _topics = new(Utf8NameComparer.Comparer);
+    private readonly Dictionary<byte[], Counter>.AlternateLookup<ReadOnlySpan<byte>> _topics =
+        new Dictionary<byte[], Counter>(Utf8NameComparer.Comparer).GetAlternateLookup<ReadOnlySpan<byte>>();
+
     private Counter? _latest; // consecutive messages often share their topic
     private long _sampledAtMs;
 
@@ -32,6 +34,8 @@ internal sealed class TopicCounters(Action<string> onNewTopic)
 
     /// <summary>The messages of the topics that did not fit in the table, or were evicted from it.</summary>
     public long Untracked { get; private set; }
+
+    private Dictionary<byte[], Counter>.ValueCollection Counters => _topics.Dictionary.Values;
 
     public void Count(FloodMessage message)
     {
@@ -55,8 +59,8 @@ internal sealed class TopicCounters(Action<string> onNewTopic)
         var elapsedMs = uptimeMs - _sampledAtMs;
         if (elapsedMs < RateIntervalMs) return;
         (_sampledAtMs, _latest) = (uptimeMs, null);
-        var isFull = _topics.Count == MaxTopics;
-        foreach (var counter in _topics.Values)
+        var isFull = Counters.Count == MaxTopics;
+        foreach (var counter in Counters)
         {
             counter.PerSecond = (counter.Messages - counter.SampledMessages) * 1000.0 / elapsedMs;
             counter.SampledMessages = counter.Messages;
@@ -68,14 +72,14 @@ internal sealed class TopicCounters(Action<string> onNewTopic)
     }
 
     public TopicTraffic[] Snapshot() =>
-        [.. _topics.Values.Select(one => new TopicTraffic(one.Name, one.Messages, one.PerSecond, one.LastTicks))];
+        [.. Counters.Select(one => new TopicTraffic(one.Name, one.Messages, one.PerSecond, one.LastTicks))];
 
     private Counter? FindOrAdd(ReadOnlySpan<byte> topic)
     {
-        if (_topics.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(topic, out var counter)) return counter;
-        if (_topics.Count == MaxTopics) return null;
+        if (_topics.TryGetValue(topic, out var counter)) return counter;
+        if (Counters.Count == MaxTopics) return null;
         counter = new Counter(topic.ToArray(), Encoding.UTF8.GetString(topic));
-        _topics.Add(counter.Utf8Name, counter);
+        _topics.Dictionary.Add(counter.Utf8Name, counter);
         onNewTopic(counter.Name);
         return counter;
     }
