@@ -56,6 +56,23 @@ public sealed class TopicViewTests
     }
 
     [Fact]
+    public async Task Group_call_that_times_out_counts_as_failed()
+    {
+        await using var node = await DashboardTestApp.StartAsync();
+        var orders = node.Flood.Topic<int>("orders");
+        await using var consumer = await orders.ConsumeAsync(
+            "billing", context => Task.Delay(Timeout.Infinite, context.Cancellation),
+            new ConsumerOptions<int> { HandlerTimeout = TimeSpan.FromMilliseconds(10) });
+
+        await orders.PublishAsync(1);
+
+        await Eventually.HoldsAsync(
+            async () => await node.ListAsync("topics", "topics") is [var topic]
+                && topic.GetProperty("subscribers")[0].GetProperty("failed").GetInt64() > 0,
+            "the call counts as failed");
+    }
+
+    [Fact]
     public async Task Undecodable_values_count_as_failed_and_ended_subscribers_disappear()
     {
         await using var node = await DashboardTestApp.StartAsync(hasStore: false);

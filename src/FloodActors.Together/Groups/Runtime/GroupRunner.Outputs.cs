@@ -310,6 +310,7 @@ internal sealed partial class GroupRunner : IGroupDriver
         Enter(member =>
         {
             _running.Remove(call);
+            Telemetry.CountIfFailed(call, result.Outcome);
             member.OnCallEnded(call, result);
             if (testTime is { } start && result.Error is RetryAfterException retry)
                 _dueByTestClock.Enqueue((call.Item, call.Item.RetryAt), PostponedCopies.DueAt(start, retry.Delay));

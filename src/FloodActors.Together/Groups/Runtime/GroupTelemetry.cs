@@ -23,6 +23,7 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
     ];
 
     private readonly long[] _calls = new long[Outcomes.Length];
+    private long _failedAttempts;
     private long _deadLettered;
     private long _keyedValues;
 
@@ -73,9 +74,18 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
         Interlocked.Increment(ref _calls[Array.IndexOf(Outcomes, name)]);
     }
 
-    public SubscriberStatistics Statistics(long lag) => new(
-        definition.Name, "group", _calls[Array.IndexOf(Outcomes, "succeeded")],
-        _calls[Array.IndexOf(Outcomes, "failed")], lag);
+    /// <summary>
+    /// Counts a failure for the view of topics. Unlike the metric's outcome, this count includes a call that timed out,
+    /// and omits one that was cancelled before it started.
+    /// </summary>
+    public void CountIfFailed(MessageHandlerInvocation call, HandlerCallOutcome outcome)
+    {
+        if (outcome is HandlerCallOutcome.Succeeded or HandlerCallOutcome.Postponed) return;
+        if (!call.IsCancelled || call.TimedOutAt is not null) Interlocked.Increment(ref _failedAttempts);
+    }
+
+    public SubscriberStatistics Statistics(long lag) =>
+        new(definition.Name, "group", _calls[Array.IndexOf(Outcomes, "succeeded")], _failedAttempts, lag);
 
     public void OnDeadLettered() => Interlocked.Increment(ref _deadLettered);
 
