@@ -1,5 +1,5 @@
-// Tests the dashboard's consumer groups and dead letters. Run with tests/browser/run. With an argument, it also saves
-// screenshots: node groups.test.mjs FILE_PREFIX
+// Tests the dashboard's topics, consumer groups and dead letters. Run with tests/browser/run. With an argument, it also
+// saves screenshots: node groups.test.mjs FILE_PREFIX
 import { strict as assert } from "node:assert";
 import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -21,7 +21,8 @@ await withNodes(180, async () => {
   page.on("console", message => { if (message.type() === "error") problems.push(message.text()); });
   page.on("pageerror", error => problems.push(error.message));
   await page.goto(url);
-  for (let i = 1; i <= 3; i++) await post(url, { topic: "orders", text: `order ${i}` });
+  for (let i = 1; i <= 3; i++)
+    await post(url, { topic: "orders", text: `order ${i}`, headers: { tenant: "<i>acme</i>" } });
   for (let i = 1; i <= 5; i++) await post(url, { topic: "chat", text: `remark ${i}` });
 
   // A working group shows its member and partitions. A stalled group shows the cause, and its own topic's lag only.
@@ -33,7 +34,35 @@ await withNodes(180, async () => {
   await card("shipping").getByText("No work is done").waitFor();
   assert.deepEqual(await page.locator("#named td:first-child").allTextContents(), ["audit"]);
   await page.getByRole("log").getByText("'audit' dead-lettered a message from north").first().waitFor();
+  await page.locator("#status.bad").getByText(/6 dead letters · \d unhealthy group/).waitFor();
   await screenshot("groups");
+
+  // The groups' own records do not count as published, in the statistics or in the charts.
+  await page.getByText("Node statistics").click();
+  await page.getByRole("row", { name: "published on this node 8", exact: true }).waitFor();
+  await page.getByRole("row", { name: "internal records" }).waitFor();
+  assert.deepEqual(await page.evaluate(() => rates.slice(0, 2).map(rate => rate.read(samples.at(-1).stats))), [8, 8]);
+  await page.getByText("Node statistics").click();
+
+  // Both sides of a misspelled topic stand out, and a topic's name is text.
+  for (const topic of ["prices", "<b>news"]) await post(url, { topic, text: "12" });
+  await page.getByRole("button", { name: "Topics" }).click();
+  const topicRow = name => page.locator("#topic-table").getByRole("row", { name });
+  for (const name of [
+    /^Prices no messages$/, /^prices no subscriber on this node 1 message/, /^<b>news/, /^orders 3 messages.* ago$/,
+    /UpdatePrice ?handler 0 0 0/, "audit durable 0 3 0", "billing group 0 3 0", "shipping group 0 0 3",
+  ]) await topicRow(name).waitFor();
+  await screenshot("topics");
+  await page.setViewportSize({ width: 390, height: 844 });
+  assert.equal(await page.locator("#topic-view .scroll").evaluate(e => e.scrollWidth - e.clientWidth), 0);
+  await screenshot("topics-phone");
+  await page.setViewportSize({ width: 1440, height: 900 });
+  await page.getByLabel("Filter by name").fill("PRICE");
+  await topicRow("orders").waitFor({ state: "detached" });
+  assert.deepEqual((await page.locator("#topic-table b").allTextContents()).sort(), ["Prices", "prices"]);
+  await page.getByRole("button", { name: "Messages" }).click();
+  await page.getByRole("log").getByText("<b>news").waitFor();
+  await page.locator("section").evaluateAll(sections => sections.forEach(section => section.scrollTo(0, 0)));
 
   // The advice for a node on loopback names an application's settings, and not the CLI's options.
   assert.match(await page.locator("#loopback").innerText(), /loopback only; set Hostname/);
@@ -62,7 +91,17 @@ await withNodes(180, async () => {
     await dialog.getByRole("heading", { name: `Dead letters of ${name}` }).waitFor();
     // The reason is text, not markup.
     await row("order 1").getByText("The <b>customer</b> is unknown.").waitFor();
+    await row("order 3").getByText("Headers and stack trace").click();
+    const details = row("order 3").getByText(/tenant: <i>acme<\/i>.*DeadLetterException.* at Consumers/s);
+    await details.waitFor();
     await screenshot(name);
+
+    // On a phone, every button is on the screen without scrolling sideways.
+    await page.setViewportSize({ width: 360, height: 780 });
+    assert.deepEqual(await dialog.getByRole("button").evaluateAll(buttons => buttons
+      .filter(button => button.getBoundingClientRect().right > innerWidth).map(button => button.textContent)), []);
+    await screenshot(`${name}-phone`);
+    await page.setViewportSize({ width: 1440, height: 900 });
 
     // A discard needs a confirmation.
     page.once("dialog", question => question.dismiss());
@@ -71,6 +110,7 @@ await withNodes(180, async () => {
     await press(row("order 1"), "Discard");
     await dialog.getByText("Discarded 1 message.").waitFor();
     await dialog.getByText("2 messages.", { exact: true }).waitFor();
+    await details.waitFor(); // still open in the reloaded list
 
     await press(row("order 2"), "Retry");
     await row("order 2").waitFor({ state: "detached" });
@@ -83,11 +123,12 @@ await withNodes(180, async () => {
     await press(dialog, "Close");
   }
   await card("billing").getByText("No dead letters").waitFor();
+  await page.locator("#status").getByText("no peers yet · 1 unhealthy group", { exact: true }).waitFor();
 
   assert.deepEqual(problems, []);
   await browser.close();
   child.kill("SIGKILL");
   await once(child, "exit");
   await rm(folder, { recursive: true });
-  console.log("consumer groups and dead letters: ok");
+  console.log("topics, consumer groups and dead letters: ok");
 });

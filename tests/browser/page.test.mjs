@@ -144,6 +144,8 @@ await withNodes(180, async () => {
   await second.goto(url);
   await second.waitForFunction(() =>
     (document.querySelector("#rates path").getAttribute("d") || "").split("L").length > 5);
+  await second.getByRole("button", { name: "Topics" }).click();
+  await second.getByRole("row", { name: /^\(no topic\).* messages · [1-9][\d,.]*\/s/ }).waitFor();
   await second.close();
 
   // Nothing is clipped, at any width.
@@ -184,10 +186,17 @@ await withNodes(180, async () => {
   await status.getByText("1 link", { exact: true }).waitFor();
   assert.equal(await page.getByRole("cell", { name: "disconnected" }).count(), 0);
 
+  // One dead peer turns the header red, although another link works.
+  far.type(`/connect ${address}`);
+  await page.locator("#status.good").getByText("2 links", { exact: true }).waitFor();
+  far.child.kill("SIGKILL");
+  await page.locator("#status.bad").getByText("1 link, 1 disconnected").waitFor();
+
   // A failing store shows the cause.
   await rm(path.join(folder, "north.db"));
   await post(url, { text: "one more" });
   await store.getByText(/^Store writes are failing: .*north\.db was deleted/).waitFor();
+  await status.getByText("store failing").waitFor();
   await rm(folder, { recursive: true });
 
   assert.deepEqual(problems, []);

@@ -15,7 +15,7 @@ internal static class DashboardHtml
     private static readonly string[] Scripts =
     [
         "text.js", "messages.js", "values.js", "rates.js", "peers.js", "subscribers.js", "nodes.js", "store.js",
-        "dead-letters.js", "groups.js", "send.js", "main.js",
+        "dead-letters.js", "groups.js", "topics.js", "summary.js", "send.js", "main.js",
     ];
 
     private static readonly string Style = Read("page.css");

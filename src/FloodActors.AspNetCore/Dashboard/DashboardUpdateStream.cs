@@ -96,11 +96,13 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
     private async Task WriteStatus(HttpContext context, Utf8JsonWriter json, DashboardEventBuffer feed)
     {
         FloodStats? stats = null;
+        long published = 0, received = 0;
         IReadOnlyList<PeerInfo> peers = [];
         IReadOnlyList<NamedSubscriber> subscribers = [];
         try
         {
-            stats = await node.Flood.StatsAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
+            (stats, published, received) =
+                await node.Flood.ReadThroughputAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             peers = await node.Flood.PeersAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             subscribers =
                 await node.Flood.SubscribersAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
@@ -118,6 +120,8 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
         if (stats is not null)
         {
             json.WriteStartObject("stats");
+            json.WriteNumber("published", published);
+            json.WriteNumber("received", received);
             NodeStateJsonWriter.Stats(json, stats);
             json.WriteEndObject();
             AdminJson.WritePeers(json, peers);

@@ -15,7 +15,7 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private readonly Queue<(double At, FloodStats Stats)> _counts = new();
+    private readonly Queue<(double At, FloodStats Stats, long Published, long Received)> _counts = new();
     private readonly CancellationTokenSource _end = new();
     private readonly Task _sampling;
 
@@ -27,13 +27,15 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
     /// <summary>Writes the samples, oldest first, as the array <c>counts</c> of the current JSON object.</summary>
     public void Write(Utf8JsonWriter json)
     {
-        (double At, FloodStats Stats)[] counts;
+        (double At, FloodStats Stats, long Published, long Received)[] counts;
         lock (_gate) counts = [.. _counts];
         json.WriteStartArray("counts");
-        foreach (var (at, stats) in counts)
+        foreach (var (at, stats, published, received) in counts)
         {
             json.WriteStartObject();
             json.WriteNumber("at", at);
+            json.WriteNumber("published", published);
+            json.WriteNumber("received", received);
             json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Delivered)), stats.Delivered);
             json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Appended)), stats.Appended);
             json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Forwarded)), stats.Forwarded);
@@ -57,10 +59,10 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
         {
             do
             {
-                var stats = await flood.StatsAsync().WaitAsync(_end.Token);
+                var (stats, published, received) = await flood.ReadThroughputAsync().WaitAsync(_end.Token);
                 lock (_gate)
                 {
-                    _counts.Enqueue((NowMs, stats));
+                    _counts.Enqueue((NowMs, stats, published, received));
                     while (_counts.Count > Length / SampleInterval) _counts.Dequeue();
                 }
             }

@@ -1,5 +1,6 @@
 // The dialog that lists, retries and discards dead letters. A queue is { group or subscription, topic }.
 let openQueue = null, openTotal = 0, listRequest = 0;
+const expandedDeadLetters = new Set(); // ids, so that a reload of the list closes no details
 
 /** Returns the button that opens a queue. An existing button is reused, so that an update does not cancel a click. */
 function deadLetterButton(parent, queue, text) {
@@ -39,6 +40,7 @@ function showDeadLetterResult(text, className) {
 
 function openDeadLetters(queue) {
   openQueue = queue;
+  expandedDeadLetters.clear();
   byId("h-dead").textContent = "Dead letters of " + visible(queue.group ?? queue.subscription);
   byId("dead-list").replaceChildren();
   byId("dead-total").textContent = "Loading…";
@@ -67,18 +69,33 @@ async function listDeadLetters() {
 
 function deadLetterRow({ id, message, reason, exception, attempts, since }) {
   const tr = make("tr"), body = make("td"), actions = make("td", undefined, "number");
-  body.append(payload(message));
-  body.title = id + " from " + visible(message.origin);
+  body.append(payload({ ...message, headers: null }));
   for (const name of ["Retry", "Discard"]) {
     const button = make("button", name, "small");
     button.onclick = () => changeDeadLetters(name.toLowerCase(), id);
     actions.append(button);
   }
-  const cause = make("td", visible(reason));
-  if (exception) cause.title = exception.split("\n").map(line => visible(line)).join("\n");
-  tr.append(body, cause, make("td", number(attempts), "number"),
-    make("td", ago(since), "number"), actions);
+  tr.append(body, make("td", visible(reason)), make("td", number(attempts), "number attempts"),
+    make("td", ago(since), "number age"), actions);
+  tr.insertCell().append(deadLetterDetails(id, message, exception));
   return tr;
+}
+
+function deadLetterDetails(id, { origin, headers }, exception) {
+  const details = make("details"), text = make("pre");
+  const parts = [
+    "Message " + id + " from " + origin,
+    Object.entries(headers || {}).map(header => header.join(": ")).join("\n") || "No headers.",
+    exception?.replaceAll("\r\n", "\n") || "No stack trace.",
+  ];
+  details.append(make("summary", "Headers and stack trace"), text);
+  details.ontoggle = () => {
+    text.textContent = visible(parts.join("\n\n"));
+    if (details.open) expandedDeadLetters.add(id);
+    else expandedDeadLetters.delete(id);
+  };
+  details.open = expandedDeadLetters.has(id);
+  return details;
 }
 
 async function changeDeadLetters(action, id) {

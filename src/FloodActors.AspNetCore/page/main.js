@@ -31,9 +31,11 @@ function showState(data) {
   showAuthors(data);
   showTotal(data.stats.keys);
   pollGroups();
+  pollTopics();
   showSubscribers(data.subscribers || []);
   showStore(data.stats.store);
   showStats(data.stats);
+  showSummary(data);
 }
 
 // The event stream is read with fetch. EventSource hides an error response, and never reconnects after one, such as

@@ -5,10 +5,7 @@ const order = { away: 0, slow: 1, "": 2 };
 function showPeers(data) {
   for (const p of data.peers) p.health = !p.connected ? "away" : p.behind > Math.max(100, data.flow) ? "slow" : "";
   const peers = [...data.peers].sort((a, b) => order[a.health] - order[b.health] || (a.peer < b.peer ? -1 : 1));
-  const away = peers.filter(p => p.health === "away").length, slow = peers.filter(p => p.health === "slow").length;
   const isAlone = peers.length === 0;
-  showStatus(isAlone ? "no peers yet" : count(data.stats.peers, "link") + (away ? ", " + away + " disconnected" : "")
-    + (slow ? ", " + slow + " lagging" : ""), isAlone ? "" : data.stats.peers > 0 ? "good" : "bad");
   byId("lonely").hidden = !isAlone;
   byId("join").textContent = data.join || "";
   // A loopback address is unreachable from other machines.
@@ -83,8 +80,8 @@ function showAuthors(data) {
 }
 
 const statLabels = {
-  delivered: "received from peers", appended: "published on this node", forwarded: "sent to peers",
-  duplicates: "duplicates",
+  received: "received from peers", published: "published on this node", forwarded: "sent to peers",
+  duplicates: "duplicates", internal: "internal records, such as the progress of groups",
   logCount: "messages in memory", logBytes: "bytes in memory", retainedBytes: "bytes retained for lagging peers",
   keys: "keys", keyBytes: "bytes of keys", seen: "deduplication entries", appendsWaiting: "queued appends",
   dropped: "evicted from memory", skipped: "skipped by lagging peers",
@@ -93,6 +90,7 @@ const statLabels = {
 };
 /** Shows only non-zero counters, so that the relevant values stand out. */
 function showStats(stats) {
+  stats.internal = stats.appended + stats.delivered - stats.published - stats.received;
   byId("stats").replaceChildren(...Object.keys(statLabels).filter(key => stats[key] > 0).map(key => {
     const tr = make("tr");
     tr.append(make("td", statLabels[key], "soft"), make("td", number(stats[key]), "number"));

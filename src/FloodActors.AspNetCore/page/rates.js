@@ -1,7 +1,7 @@
 // Charts of recent message rates. The node stores the history, so a newly opened dashboard shows it too.
 const minutes = 5, sampleIntervalMs = 1900;
 const rates = [
-  ["New messages", s => s.delivered + s.appended], ["Published", s => s.appended],
+  ["New messages", s => s.received + s.published], ["Published", s => s.published],
   ["Sent to peers", s => s.forwarded], ["Duplicates", s => s.duplicates],
 ].map(([label, read]) => {
   const figure = make("figure"), caption = make("figcaption"), value = make("b", "–"), path = makeSvg("path", {});
