@@ -1,3 +1,4 @@
+using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Remote;
 using FloodActors.Sections;
@@ -26,7 +27,10 @@ internal static class StartupErrorUnwrapper
             }
             catch (AggregateException e) when (MessageOf(e) is { } message)
             {
-                throw new FloodConfigurationException(node?.WithOwnKeys(message) ?? message);
+                // Keep the error code for callers that retry on another port. A copy adds no stack trace to the log.
+                var cause = e.Flatten().InnerException?.GetBaseException() is SocketException socket
+                    ? new SocketException((int)socket.SocketErrorCode) : null;
+                throw new FloodConfigurationException(node?.WithOwnKeys(message) ?? message, cause);
             }
         });
     }

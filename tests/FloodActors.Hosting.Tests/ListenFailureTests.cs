@@ -23,6 +23,7 @@ public sealed class ListenFailureTests
 
         Assert.StartsWith($"Cannot listen on 127.0.0.1:{port}: the port is in use.", error.Message);
         Assert.EndsWith($"change {setting}.", error.Message);
-        Assert.Null(error.InnerException);
+        var cause = Assert.IsType<SocketException>(error.InnerException);
+        Assert.Equal((SocketError.AddressAlreadyInUse, null), (cause.SocketErrorCode, cause.StackTrace));
     }
 }
