@@ -56,7 +56,8 @@ public sealed class TlsSettingsTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("none", "certificate"), InlineData("foreign", "PartialChain"), InlineData("expired", "NotTimeValid")]
+    [InlineData("none", "sent no certificate")]
+    [InlineData("foreign", "PartialChain"), InlineData("expired", "NotTimeValid")]
     public async Task Client_without_a_valid_certificate_is_refused(string kind, string reason)
     {
         var node = await StartAsync("node");

@@ -109,7 +109,9 @@ internal sealed class TlsHandshaker
         {
             options.ClientCertificateRequired = true;
             options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                certificate is X509Certificate2 known && _validate(known, chain, $"{remote}", errors, _log);
+                certificate is X509Certificate2 known ? _validate(known, chain, $"{remote}", errors, _log)
+                : own.Trust is null ? false
+                : throw new AuthenticationException("The peer was rejected, because it sent no certificate");
         }
         await tls.AuthenticateAsServerAsync(options).ConfigureAwait(false);
         return tls;
