@@ -12,6 +12,10 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
     /// <summary>FusionCache itself requires version 10 of the Microsoft.Extensions packages.</summary>
     private const string FusionCachePackage = "FloodActors.FusionCache";
 
+    /// <summary>The only packages that may depend on Akka.Hosting, which requires Microsoft.Extensions 9.</summary>
+    private static readonly string[] s_hosting =
+        ["FloodActors.AspNetCore", "FloodActors.Hosting", "FloodActors.PubSub.Hosting"];
+
     /// <summary>The versions that Akka's own packages require. Users must not be forced to upgrade from them.</summary>
     private static readonly (string Id, string Version)[] s_olderDependencies =
     [
@@ -36,9 +40,7 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
         var folder = packages.NewFolder("older");
         WriteProject(
             folder,
-            packages.Libraries.Where(package =>
-                package.Id != FusionCachePackage
-                && !package.Dependencies.Keys.Any(id => id is "Akka.Hosting" or "FloodActors.Hosting")),
+            packages.Libraries.Where(package => package.Id != FusionCachePackage && !s_hosting.Contains(package.Id)),
             s_olderDependencies);
         var output = await packages.RunAsync(folder, "dotnet", "restore");
         Assert.DoesNotContain("NU1605", output, StringComparison.Ordinal);

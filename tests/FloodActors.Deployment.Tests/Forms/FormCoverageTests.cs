@@ -29,8 +29,6 @@ public sealed class FormCoverageTests
         // These only frame values or read settings.
         "JsonDoubleLine.Create", "JsonDoubleLine.For", "JsonMapping.BytesAsBase64", "FloodStreamsSettings.Read",
         "FloodStreamsSettings.DefaultConfig", "FloodPubSub.DefaultConfig",
-        // This registers the mediator of FloodPubSub.Get, which is drawn.
-        "FloodPubSubHosting.WithFloodPubSub",
         // These take the callbacks of Flood.Start, which is drawn.
         "FloodActor.Props", "DiscoveredFlood.Start",
         // This writes a keyed value, which may be replaced before it is delivered.
