@@ -9,6 +9,24 @@ namespace FloodActors.Store;
 /// </summary>
 internal static class DeadLetterFile
 {
+    /// <summary>Returns true if the file has the offset of a subscription to all topics with this name.</summary>
+    /// <exception cref="StoreIOException">The file cannot be read.</exception>
+    public static bool HasAllTopicsSubscription(string path, string name)
+    {
+        try
+        {
+            return ReadOnlyConnection.Read(path, connection =>
+            {
+                using var row = connection.PrepareOnce("SELECT 1 FROM subscribers WHERE name = ? AND topic = ''");
+                return row.Set(1, name).Step();
+            });
+        }
+        catch (Exception e) when (StoreErrorMessages.Of(path, e) is { } failure)
+        {
+            throw failure;
+        }
+    }
+
     /// <returns>The number of affected messages.</returns>
     /// <exception cref="StoreIOException">The file cannot be written.</exception>
     public static long Execute(string path, DeadLetterCommand command)

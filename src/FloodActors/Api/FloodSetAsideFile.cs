@@ -86,14 +86,19 @@ public sealed class FloodSetAsideFile : IDisposable
     /// <inheritdoc/>
     public void Dispose() => _store.Dispose();
 
+    /// <summary>Returns true if a subscription to all topics has this name, even without dead letters.</summary>
+    internal bool HasAllTopicsSubscription(string name) => CallStore<bool>("HasAllTopicsSubscription", name);
+
+    private long Execute(DeadLetterCommand command) => CallStore<long>("Execute", command);
+
     [UnconditionalSuppressMessage(
         "Trimming", "IL2026", Justification = "The name of the type is a constant, so it is kept with its package.")]
-    private long Execute(DeadLetterCommand command)
+    private T CallStore<T>(string method, object argument)
     {
         try
         {
-            return (long)Type.GetType("FloodActors.Store.DeadLetterFile, FloodActors.Store", throwOnError: true)!
-                .GetMethod("Execute")!.Invoke(null, [Path, command])!;
+            return (T)Type.GetType("FloodActors.Store.DeadLetterFile, FloodActors.Store", throwOnError: true)!
+                .GetMethod(method)!.Invoke(null, [_store.Name, argument])!;
         }
         catch (TargetInvocationException e) when (e.InnerException is StoreIOException inner)
         {

@@ -46,6 +46,18 @@ public sealed class DeadLetterTopicTests : LocalApplicationTestBase
     }
 
     [Fact]
+    public async Task Subscription_to_all_topics_is_selected_even_without_dead_letters()
+    {
+        await Shop.Flood.ListenAsync("billing", _ => Task.CompletedTask, new SubscriberOptions());
+        await using var orders = await FailOneMessage(Shop, "orders");
+        Assert.StartsWith("no dead letters for billing", await ErrorOf("retry", "billing", "--node", "shop"));
+
+        await using var refunds = await FailOneMessage(Shop, "refunds");
+        foreach (var source in new string[][] { [], ["--node", "shop"], ["--store", Shop.File] })
+            Assert.Empty(await Run(["dead-letters", "billing", "--json", .. source]));
+    }
+
+    [Fact]
     public async Task Node_without_a_member_finds_the_topic_and_a_remote_address_asks_for_it()
     {
         await using var worker = new RestartableNode("worker", Cli.Folder, s => s with { Peers = [Shop.Address] });

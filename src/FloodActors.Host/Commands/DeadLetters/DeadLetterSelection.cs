@@ -24,19 +24,23 @@ internal sealed record DeadLetterSelection(string? Store, string? Node, string? 
     }
 
     /// <summary>
-    /// Supplies a missing <c>--topic</c>, unless the name has dead letters as a subscription to all topics.
+    /// Supplies a missing <c>--topic</c>, unless a subscription to all topics has the name.
     /// </summary>
     /// <exception cref="HostException">The source or the topic is ambiguous.</exception>
     public async Task<DeadLetterSelection> WithTopicAsync()
     {
         if (Node is not null && Store is not null) throw HostException.Usage("specify either --store or --node.");
         if (Topic is not null) return this;
-        var topics = TopicsIn(await StoredQueuesAsync());
-        if (topics.Contains(null)) return this;
+        var stored = await StoredQueuesAsync();
+        if (stored.Any(queue => queue.Name == Name && queue.Topic is null)) return this;
+        // Unlike the HTTP API, a store file lists only the subscriptions that have dead letters.
+        if (!DashboardClient.IsUrl(Node, out _)
+            && await WithFileAsync(file => Task.FromResult(file.HasAllTopicsSubscription(Name!)))) return this;
         // Ask the default node too, because its store lacks the groups that have no member there.
         var source = (Store ?? Node) is not null ? this
             : this with { Node = (await LocalNodeFinder.FindAsync(null)).Select(null)?.Name };
-        topics = [.. topics.Union(TopicsIn(await source.GroupQueuesAsync())).OfType<string>().Order()];
+        var topics = TopicsIn(stored).Union(TopicsIn(await source.GroupQueuesAsync()))
+            .OfType<string>().Order().ToList();
         return topics switch
         {
             [] => this,
