@@ -111,12 +111,12 @@ internal static class SendVerb
 
     /// <summary>
     /// Splits a header into its name and value. A name may contain a colon, as in <c>urn:tenant=acme</c>, so a colon
-    /// before an equals sign is the separator only if there is a space between them.
+    /// before an equals sign is the separator only if it is the first colon and a space directly follows it.
     /// </summary>
     private static string[] SplitHeader(string argument)
     {
         var parts = argument.Split('=', 2);
-        var isCurlForm = parts[0].Split(':', 2) is [_, var rest] && (parts.Length == 1 || rest.Contains(' '));
+        var isCurlForm = parts[0].Split(':', 2) is [_, var rest] && (parts.Length == 1 || rest.StartsWith(' '));
         return isCurlForm ? argument.Split(':', 2, StringSplitOptions.TrimEntries) : parts;
     }
 

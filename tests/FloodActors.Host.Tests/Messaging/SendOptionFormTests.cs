@@ -9,7 +9,7 @@ public sealed class SendOptionFormTests : LocalApplicationTestBase
         (string Argument, string Name, string Value)[] headers =
         [
             ("Authorization: Bearer abc==", "Authorization", "Bearer abc=="),
-            ("Proxy:Basic abc==", "Proxy", "Basic abc=="),
+            ("app:display name=Ann", "app:display name", "Ann"),
             ("Referer:http://shop", "Referer", "http://shop"),
             ("Empty:", "Empty", ""),
             ("urn:tenant=a b", "urn:tenant", "a b"),
