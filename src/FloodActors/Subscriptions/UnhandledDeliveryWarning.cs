@@ -23,8 +23,8 @@ internal static class UnhandledDeliveryWarning
             if (!reported.TryAdd((actorType, message.GetType()), null)) return;
             var name = NameOf(message.GetType());
             EscapingLogger.For(system, typeof(Flood)).Warning(
-                "The actor {Actor} ({Type}) did not handle {MessageType}, in which a topic delivers its values. Add "
-                    + "{Handler} to the actor, and read the message's Value",
+                "The actor {Actor} ({Type}) did not handle {MessageType}, in which a topic delivers its values. If "
+                    + "that is not intended, add a {Handler} that accepts it, and read the message's Value",
                 actor.Path, NameOf(actorType), name, $"Receive<{name}>");
         }
     }
