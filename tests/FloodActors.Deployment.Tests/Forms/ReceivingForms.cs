@@ -15,8 +15,12 @@ internal static class ReceivingForms
             "ActorWithOptions", to => to.Keep(to.Topic.SubscribeAsync(to.Actor(), to.Options)), Batched),
         PersistentActor = new Called(
             "PersistentActor", to => to.Keep(to.Topic.SubscribeAsync(to.PersistentActor())), MayBeTold | Batched),
-        Enumeration = new Called(
-            "Enumeration", to => to.Loop(to.Topic.MessagesAsync(onEvent: to.OnEvent), to.OnTopicMessage));
+        // The two equivalent overloads share a form, because another form would change what every seed draws.
+        Enumeration = new Called("Enumeration", to => to.Loop(
+            to.Subscriber.Start == StartTime.InService
+                ? to.Topic.MessagesAsync(StartPosition.Now, to.OnEvent)
+                : to.Topic.MessagesAsync(onEvent: to.OnEvent),
+            to.OnTopicMessage));
 
     public static readonly ReceivingForm Pool = new Called(
         "Pool", to => to.Keep(to.Topic.SubscribeAsync(to.Pool(), to.Options)), Batched | Pooled);
@@ -31,9 +35,6 @@ internal static class ReceivingForms
         new Called(
             "Wildcard", to => to.Keep(to.Flood.SubscribeAsync<OrderBody>(to.Pattern, to.OnContext, to.Options)),
             StoppedByHost),
-        new Called(
-            "MessagesAsync(start)",
-            to => to.Loop(to.Topic.MessagesAsync(StartPosition.Now, to.OnEvent), to.OnTopicMessage)),
         new Called("Subscribe(actor)", to => to.Keep(to.Topic.Subscribe(to.Actor())), Batched),
         new Called("Listen(action)", to => to.Keep(to.Topic.Listen(to.Handle, to.OnEvent)), MayBeTold),
         new Called("Listen(function)", to => to.Keep(to.Topic.Listen(to.OnTopicMessage, to.OnEvent)), MayBeTold),
