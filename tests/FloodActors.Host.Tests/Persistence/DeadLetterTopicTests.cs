@@ -41,7 +41,7 @@ public sealed class DeadLetterTopicTests : LocalApplicationTestBase
         await Shop.Append("text");
 
         await Eventually.HoldsAsync(
-            async () => (await Run("dead-letters", "billing")).Contains("bad text", StringComparison.Ordinal),
+            async () => (await Run("dead-letters", "billing", "--json")).Contains("bad text", StringComparison.Ordinal),
             "the subscription's dead letter is listed");
     }
 
