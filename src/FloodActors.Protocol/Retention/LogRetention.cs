@@ -221,7 +221,10 @@ internal sealed partial class LogRetention(
     /// <summary>
     /// True if the unwritten backlog is so large that no more messages are accepted. A failed store is not waited for.
     /// </summary>
-    public bool IsStoreBehind => _hasStore && log.BytesBetween(NeededByStore, log.Next) > settings.MaxLag;
+    public bool IsStoreBehind => UnwrittenBytes > settings.MaxLag;
+
+    /// <summary>The accounted size of the messages that wait for a working store.</summary>
+    public long UnwrittenBytes => _hasStore ? log.BytesBetween(NeededByStore, log.Next) : 0;
 
     /// <summary>True if backpressure would block an append of the maximum message size.</summary>
     public bool MustAppendsWait =>

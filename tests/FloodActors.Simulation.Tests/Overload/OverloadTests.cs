@@ -108,6 +108,39 @@ public sealed class OverloadTests
         Assert.All(observed.Alive.SelectMany(node => node.Node.Links), link => Assert.InRange(link.Since.Second, 0, 1));
     }
 
+    [Fact]
+    public void Starved_flood_with_stores_does_not_outrun_their_retention() =>
+        AssertLossless(new OverloadScenario("complete", Nodes: 3, Publishers: 3)
+        {
+            Cores = node => node.Index == 0 ? 0.05 : 0.01,
+            Adjust = options => options with { Disks = new HashSet<int> { 0, 1, 2 }, DiskKeeps = 100 },
+            DecodingFactor = 3,
+        }.Run());
+
+    [Fact]
+    public void Publishers_with_slow_stores_leave_no_long_backlog() => AssertLossless(WithSlowStores(3).Run());
+
+    [Fact]
+    public void Bulk_publisher_waits_for_its_slow_store_before_the_node_holds_all_messages()
+    {
+        var wasHeld = false;
+
+        AssertLossless(WithSlowStores(1).Run(Watch));
+        Assert.False(wasHeld);
+
+        void Watch(SimWorld world) => world.Later(10_000, () =>
+        {
+            wasHeld |= world.Alive.Any(node => node.Node.State.Retention.IsStoreBehind);
+            Watch(world);
+        });
+    }
+
+    private static OverloadScenario WithSlowStores(int publishers) => s_single with
+    {
+        Publishers = publishers,
+        Adjust = options => options with { Disks = Enumerable.Range(0, publishers).ToHashSet(), DiskMicros = 500_000 },
+    };
+
     private static void AssertLossless(OverloadResult result)
     {
         Assert.Equal(0, result.Lost);

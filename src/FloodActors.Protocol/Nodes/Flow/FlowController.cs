@@ -2,6 +2,7 @@ using System.Runtime.CompilerServices;
 using System.Text;
 using FloodActors.Core;
 using FloodActors.Peers;
+using FloodActors.Storage;
 using FloodActors.Subscriptions;
 using FloodActors.Wire;
 
@@ -203,6 +204,7 @@ internal sealed class FlowController
     private static string Describe(object reader) => reader switch
     {
         Peer peer => $"the peer {peer.Id}",
+        StoredLog => "this node's store",
         Subscriber { Name: { } name } => $"the subscriber '{name}'",
         Subscriber { Topic: { } topic } => $"a subscriber of the topic '{Encoding.UTF8.GetString(topic.Name)}'",
         _ => "a subscriber of all topics",
@@ -250,11 +252,14 @@ internal sealed class FlowController
         var (frames, skipped) = reader is Peer peer
             ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore) : default;
         progress.Update(lag, handled, frames, skipped, MaxLag, Now);
-        progress.MayLoseMessages = !_state.StoredLog.HasStore
-            || (_state.Retention.HasUnstoredTopics && reader is not Subscriber { Name: not null });
+        var isDurable = reader is Subscriber { Name: not null };
+        progress.MayLoseMessages = !_state.StoredLog.HasStore || (_state.Retention.HasUnstoredTopics && !isDurable);
+        // The store limits a publisher to the rate that one node can write. Several publishers together exceed that
+        // rate, so their backlog would grow until retention deletes it.
+        progress.SlowsPublishers = progress.MayLoseMessages || (Overload.Rates.HasSeveralPublishers && !isDurable);
         if (progress.BehindSince is null) return progress;
         _isAnyBehind = true;
-        if (Now - progress.ActiveAt < PacingTimeoutMs && progress.MayLoseMessages) _pacedFor = reader;
+        if (Now - progress.ActiveAt < PacingTimeoutMs && progress.SlowsPublishers) _pacedFor = reader;
         return progress;
     }
 

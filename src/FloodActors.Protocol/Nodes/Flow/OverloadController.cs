@@ -15,6 +15,8 @@ namespace FloodActors.Nodes;
 /// waits, which makes the result fair.</item>
 /// <item>A single publishing node waits only while a quorum is starved at the same time, so that one slow reader never
 /// holds it below the floor.</item>
+/// <item>Publishers also wait for their own node's store, well before its backlog reaches <c>max-lag</c>. At that
+/// limit, the node would also hold light publishers and everything that its peers send, including group leases.</item>
 /// </list>
 /// </summary>
 internal sealed class OverloadController(FloodState state, PauseRequests requests)
@@ -32,6 +34,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private readonly HashSet<ulong> _foundHere = []; // the nodes that this node's own measurements show to be starved
     private object? _backlogged; // a reader for which the publishers share the floor
     private object? _awaited; // a reader for which the publishers wait
+    private bool _awaitsStore;
     private int _ownRoute;
     private int _quorum;
 
@@ -42,14 +45,14 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     /// <summary>False while the readers must be examined regularly, although the log may not grow.</summary>
     public bool IsIdle { get => field && Reports.IsIdle; private set; } = true;
 
-    /// <summary>The peer or subscriber for which publishers are slowed, or null.</summary>
-    public object? SlowReader => _awaited ?? _backlogged;
+    /// <summary>The peer, subscriber or store for which publishers are slowed, or null.</summary>
+    public object? SlowReader => _awaitsStore ? state.StoredLog : _awaited ?? _backlogged;
 
     public long PausedUntil => _limiter.PausedUntil;
 
     // The pacing of FlowController already keeps a single publisher to the floor.
     private bool IsLimited =>
-        _starved.IsOverloaded || (Rates.Shares > 1 && (_backlogged is not null || requests.MustPace));
+        _awaitsStore || _starved.IsOverloaded || (Rates.Shares > 1 && (_backlogged is not null || requests.MustPace));
 
     private long Now => state.Call.Now;
 
@@ -96,7 +99,10 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         _starved.Evaluate(_quorum, Rates.HasSeveralPublishers ? essential : [], Now);
         if (_starved.IsQuorumStarved) _awaited ??= ignored;
         else if (!_starved.IsOverloaded || !Rates.HasSeveralPublishers) _awaited = null;
-        if (_starved.IsOverloaded) IsIdle = false;
+        // A small backlog only waits for the write interval.
+        _awaitsStore = state.Retention.UnwrittenBytes
+            > Math.Max(state.Call.MaxLag / 4, 2 * StoreWriteScheduler.ImmediateWriteBytes);
+        if (_starved.IsOverloaded || _awaitsStore) IsIdle = false;
         UpdateRate();
     }
 
@@ -110,7 +116,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         var isAtRisk = progress.Lag > maxLag / 8 || (starvation.IsStarved && _starved.IsOverloaded);
         var isFrozen = silentMs >= (isAtRisk ? FrozenAfterMs : ReaderProgress.StallTimeoutMs);
         // A stream is exempt, because it may lead to a slow application. So is a new peer that still reads history.
-        var isExempt = isFrozen || !progress.MayLoseMessages || progress.Lag == long.MaxValue
+        var isExempt = isFrozen || !progress.SlowsPublishers || progress.Lag == long.MaxValue
             || peer is { IsStream: true } || progress.Needed < peer?.Cursor.OfferEnd;
         // A peer has the lower threshold, because it must work off the sum of all publishers' backlogs.
         var threshold = maxLag / (peer is null ? 32 : 128);
@@ -136,8 +142,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     {
         // A node below half of the highest publish rate need not wait, unless its own measurements show a quorum of
         // starved nodes. Its links then cannot carry what it has already published.
-        var mustWait = _awaited is not null
-            && (Rates.IsAmongHighest(_ownRoute) || _foundHere.Count >= _quorum);
+        var mustWait = _awaitsStore
+            || (_awaited is not null && (Rates.IsAmongHighest(_ownRoute) || _foundHere.Count >= _quorum));
         _limiter.SetRate(Rates.Shares * (mustWait ? WaitDivisor : 1), Now);
         if (!IsLimited) _limiter.ForgiveDebt();
     }

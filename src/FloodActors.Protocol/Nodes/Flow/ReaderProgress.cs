@@ -34,6 +34,9 @@ internal sealed class ReaderProgress(long initialLag)
     /// <summary>False if the store serves the reader once it is <c>max-lag</c> behind.</summary>
     public bool MayLoseMessages { get; set; }
 
+    /// <summary>False if the reader's backlog may wait in the store instead of slowing <c>PublishAsync</c>.</summary>
+    public bool SlowsPublishers { get; set; }
+
     public ReaderStarvation Starvation { get; } = new();
 
     /// <summary>When the reader last finished a message or a batch.</summary>
