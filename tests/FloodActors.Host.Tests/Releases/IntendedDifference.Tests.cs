@@ -57,7 +57,11 @@ internal sealed partial record IntendedDifference
             "The handshake has gained feature bits."),
         new([Main5, Main6, Main7], "DeploymentTests.Grafana_dashboard_shows_every", "Collection was not empty",
             "The release's dashboard lacks the added metrics."),
-        new([Main5, Main6], "CliDocumentationTests.Docs_have_a_section", "--header",
-            "The release's manual lacks the added option --header."),
+        new([Main5, Main6, Main7], "CliDocumentationTests.Docs_have_a_section", "Tuple (\"run\"",
+            "The release's manual lacks the added options, such as --tls-cert."),
+        new([Main5, Main6, Main7], "SettingsTableTests.Table_has_exactly_the_keys", "tls.authority",
+            "The added flood.tls keys belong to the transport, and not to FloodSettings."),
+        new([Main7], "FormCoverageTests.Every_public_receiving_method", "MessagesAsync(FloodActors.StartPosition",
+            "The release's deployment checker lacks the added overload."),
     ];
 }
