@@ -4,7 +4,7 @@ namespace FloodActors.Deployments;
 
 /// <summary>
 /// Checks the sample, or the seeds, named scenarios and drawn variants of named scenarios in <c>FLOOD_DEPLOYMENTS</c>,
-/// such as <c>17,5000-5199,five,late:1-30</c>.
+/// such as <c>17,5000-5199,five,late:1-30,aged:1-20</c>.
 /// </summary>
 [Trait("Tier", "Integration")]
 public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<DeploymentPool>
@@ -33,6 +33,8 @@ public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<Deploym
         var named = ContainerScenario.Named.Keys.Concat(HostNameScenario.Named.Keys).ToList();
         var spacing = (names.Count / named.Count) + 1;
         foreach (var (index, name) in named.Index()) names.Insert(spacing * index, name);
+        // Aged scenarios wait for up to a minute, so they must not start last.
+        foreach (var (index, name) in AgedScenario.Named.Keys.Index()) names.Insert(spacing * index, name);
         return names;
     }
 
@@ -41,6 +43,8 @@ public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<Deploym
         var (key, random) = name.Split(':') is [var prefix, var seed]
             ? (prefix, RandomExtensions.FromSeed(Parse(seed)))
             : (name, null);
+        if (key == AgedScenario.DrawnName && random is not null) return new AgedRunner(AgedScenario.Draw(random));
+        if (AgedScenario.Named.TryGetValue(name, out var aged)) return new AgedRunner(aged);
         if (HostNameScenario.Named.TryGetValue(key, out var hosts))
             return new HostNameRunner(random is null ? hosts : hosts.Vary(random));
         if (ContainerScenario.Named.TryGetValue(key, out var service))
@@ -50,7 +54,8 @@ public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<Deploym
             : new ScenarioRunner(Scenario.Draw(Parse(name)));
     }
 
-    private static bool IsContainer(string name) => char.IsLetter(name[0]) || ContainerScenario.IsDrawnBy(Parse(name));
+    private static bool IsContainer(string name) =>
+        char.IsLetter(name[0]) ? !AgedScenario.IsSelectedBy(name) : ContainerScenario.IsDrawnBy(Parse(name));
 
     private static IEnumerable<string> ParseRange(string range) =>
         range.Split(':') is [var name, var seeds] ? ParseRange(seeds).Select(seed => $"{name}:{seed}")

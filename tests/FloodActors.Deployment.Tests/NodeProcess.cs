@@ -13,11 +13,14 @@ internal sealed class NodeProcess : IAsyncDisposable
 
     /// <summary>Runs <see cref="OrderApplication"/>.</summary>
     public NodeProcess(NodeRun run, NodeIdentity identity, bool limitMemory)
+        : this(run, JsonSerializer.Serialize(identity), limitMemory)
     {
-        (Run, _isReusable) = (run, Worker.IsReused);
-        _worker = Worker.Rent(Record, limitMemory);
-        _worker.Process.Input.WriteLine(JsonSerializer.Serialize(identity));
-        Exited = AwaitExitAsync();
+    }
+
+    /// <summary>Runs <see cref="AgedApplication"/>.</summary>
+    public NodeProcess(NodeRun run, AgedNodeOptions options)
+        : this(run, $"{nameof(AgedApplication)} {JsonSerializer.Serialize(options)}", limitMemory: false)
+    {
     }
 
     /// <summary>Runs a command in a new process.</summary>
@@ -25,6 +28,14 @@ internal sealed class NodeProcess : IAsyncDisposable
     {
         Run = run;
         _worker = new Worker(command, folder, Record);
+        Exited = AwaitExitAsync();
+    }
+
+    private NodeProcess(NodeRun run, string firstLine, bool limitMemory)
+    {
+        (Run, _isReusable) = (run, Worker.IsReused);
+        _worker = Worker.Rent(Record, limitMemory);
+        Send(firstLine);
         Exited = AwaitExitAsync();
     }
 
@@ -36,6 +47,8 @@ internal sealed class NodeProcess : IAsyncDisposable
     public int ExitCode { get; private set; }
 
     public bool HasCrashed => Exited.IsCompleted && Run.Kill is null && ExitCode != 0;
+
+    public void Send(string line) => _worker.Process.Input.WriteLine(line);
 
     public void RequestBurst(int megabytes) => _worker.Process.Input.WriteLine(megabytes);
 

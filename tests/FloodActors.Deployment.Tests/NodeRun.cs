@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
+using System.Text.Json;
 
 namespace FloodActors.Deployments;
 
@@ -68,6 +69,8 @@ internal sealed class NodeRun
 
     public ConcurrentQueue<Order> ReceivedActorMessages { get; } = [];
 
+    public ConcurrentQueue<AgedObservation> Observations { get; } = [];
+
     public ConcurrentQueue<string> Warnings { get; } = [];
 
     /// <summary>The warnings that <see cref="Warnings"/> omits, because Akka logs them while a node is down.</summary>
@@ -94,6 +97,7 @@ internal sealed class NodeRun
     {
         if (line.Split(' ') is not ["@", var timestamp, .. var words])
         {
+            if (line.Contains(AgedApplication.RejectionReason, StringComparison.Ordinal)) return;
             if (s_expectedWarnings.Any(line.Contains))
             {
                 OutageWarnings.Enqueue(line);
@@ -121,6 +125,9 @@ internal sealed class NodeRun
                 return;
             case ["received", var sender, var number]:
                 ReceivedActorMessages.Enqueue(ParseOrder(sender, number));
+                return;
+            case ["observed", .. var json]:
+                Observations.Enqueue(JsonSerializer.Deserialize<AgedObservation>(string.Join(' ', json))!);
                 return;
             case ["health", .. var text]:
                 Health = string.Join(' ', text);

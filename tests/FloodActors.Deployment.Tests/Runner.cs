@@ -62,6 +62,16 @@ internal abstract class Runner(string description) : IAsyncDisposable
         SettledAt = now;
     }
 
+    protected NodeProcess Current(int node) => Processes.Last(process => process.Run.Node == node);
+
+    protected async Task StopAsync(int node)
+    {
+        var process = Current(node);
+        Note($"Stopping {process.Run.Name}");
+        process.RequestStop();
+        await WaitAsync(() => process.Exited.IsCompleted, $"{process.Run.Name} has stopped");
+    }
+
     protected Task WaitAsync(Func<bool> condition, string expectation) =>
         WaitAsync(() => condition() ? [] : [$"Timed out waiting until {expectation}."]);
 

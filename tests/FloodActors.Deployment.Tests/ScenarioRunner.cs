@@ -110,8 +110,6 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
         }
     }
 
-    private NodeProcess Current(int node) => Processes.Last(process => process.Run.Node == node);
-
     private NodeProcess Start(int node, bool isForgotten = false)
     {
         var identity = new NodeIdentity(
@@ -124,14 +122,6 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
         Processes.Add(process);
         Ledger.Runs.Add(process.Run);
         return process;
-    }
-
-    private async Task StopAsync(int node)
-    {
-        var process = Current(node);
-        Note($"Stopping {process.Run.Name}");
-        process.RequestStop();
-        await WaitAsync(() => process.Exited.IsCompleted, $"{process.Run.Name} has stopped");
     }
 
     /// <summary>Restarts a node, and waits for its readiness as an orchestrator does.</summary>

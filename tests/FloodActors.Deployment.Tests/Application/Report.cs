@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json;
 
 namespace FloodActors.Deployments;
 
@@ -42,6 +43,9 @@ internal static class Report
     public static void ReceivedActorMessage(string message) => Write($"received {message}");
 
     public static void Notice(string subscriber, object notice) => Write($"notice {subscriber} {notice}");
+
+    public static void Observed(AgedObservation observation) =>
+        Write($"observed {JsonSerializer.Serialize(observation)}");
 
     public static void BurstCompleted() => Write("burst");
 

@@ -1,0 +1,39 @@
+using System.Text.Json.Serialization;
+
+namespace FloodActors.Deployments;
+
+internal enum JobKind
+{
+    Quick,
+
+    /// <summary>The job is slow until <see cref="ReleaseJobs"/>, so that a backlog outlasts any rollout.</summary>
+    Slow,
+
+    /// <summary>The job postpones itself until it is due and <see cref="ReleaseJobs"/> has arrived.</summary>
+    Delayed,
+
+    /// <summary>The job becomes a dead letter at its first attempt.</summary>
+    Rejected,
+}
+
+/// <summary>An input line of <see cref="AgedApplication"/>.</summary>
+[JsonDerivedType(typeof(PublishJobs), nameof(PublishJobs))]
+[JsonDerivedType(typeof(PublishHistory), nameof(PublishHistory))]
+[JsonDerivedType(typeof(WriteMap), nameof(WriteMap))]
+[JsonDerivedType(typeof(ReleaseJobs), nameof(ReleaseJobs))]
+[JsonDerivedType(typeof(TakeSnapshot), nameof(TakeSnapshot))]
+internal abstract record AgedCommand;
+
+/// <summary>Publishes jobs that are numbered from 0, with an ordering key that no other command uses.</summary>
+internal sealed record PublishJobs(int Group, string Key, JobKind Kind, int Count, TimeSpan Delay = default)
+    : AgedCommand;
+
+/// <summary>Publishes a named batch of messages on a topic that no group consumes.</summary>
+internal sealed record PublishHistory(string Batch, int Count, int TextBytes = 0) : AgedCommand;
+
+/// <summary>Sets a key, or removes it if the value is null.</summary>
+internal sealed record WriteMap(string Key, string? Value) : AgedCommand;
+
+internal sealed record ReleaseJobs : AgedCommand;
+
+internal sealed record TakeSnapshot : AgedCommand;
