@@ -22,6 +22,9 @@ internal record LogRangeQuery(long From, long Before)
     /// <summary>Restricts the result to one topic, given in UTF-8; null for all.</summary>
     public byte[]? Topic { get; init; }
 
+    /// <summary>Restricts the result to several topics; null for all. Uses <see cref="Utf8NameComparer"/>.</summary>
+    public HashSet<byte[]>? Topics { get; init; }
+
     /// <summary>The durable subscription whose <see cref="PostponedCopies"/> replace deleted messages.</summary>
     public (string Name, string? Topic)? Subscription { get; init; }
 
@@ -30,6 +33,12 @@ internal record LogRangeQuery(long From, long Before)
 
     /// <summary>If set, the query reads these dead letters instead of a range of the log.</summary>
     public DeadLetterQuery? DeadLetters { get; init; }
+
+    public bool FiltersTopics => Topic is not null || Topics is not null;
+
+    /// <summary>Whether a topic passes <see cref="Topic"/> and <see cref="Topics"/>.</summary>
+    public bool Includes(ReadOnlySpan<byte> topic) => (Topic is null || topic.SequenceEqual(Topic))
+        && (Topics is null || Topics.GetAlternateLookup<ReadOnlySpan<byte>>().Contains(topic));
 }
 
 /// <summary>A page of the stored log.</summary>

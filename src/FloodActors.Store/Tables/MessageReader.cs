@@ -181,7 +181,7 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
                 break;
             }
             else if (_groups.Number(4) < query.SinceTicks
-                || (query.Topic is { } topic && !_groups.IsNull(2) && !HasLine(_groups.Bytes(2), topic)))
+                || (query.FiltersTopics && !_groups.IsNull(2) && !NamesWanted(_groups.Bytes(2), query)))
             {
                 search -= SkippedGroupCost;
                 next = end;
@@ -225,7 +225,7 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
             from = reader.Position + 1;
             if (reader.ReceivedTicks < query.SinceTicks || reader.ReceivedTicks >= query.UntilTicks) continue;
             if (query.Wanted?.Contains(reader.Id) == false) continue;
-            if (query.Topic is { } topic && !MessageHeader.TopicOf(reader.Header).SequenceEqual(topic)) continue;
+            if (query.FiltersTopics && !query.Includes(MessageHeader.TopicOf(reader.Header))) continue;
             var message = reader.ToMessage(decoder);
             messages.Add(message);
             budget -= message.AccountedSize;
@@ -302,10 +302,10 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
         count > 0 && ids.Length == count * LinkRecord.AnnouncementSize
             ? ids : throw new StoreIOException($"The messages starting at position {first} are damaged.");
 
-    private static bool HasLine(ReadOnlySpan<byte> lines, ReadOnlySpan<byte> line)
+    private static bool NamesWanted(ReadOnlySpan<byte> topics, LogRangeQuery query)
     {
-        foreach (var range in lines.Split((byte)'\n'))
-            if (lines[range].SequenceEqual(line)) return true;
+        foreach (var range in topics.Split((byte)'\n'))
+            if (query.Includes(topics[range])) return true;
         return false;
     }
 }

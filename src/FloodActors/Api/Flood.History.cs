@@ -23,7 +23,9 @@ public sealed partial class Flood
     /// </exception>
     public IAsyncEnumerable<FloodMessage> ReadAsync(
         FloodRange? range = null, CancellationToken cancellation = default) =>
-        new RunningNodeLogReader(this, _shared.Store).ReadAsync(range ?? new FloodRange(), cancellation);
+        CreateLogReader().ReadAsync(range ?? new FloodRange(), cancellation);
+
+    internal RunningNodeLogReader CreateLogReader() => new(this, _shared.Store);
 
     /// <summary>
     /// Makes an online backup of this node's store, containing everything that was stored when the call was made.

@@ -59,7 +59,7 @@ public sealed partial class Flood
         return await append.ConfigureAwait(false);
     }
 
-    private async Task AwaitPeersAsync(Task wait, string waiter, Action? onLongWait = null)
+    internal async Task AwaitPeersAsync(Task wait, string waiter, Action? onLongWait = null)
     {
         // A call that is made during shutdown is deliberate, for example to send a last message, so it gets more time.
         var grace = _stopping.IsCancellationRequested ? ShutdownGrace : StopGrace;

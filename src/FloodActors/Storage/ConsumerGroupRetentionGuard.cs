@@ -98,15 +98,20 @@ internal sealed class ConsumerGroupRetentionGuard
         if (values is not null)
             (_groups, _keys, _keyChanges) = (Load(values), [.. values.Select(value => value.Key!)], changes);
         var offsets = await _flood.Read(node => RemoveObsolete(node.State.Subscribers.Durable)).ConfigureAwait(false);
-        foreach (var (key, progress) in _groups.Where(group => !_members.ContainsKey(group.Key)))
+        var guarded = _groups.Where(group => !_members.ContainsKey(group.Key)).ToList();
+        foreach (var (key, progress) in guarded)
         {
-            long? offset = offsets.TryGetValue(key, out var known) ? known : null;
             // Start again if the offset is new, or if an operator has moved it.
-            if (progress.Scanner is not { } scanner || scanner.Oldest != offset)
-                progress.Scanner = scanner = new UnfinishedMessageScanner(_flood, key.Topic, key.Group, offset ?? 0);
-            await scanner.AdvanceAsync(progress.Done.Contains, progress.StartFrom, logEnd).ConfigureAwait(false);
-            var position = scanner.Oldest;
-            if (position == offset) continue;
+            if (!offsets.TryGetValue(key, out var offset) || progress.Scanner?.Oldest != offset)
+                progress.Scanner = new(key.Topic, key.Group, offset) { StartFrom = progress.StartFrom };
+            progress.Scanner.IsDone = progress.Done.Contains;
+        }
+        await UnfinishedMessageScanner.AdvanceAsync(_flood, guarded.ConvertAll(group => group.Value.Scanner!), logEnd)
+            .ConfigureAwait(false);
+        foreach (var (key, progress) in guarded)
+        {
+            var position = progress.Scanner!.Oldest;
+            if (offsets.TryGetValue(key, out var offset) && position == offset) continue;
             var refusal = await _flood.Read(node => node.State.Subscribers.Durable.SetOffset(
                 ConsumerGroupKeyFormat.OffsetPrefix + key.Group, key.Topic, position)).ConfigureAwait(false);
             if (refusal is not null) Warn(refusal);

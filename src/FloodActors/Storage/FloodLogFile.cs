@@ -109,7 +109,7 @@ public sealed class FloodLogFile : IDisposable
 
     private sealed class StoreFileLogReader(IMessageStore store) : LogReader
     {
-        protected override async ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation)
+        public override async ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation)
         {
             var stored = await Task.Run(() => StoreCallRunner.TranslateErrors(store.Load), cancellation)
                 .ConfigureAwait(false);

@@ -11,6 +11,9 @@ internal abstract class LogReader
     /// <summary>The initial number of positions to scan when searching for the newest messages.</summary>
     private const int FirstWindow = 1024;
 
+    /// <summary>Many times the size of a stored row, because the row in which a page ends is read twice.</summary>
+    private const int LargePageBytes = 4 << 20;
+
     public async IAsyncEnumerable<FloodMessage> ReadAsync(
         FloodRange range, [EnumeratorCancellation] CancellationToken cancellation)
     {
@@ -21,8 +24,16 @@ internal abstract class LogReader
         await foreach (var message in messages.ConfigureAwait(false)) yield return message;
     }
 
+    /// <summary>Reads the first page of a range, for some topics or for all. The page always advances.</summary>
+    public async Task<LogRangePage> ReadPageAsync(long from, long before, HashSet<byte[]>? topics)
+    {
+        var query = new LogRangeQuery(from, before) { Topics = topics, MaxBytes = LargePageBytes };
+        var page = await ReadAsync(query, CancellationToken.None).ConfigureAwait(false);
+        return page with { Next = page.Next > from ? Math.Min(page.Next, before) : before };
+    }
+
     /// <summary>Returns the first position and the position after the last message.</summary>
-    protected abstract ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation);
+    public abstract ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation);
 
     /// <summary>
     /// Reads one page of the log. If no messages remain, the page's <see cref="LogRangePage.Next"/> position might not

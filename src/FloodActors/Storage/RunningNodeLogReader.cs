@@ -5,7 +5,7 @@ namespace FloodActors.Storage;
 /// <summary>Reads the log of a running node: recent messages from memory, and older messages from the store.</summary>
 internal sealed class RunningNodeLogReader(Flood flood, IMessageStore? store) : LogReader
 {
-    protected override async ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation) =>
+    public override async ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation) =>
         await flood.Read(node => (
             node.State.StoredLog.HasStore
                 ? Math.Min(node.State.StoredLog.First, node.State.Log.DataStart) : node.State.Log.DataFirst,
@@ -24,8 +24,8 @@ internal sealed class RunningNodeLogReader(Flood flood, IMessageStore? store) : 
 
     private static bool IsWanted(FloodMessage message, LogRangeQuery query) =>
         message.ReceivedTicks >= query.SinceTicks && message.ReceivedTicks < query.UntilTicks
-            && (query.Topic is not { } topic
-                || (message.Header is { } header && MessageHeader.TopicOf(header).SequenceEqual(topic)));
+            && (!query.FiltersTopics
+                || (message.Header is { } header && query.Includes(MessageHeader.TopicOf(header))));
 
     /// <summary>
     /// Returns a page from memory. If the range starts before the in-memory log, returns no page, and the position up

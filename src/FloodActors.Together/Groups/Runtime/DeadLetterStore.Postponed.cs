@@ -94,18 +94,17 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
     public void Replicate(WorkItem item, AttemptRecord attempt) => Post(async () =>
     {
         var key = ConsumerGroupKeyFormat.Postponed(_keyHash, item.Id);
-        var size = (_postponed.GetValueOrDefault(item.Id).Bytes * 4 / 3) + ValueOverhead;
+        var size = (_postponed.GetValueOrDefault(item.Id).Bytes * 4 / 3) + GroupValueRouter.ValueOverhead;
         // Messages that only wait behind a postponed one get half the room, so that one key cannot take all of it.
         var divisor = attempt.DelayMs > 0 ? 1 : 2;
-        if (!HasRoom(key, size, MaxValuesForPostponed / divisor, MaxValueBytesForPostponed / divisor)
+        if (!_quota.HasRoom(key, size, MaxValuesForPostponed / divisor, MaxValueBytesForPostponed / divisor)
             || await FindPostponedAsync(item.Id).ConfigureAwait(false) is not { } message) return;
         // The TTL only removes the values of a group that was abandoned.
         var lifetimeMs = Math.Max(attempt.DelayMs, item.DueUnixMs - item.ReceivedUnixMs)
             + GroupAdministration.CheckpointLifetime(flood.Settings).TotalMilliseconds;
         var lifetime = TimeSpan.FromMilliseconds(Math.Min(lifetimeMs, TopicCodecAndKey.MaxLifetimeMs));
         var options = new AppendOptions { Key = key, Lifetime = lifetime };
-        var result = await _values.AppendAsync(ValueOf(item, attempt, message), options).ConfigureAwait(false);
-        if (result is Appended) SetSize(key, size);
+        await _values.AppendAsync(ValueOf(item, attempt, message), options).ConfigureAwait(false);
     });
 
     public void RemoveReplica(MessageId id) => RemoveValue(ConsumerGroupKeyFormat.Postponed(_keyHash, id));

@@ -29,8 +29,8 @@ internal sealed partial class DeadLetterStore(
     /// </summary>
     private const long MaxValueBytesWithExceptions = MaxValueBytes / 4;
 
-    /// <summary>The bytes that the key quota counts for each value in addition to the body, rounded up.</summary>
-    private const int ValueOverhead = 600;
+    /// <summary>How long operations continue after the deadline of a stop, so that a short queue is written.</summary>
+    private const long StopGraceMs = 2_000;
 
     /// <summary>
     /// The first synthetic log position. A dead letter that was never in this node's log gets such a position.
@@ -43,10 +43,11 @@ internal sealed partial class DeadLetterStore(
     private readonly Channel<Func<Task>> _operations = Channel.CreateUnbounded<Func<Task>>(
         new() { SingleReader = true });
     private readonly ConcurrentDictionary<MessageId, long> _copyPositions = new();
-    private readonly Dictionary<string, int> _valueSizes = [];
+    private readonly Dictionary<MessageId, ReplicatedDeadLetter> _queuedReplications = [];
+    private readonly GroupValueRouter _quota = flood.StateOf<GroupValueRouter>();
     private readonly FloodTopic<GroupValueDto> _values = GroupValueDto.TopicOf(flood);
-    private readonly string _keyHash = ConsumerGroupKeyFormat.Hash(definition.Topic, definition.Name);
-    private long _valueBytes;
+    private readonly string _keyHash = definition.KeyHash;
+    private long _abandonAt = long.MaxValue;
 
     /// <summary>
     /// Decodes the message in a replicated dead letter. The message gets a synthetic log position if
@@ -122,22 +123,20 @@ internal sealed partial class DeadLetterStore(
         }
     }
 
-    /// <summary>Completes when all dead-letter operations that are queued now have been carried out.</summary>
+    /// <summary>Completes when all dead-letter operations that are queued now have run or been skipped.</summary>
     public Task DrainAsync()
     {
         var drained = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        Post(() => Task.FromResult(drained.TrySetResult()));
+        _operations.Writer.TryWrite(() => Task.FromResult(drained.TrySetResult()));
         return drained.Task;
     }
 
     /// <summary>
-    /// Updates the total size of all groups' replicated dead letters when a keyed value is written or removed.
+    /// Skips the operations that have not started soon after a stop's deadline. That loses no message, because the log
+    /// is retained until a dead letter is replicated or a postponed message is copied.
     /// </summary>
-    public void OnReservedValue(string key, FloodMessage value)
-    {
-        if (ConsumerGroupKeyFormat.IsDeadLetter(key) || ConsumerGroupKeyFormat.PostponedIn(key) is not null)
-            SetSize(key, value.IsRemoval ? null : value.Body.Length + ValueOverhead);
-    }
+    public void OnStopDeadline() =>
+        Interlocked.CompareExchange(ref _abandonAt, Environment.TickCount64 + StopGraceMs, long.MaxValue);
 
     /// <summary>
     /// Reads a message that the state machine does not hold in memory. Returns null if neither the log nor the
@@ -188,12 +187,24 @@ internal sealed partial class DeadLetterStore(
     /// Writes a dead letter as a keyed value, unless the value would exceed the size or count limits. There is no
     /// callback: the state machine sees success when the value arrives, and reports a problem if no value arrives.
     /// </summary>
-    public void Replicate(ReplicatedDeadLetter letter) => Post(async () =>
+    public void Replicate(ReplicatedDeadLetter letter)
     {
-        var (id, sequenceId) = (letter.Id, letter.SequenceId);
+        // The state machine repeats its request periodically, which must not make a slow queue grow.
+        lock (_queuedReplications)
+        {
+            if (!_queuedReplications.ContainsKey(letter.Id)) Post(() => ReplicateAsync(letter.Id));
+            _queuedReplications[letter.Id] = letter;
+        }
+    }
+
+    private async Task ReplicateAsync(MessageId id)
+    {
+        ReplicatedDeadLetter letter;
+        lock (_queuedReplications) _queuedReplications.Remove(id, out letter);
+        var (key, sequenceId) = (ConsumerGroupKeyFormat.DeadLetter(_keyHash, id), letter.SequenceId);
         if (await FindCopyAsync(id).ConfigureAwait(false) is not { Message.Body.Length: <= MaxMessageBytes } copy)
             return;
-        var reason = Volatile.Read(ref _valueBytes) < MaxValueBytesWithExceptions ? copy.StoredReason : copy.Reason;
+        var reason = _quota.Bytes < MaxValueBytesWithExceptions ? copy.StoredReason : copy.Reason;
         var header = copy.Message.Header;
         var baggage = MessageHeader.HasLargeHeaders(header) ? default : MessageHeader.OverflowOf(header);
         var exported = Flood.ExportMessage(copy.Message.WithHeader(header?[..^baggage.Length]));
@@ -202,36 +213,18 @@ internal sealed partial class DeadLetterStore(
             HeaderExtension = baggage.IsEmpty ? null : baggage.ToArray(),
             Sequence = sequenceId == id ? null : [sequenceId.High, sequenceId.Low], IsSuspected = letter.IsSuspected,
         };
-        var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
-        var size = ((exported.Length + baggage.Length) * 4 / 3) + reason.Length + ValueOverhead;
-        if (!HasRoom(key, size, MaxValues, MaxValueBytes)) return;
+        var size = ((exported.Length + baggage.Length) * 4 / 3) + reason.Length + GroupValueRouter.ValueOverhead;
+        if (!_quota.HasRoom(key, size, MaxValues, MaxValueBytes)) return;
         var dto = new GroupValueDto(definition.Name) { Topic = definition.Topic, DeadLetter = value };
-        if (await _values.AppendAsync(dto, key).ConfigureAwait(false) is Appended) SetSize(key, size);
-    });
+        await _values.AppendAsync(dto, key).ConfigureAwait(false);
+    }
 
     public void RemoveReplicated(MessageId id) => RemoveValue(ConsumerGroupKeyFormat.DeadLetter(_keyHash, id));
 
-    private void RemoveValue(string key) => Post(async () =>
-    {
-        if (await _values.RemoveAsync(key).ConfigureAwait(false) is Appended) SetSize(key, null);
-    });
+    private void RemoveValue(string key) => Post(() => _values.RemoveAsync(key));
 
-    private void Post(Func<Task> operation) => _operations.Writer.TryWrite(operation);
-
-    private bool HasRoom(string key, int size, int maxCount, long maxBytes)
-    {
-        lock (_valueSizes)
-            return _valueSizes.ContainsKey(key) || (_valueSizes.Count < maxCount && _valueBytes + size <= maxBytes);
-    }
-
-    private void SetSize(string key, int? size)
-    {
-        lock (_valueSizes)
-        {
-            if (_valueSizes.Remove(key, out var before)) _valueBytes -= before;
-            if (size is { } bytes) _valueBytes += _valueSizes[key] = bytes;
-        }
-    }
+    private void Post(Func<Task> operation) => _operations.Writer.TryWrite(
+        () => Environment.TickCount64 < Volatile.Read(ref _abandonAt) ? operation() : Task.CompletedTask);
 
     private async Task<FloodMessage?> ReadAsync(MessageId id, long? position)
     {

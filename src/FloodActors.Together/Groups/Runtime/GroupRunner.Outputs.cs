@@ -31,7 +31,8 @@ internal sealed partial class GroupRunner : IGroupDriver
     private readonly FloodTopic<GroupMessageDto> _records;
     private readonly FloodTopic<GroupValueDto> _values;
     private readonly FloodTopic<VoteRecord> _votes;
-    private readonly string _keyHash;
+    // An actor's calls start one at a time, so that they reach its mailbox in order. Null for other handlers.
+    private readonly Queue<Action>? _orderedStarts;
     private readonly LinkedList<(GroupMessageDto Record, long? FlushTicket)> _outbox = new();
     private readonly HashSet<MessageHandlerInvocation> _running = [];
     private Task _lastFlush = Task.CompletedTask;
@@ -80,7 +81,7 @@ internal sealed partial class GroupRunner : IGroupDriver
         {
             StartFrom = _handler.StartFrom == default ? null : _handler.StartFrom, DueUnixMs = status.DueUnixMs,
         };
-        var key = ConsumerGroupKeyFormat.Checkpoint(_keyHash, _self.Id);
+        var key = ConsumerGroupKeyFormat.Checkpoint(_definition.KeyHash, _self.Id);
         // A singleton task removes its checkpoint when it stops, because it has no progress to preserve.
         var writing = _definition.IsSingleton && status.State == GroupState.Stopped
             ? _values.RemoveAsync(key)
@@ -91,7 +92,7 @@ internal sealed partial class GroupRunner : IGroupDriver
     }
 
     void IGroupDriver.ExpireCheckpoint(ulong member, MessageId version) =>
-        _ = Guard(_values.ExpireAsync(ConsumerGroupKeyFormat.Checkpoint(_keyHash, member), version));
+        _ = Guard(_values.ExpireAsync(ConsumerGroupKeyFormat.Checkpoint(_definition.KeyHash, member), version));
 
     void IGroupDriver.RetainFrom(long position) => _ = Guard(RetainFromAsync(position));
 
@@ -107,13 +108,12 @@ internal sealed partial class GroupRunner : IGroupDriver
     {
         call.DriverState = new CancellationTokenSource();
         _running.Add(call);
-        _threads.Post(call);
-        if (_isSupervising) return;
-        _isSupervising = true;
-        new Thread(Supervise) { IsBackground = true, Name = $"flood {_definition.Id} supervisor" }.UnsafeStart();
+        if (_orderedStarts is null) Handlers.Post(() => Run(call));
+        else Handlers.PostInOrder(_orderedStarts, () => Run(call));
+        RequestSupervision();
     }
 
-    void IGroupDriver.Cancel(MessageHandlerInvocation call) => _cancellations.Post(call);
+    void IGroupDriver.Cancel(MessageHandlerInvocation call) => Cancellations.Post(() => Cancel(call));
 
     void IGroupDriver.Report(GroupDiagnosticEvent report)
     {
@@ -285,7 +285,10 @@ internal sealed partial class GroupRunner : IGroupDriver
     });
 
     /// <summary>Runs the application's handler on a dedicated thread, without holding the runner's lock.</summary>
-    private void Run(MessageHandlerInvocation call) => _ = Guard(RunAsync(call));
+    private void Run(MessageHandlerInvocation call)
+    {
+        if (_finalStatus is null) _ = Guard(RunAsync(call));
+    }
 
     private async Task RunAsync(MessageHandlerInvocation call)
     {

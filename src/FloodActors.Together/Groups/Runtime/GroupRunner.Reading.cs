@@ -19,18 +19,23 @@ internal sealed partial class GroupRunner
     private const int IdlePollMs = 1_000;
 
     /// <summary>
+    /// A topic without messages. Only subscribers get loss notices, so a member subscribes to this topic for them.
+    /// </summary>
+    private const string NoticeTopic = "$flood.notices";
+
+    /// <summary>
     /// A message that arrives at least this long after it was published is treated as part of a replayed backlog.
     /// </summary>
     private static readonly TimeSpan LateAfter = TimeSpan.FromSeconds(3);
 
     private readonly ReadLoopSignal _readSignal;
-    private readonly Dictionary<string, MessageId> _loadedValues = [];
+    private readonly Lock _valuesGate = new();
     private readonly List<(FloodMessage Message, LogEntry Entry, DecodedGroupRecord? Record)> _batch = [];
     private LogTail _tail = null!;
+    private GroupValueRouter.Inbox _inbox = null!;
     private long? _tailStart; // the log before this position is still to be read
     private HashSet<(string Id, DateTimeOffset Since)> _syncedLinks = [];
     private int _batchBytes;
-    private bool _wasCaughtUp;
     private int _hasReportedKeyedValue;
 
     /// <summary>
@@ -39,20 +44,16 @@ internal sealed partial class GroupRunner
     /// </summary>
     private async Task RecoverAsync()
     {
-        var lastOwn = new FloodRange
+        if (await _flood.StateOf<ResumeRecordIndex>().FindAsync(_flood, _definition.Id).ConfigureAwait(false)
+            is { } last)
         {
-            Topic = GroupMessageDto.Topic, Last = 1,
-            Where = message => message.IsOwn && ReadRecord(message, reportsErrors: false) is { Envelope: var record }
-                && record.ResumePosition > 0 && record.ResumePosition <= message.Position,
-        };
-        await foreach (var message in _flood.ReadAsync(lastOwn).ConfigureAwait(false))
-        {
-            var last = ReadRecord(message, reportsErrors: false)!.Value.Envelope;
             _member.Resume(last.Member, last.ResumePosition, last.IsCheckpointed == true);
-            if (last.ViewPosition < 0 || last.ViewPosition >= _member.Head) continue;
-            var view = new FloodRange { From = last.ViewPosition, Before = last.ViewPosition + 1 };
-            await foreach (var stored in _flood.ReadAsync(view).ConfigureAwait(false))
-                if (ReadRecord(stored) is { Payload: View } record) PassRecord(stored, record);
+            if (last.ViewPosition >= 0 && last.ViewPosition < _member.Head)
+            {
+                var view = new FloodRange { From = last.ViewPosition, Before = last.ViewPosition + 1 };
+                await foreach (var stored in _flood.ReadAsync(view).ConfigureAwait(false))
+                    if (ReadRecord(stored) is { Payload: View } record) PassRecord(stored, record);
+            }
         }
         if (_definition.Topic is { } topic)
         {
@@ -71,14 +72,15 @@ internal sealed partial class GroupRunner
 
     private async Task SubscribeAsync()
     {
-        _subscriptions.Add(_tail = new LogTail(_definition.Topic, _readSignal.Set));
+        _subscriptions.Add(_tail = new LogTail(_definition.Topic, _readSignal.Set) { Group = _definition });
         _tailStart = await _flood.Read(_tail.Start).ConfigureAwait(false);
-        var records = _flood.Topic(GroupMessageDto.Topic, new MetadataOnlyCodec("json"));
-        _subscriptions.Add(await records.Listen(told => OnReserved(told.Message), OnEvent).ConfigureAwait(false));
-        var votes = _flood.Topic(VoteRecord.Topic, new MetadataOnlyCodec("json"));
-        _subscriptions.Add(await votes.Listen(told => OnVote(told.Message), replay: true).ConfigureAwait(false));
-        await LoadValuesAsync().ConfigureAwait(false);
+        var values = _flood.StateOf<GroupValueRouter>();
+        _inbox = await _flood.Read(node => values.Subscribe(node, _definition)).ConfigureAwait(false);
+        _subscriptions.Add(_inbox);
+        PassValues();
         if (_definition.Topic is not { } topic) return;
+        var notices = _flood.Topic(NoticeTopic, new MetadataOnlyCodec("json"));
+        _subscriptions.Add(await notices.Listen(_ => { }, OnEvent).ConfigureAwait(false));
         foreach (var value in await _flood.Read(node => node.State.Keys.Latest(topic)).ConfigureAwait(false))
             OnKeyedValue(value);
     }
@@ -96,32 +98,36 @@ internal sealed partial class GroupRunner
         {
             try
             {
+                if (_tailStart is not null) await ReadLogAsync().ConfigureAwait(false);
                 var isCaughtUp = _joined.Task.IsCompleted
-                    || (await _flood.StatsAsync().ConfigureAwait(false)).IsCaughtUp;
-                if (isCaughtUp && !_wasCaughtUp) await LoadValuesAsync().ConfigureAwait(false);
-                _wasCaughtUp = isCaughtUp;
-                if (_tail.HasOverflowed) _tailStart = await _flood.Read(_tail.Start).ConfigureAwait(false);
-                var mustPoll = IsSyncing() || Environment.TickCount64 - polledAt >= IdlePollMs;
-                if (_tailStart is { } before)
+                    || await _flood.Read(node => node.State.CatchUp.HasCaughtUp).ConfigureAwait(false);
+                var hadOverflowed = _tail.HasOverflowed;
+                if (hadOverflowed)
                 {
-                    await ReadLogAsync(before).ConfigureAwait(false);
-                    (_tailStart, mustPoll) = (null, true);
+                    _tailStart = await _flood.Read(_tail.Start).ConfigureAwait(false);
+                    await ReadLogAsync().ConfigureAwait(false);
                 }
+                var mustPoll = hadOverflowed || IsSyncing() || Environment.TickCount64 - polledAt >= IdlePollMs;
                 var pushed = _tail.Take(reportsAllRanges: mustPoll);
-                foreach (var message in pushed.Messages) AddToBatch(message);
-                // The newest message advances the position past other topics, and shows whether they are replaying.
-                if (pushed.Newest is { } newest && newest.Position >= NextPosition()) AddToBatch(newest);
+                AddToBatch(pushed, before: long.MaxValue);
+                if (_tail.HasOverflowed && !hadOverflowed)
+                {
+                    // This is not the end of the log. The dropped part may hold the completions of these messages.
+                    Enter(member => PassBatch(member, pushed));
+                    continue;
+                }
                 var isReplaying = _batch.Count > 0 && _batch[^1].Entry.IsLate;
                 // The links can have changed only if the node has raised an event.
                 if (mustPoll || pushed.EventCount > eventCount)
                 {
                     (polledAt, eventCount) = (Environment.TickCount64, Math.Max(eventCount, pushed.EventCount));
                     links = await ReadLinksAsync(isCaughtUp).ConfigureAwait(false);
+                    // The member must have the checkpoints of a sync before it learns that the sync has ended.
+                    PassValues();
                 }
                 Enter(member =>
                 {
-                    PassBatch(member);
-                    foreach (var (origin, first, last) in pushed.OtherTopics) member.OnOtherTopic(origin, first, last);
+                    PassBatch(member, pushed);
                     member.OnLogEnd(links);
                 });
                 pollMs = IsSyncing() || isReplaying ? SyncPollMs : IdlePollMs;
@@ -141,26 +147,47 @@ internal sealed partial class GroupRunner
         bool IsSyncing() => links.Syncing.Count > 0 || !_joined.Task.IsCompleted;
     }
 
-    /// <summary>Reads the messages of all topics, from the member's position up to <paramref name="before"/>.</summary>
-    private async Task ReadLogAsync(long before)
+    /// <summary>Reads the log from the member's position up to the start of the tail.</summary>
+    private async Task ReadLogAsync()
     {
-        var range = new FloodRange { From = NextPosition(), Before = before };
-        await foreach (var message in _flood.ReadAsync(range, _ended.Token).ConfigureAwait(false)) AddToBatch(message);
+        var (reader, before) = (SharedLogReader.Of(_flood), _tailStart!.Value);
+        SharedLogReader.Request request;
+        do request = new(_definition, NextPosition(), before, Receive, _ended.Token);
+        while (!await reader.ReadAsync(request, isUrgent: _joined.Task.IsCompleted).ConfigureAwait(false));
+        _tailStart = null;
+        _hasReadLog.TrySetResult();
+
+        void Receive(LogTailBatch page)
+        {
+            AddToBatch(page, before);
+            Enter(member => PassBatch(member, page));
+        }
     }
 
     private long NextPosition() => _batch.Count > 0 ? _batch[^1].Message.Position + 1 : _member.Head;
 
-    /// <summary>Decodes a message outside the lock. A full batch goes to the state machine first.</summary>
-    private void AddToBatch(FloodMessage message)
+    /// <summary>Adds the messages from the member's position up to <paramref name="before"/>.</summary>
+    private void AddToBatch(LogTailBatch routed, long before)
     {
-        if (message.Position < 0)
-        {
-            OnKeyedValue(message);
-            return;
-        }
+        foreach (var message in routed.Messages) AddToBatch(message, before);
+        // The newest message advances the position past other topics, and shows whether they are replaying.
+        if (routed.Newest is { } newest) AddToBatch(newest, before, isRouted: false);
+    }
+
+    /// <summary>Decodes a message outside the lock. A full batch goes to the state machine first.</summary>
+    private void AddToBatch(FloodMessage message, long before, bool isRouted = true)
+    {
+        if (message.Position < 0) OnKeyedValue(message);
+        if (message.Position < NextPosition() || message.Position >= before) return;
         if (_batch.Count >= HeadBatchSize || _batchBytes >= MaxBatchBytes) Enter(PassBatch);
-        _batch.Add((message, EntryOf(message), ReadRecord(message)));
+        _batch.Add((message, EntryOf(message), isRouted ? ReadRecord(message) : null));
         _batchBytes += message.Body.Length;
+    }
+
+    private void PassBatch(GroupMemberStateMachine member, LogTailBatch routed)
+    {
+        PassBatch(member);
+        foreach (var (origin, first, last) in routed.OtherTopics) member.OnOtherTopic(origin, first, last);
     }
 
     private void PassBatch(GroupMemberStateMachine member)
@@ -186,9 +213,6 @@ internal sealed partial class GroupRunner
             peer => peer.IsCaughtUp && _syncedLinks.Contains((peer.Id, peer.Since)), peer => peer.Id);
         if (peers.Exists(peer => peer.IsCaughtUp && !_syncedLinks.Contains((peer.Id, peer.Since))))
         {
-            // Reload the keyed values, because the listener may not have delivered the newly synced peer's checkpoints
-            // yet.
-            await LoadValuesAsync().ConfigureAwait(false);
             _syncedLinks = [.. peers.Where(peer => peer.IsCaughtUp).Select(peer => (peer.Id, peer.Since))];
             _readSignal.Set();
         }
@@ -216,7 +240,7 @@ internal sealed partial class GroupRunner
     /// Decodes a log message as a control record of this group. Returns null if the message is malformed, or belongs to
     /// another topic or group.
     /// </summary>
-    private DecodedGroupRecord? ReadRecord(FloodMessage message, bool reportsErrors = true)
+    private DecodedGroupRecord? ReadRecord(FloodMessage message)
     {
         if (message.Topic != GroupMessageDto.Topic) return null;
         try
@@ -227,7 +251,7 @@ internal sealed partial class GroupRunner
         }
         catch (InvalidDataException e)
         {
-            if (reportsErrors) ReportInvalid(message, e.Message);
+            ReportInvalid(message, e.Message);
             return null;
         }
     }
@@ -249,37 +273,32 @@ internal sealed partial class GroupRunner
             state.Attempt);
     });
 
-    private async Task LoadValuesAsync()
+    /// <summary>Runs beside the read loop, so that votes do not wait for reads from the store.</summary>
+    private async Task WatchValuesAsync()
     {
-        foreach (var value in await GroupValueDto.ReadAllAsync(_flood).ConfigureAwait(false)) OnReserved(value);
+        while (await _inbox.WaitAsync(_ended.Token).ConfigureAwait(false)) PassValues();
     }
 
-    private void OnReserved(FloodMessage message)
+    /// <summary>Empties the inbox. The lock makes a caller wait for the values that another caller has taken.</summary>
+    private void PassValues()
     {
-        if (message.Key is not { } key) return;
-        _deadLetters.OnReservedValue(key, message);
-        if (ConsumerGroupKeyFormat.HashIn(key) != _keyHash) return;
-        // The listener and a reload may see the same value. The lock makes the reload wait until the value has reached
-        // the state machine.
-        lock (_loadedValues)
+        lock (_valuesGate)
         {
-            if (message.IsRemoval)
+            foreach (var message in _inbox.Take())
             {
-                _loadedValues.Remove(key);
-                if (ConsumerGroupKeyFormat.MessageIn(key) is { } id)
-                    Enter(member => member.OnDeadLetterValueRemoved(id));
-                if (ConsumerGroupKeyFormat.PostponedIn(key) is { } postponed)
-                    Enter(member => member.Postponed.OnReplicaRemoved(postponed));
-                if (ConsumerGroupKeyFormat.MemberIn(key) is { } author)
-                    Enter(member => member.OnCheckpointRemoved(author));
-            }
-            else if (_loadedValues.GetValueOrDefault(key) != message.Id)
-            {
-                _loadedValues[key] = message.Id;
-                SkipIfInvalid(message, () => PassValue(key, message));
+                if (message.Topic == VoteRecord.Topic) OnVote(message);
+                else if (message.IsRemoval) PassRemoval(message.Key!);
+                else SkipIfInvalid(message, () => PassValue(message.Key!, message));
             }
         }
     }
+
+    private void PassRemoval(string key) => Enter(member =>
+    {
+        if (ConsumerGroupKeyFormat.MessageIn(key) is { } id) member.OnDeadLetterValueRemoved(id);
+        if (ConsumerGroupKeyFormat.PostponedIn(key) is { } postponed) member.Postponed.OnReplicaRemoved(postponed);
+        if (ConsumerGroupKeyFormat.MemberIn(key) is { } author) member.OnCheckpointRemoved(author);
+    });
 
     private void PassValue(string key, FloodMessage message)
     {
@@ -310,7 +329,6 @@ internal sealed partial class GroupRunner
 
     private void OnVote(FloodMessage message) => SkipIfInvalid(message, () =>
     {
-        if (message.IsRemoval || message.IsOwn) return;
         var record = VoteRecord.Parse(message.Body.Span);
         if (record.Name == VoteRecord.HeartbeatName(_definition.Id))
             Enter(member => member.OnHeartbeat(record.Member.Id));
@@ -334,9 +352,7 @@ internal sealed partial class GroupRunner
 
     private void OnEvent(FloodEvent @event)
     {
-        // SubscriberLagged is no loss for a member, which reads its messages from the log and not from the listener.
-        if (@event is MessagesMissed missed && !_definition.IsSingleton)
-            Enter(member => member.OnMessagesMissed(missed.Count));
+        if (@event is MessagesMissed missed) Enter(member => member.OnMessagesMissed(missed.Count));
     }
 
     /// <summary>Processes a message of a reserved topic, or counts it as invalid if it is malformed.</summary>

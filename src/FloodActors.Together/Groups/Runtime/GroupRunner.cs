@@ -12,9 +12,6 @@ namespace FloodActors.Together.Groups;
 /// </summary>
 internal sealed partial class GroupRunner
 {
-    /// <summary>The interval is well below the second by which a voter's wait exceeds a lease.</summary>
-    private const int SupervisionIntervalMs = 250;
-
     /// <summary>A member reads ahead with at most a tenth of the memory that the process may use.</summary>
     private const int ReadAheadHeapDivisor = 10;
 
@@ -23,6 +20,11 @@ internal sealed partial class GroupRunner
     /// creation. If the creation fails, its entry is removed first and its task is then cancelled.
     /// </summary>
     private static readonly ConcurrentDictionary<(IActorRef Flood, string Group), Task<GroupRunner>> Running = new();
+
+    private static readonly HandlerThreadPool Handlers = new("flood group handler");
+
+    /// <summary>Cancellations have their own threads, so that they do not queue behind starting handlers.</summary>
+    private static readonly HandlerThreadPool Cancellations = new("flood group cancellation");
 
     private readonly Lock _gate = new();
     private readonly Task<GroupRunner> _creation;
@@ -33,18 +35,16 @@ internal sealed partial class GroupRunner
     private readonly Member _self;
     private readonly GroupMemberStateMachine _member;
     private readonly EscapingLogger _log;
-    private readonly HandlerThreadPool _threads;
-    private readonly HandlerThreadPool _cancellations;
     private readonly DeadLetterStore _deadLetters;
     private readonly Timer _timer;
     private readonly List<IAsyncDisposable> _subscriptions = [];
+    private readonly TaskCompletionSource _hasReadLog = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly CancellationTokenSource _ended = new();
     private Task _lifetime = Task.CompletedTask;
     private long _timerDueAt = long.MaxValue;
-    private bool _isSupervising;
-    private GroupStatus? _finalStatus;
+    private volatile GroupStatus? _finalStatus;
     private volatile bool _hasActorStopped;
 
     private GroupRunner(
@@ -60,10 +60,7 @@ internal sealed partial class GroupRunner
             system, typeof(GroupRunner), $"{(definition.IsSingleton ? "singleton" : "group")} {definition.Id}");
         (_records, _values) = (GroupMessageDto.TopicOf(flood), GroupValueDto.TopicOf(flood));
         _votes = flood.Topic(VoteRecord.Topic, VoteJsonContext.Default.VoteRecord);
-        _keyHash = ConsumerGroupKeyFormat.Hash(definition.Topic, definition.Name);
-        // Use a single thread for an actor, so that calls reach its mailbox in the order in which they started.
-        _threads = new HandlerThreadPool($"flood {definition.Id}", policy.CallsQueueInMailbox ? 1 : int.MaxValue, Run);
-        _cancellations = new HandlerThreadPool($"flood {definition.Id} cancellation", int.MaxValue, Cancel);
+        _orderedStarts = policy.CallsQueueInMailbox ? new() : null;
         _deadLetters = new DeadLetterStore(flood, definition, handler, _log, Enter);
         _timer = new Timer(_ => OnTimer());
         // Ignore a dispatcher that the application has chosen for its callbacks, which could block the member.
@@ -89,6 +86,10 @@ internal sealed partial class GroupRunner
 
     public static GroupRunner? Find(Flood flood, string groupId) =>
         IfCreated(Running.GetValueOrDefault((flood.Actor, groupId)));
+
+    /// <summary>Whether a member of this node is being created, and will soon ask for the log.</summary>
+    public static bool IsAnyStarting(Flood flood) =>
+        Running.Any(entry => !entry.Value.IsCompleted && entry.Key.Flood.Equals(flood.Actor));
 
     /// <summary>Starts a group member on this node. The task completes when the member has joined.</summary>
     public static async Task<GroupRunner> StartAsync(
@@ -138,9 +139,10 @@ internal sealed partial class GroupRunner
         flood.LeaveGroups ??= LeaveGroupsOf(flood);
         try
         {
-            await flood.AwaitInitialSyncAsync(
-                Task.WhenAny(runner._joined.Task, runner._lifetime).WaitAsync(cancellation),
-                $"the member of '{definition.Id}'").ConfigureAwait(false);
+            var waiter = $"the member of '{definition.Id}'";
+            // The time for reading the node's own log is no wait for peers, and the reader logs its progress.
+            await flood.AwaitPeersAsync(Reached(runner._hasReadLog), waiter).ConfigureAwait(false);
+            await flood.AwaitInitialSyncAsync(Reached(runner._joined), waiter).ConfigureAwait(false);
             if (runner._joined.Task.IsCompleted || runner._hasActorStopped) return runner;
             throw new ObjectDisposedException(
                 nameof(Flood), $"The flood ended before this node had joined '{definition.Id}'.");
@@ -150,6 +152,8 @@ internal sealed partial class GroupRunner
             await runner.StopAsync(abandons: true, new CancellationToken(canceled: true)).ConfigureAwait(false);
             throw;
         }
+
+        Task Reached(TaskCompletionSource stage) => Task.WhenAny(stage.Task, runner._lifetime).WaitAsync(cancellation);
     }
 
     /// <summary>
@@ -162,9 +166,14 @@ internal sealed partial class GroupRunner
         Enter(member => member.Leave());
         // A handler that stops its own member must not wait here, because the stop waits for that handler.
         if (IsInsideHandler) return;
-        await using (deadline.Register(() => Enter(member => member.CancelCalls(abandons))).ConfigureAwait(false))
-            await _lifetime.ConfigureAwait(false);
+        await using (deadline.Register(OnDeadline).ConfigureAwait(false)) await _lifetime.ConfigureAwait(false);
         Unregister();
+
+        void OnDeadline()
+        {
+            if (abandons) _deadLetters.OnStopDeadline();
+            Enter(member => member.CancelCalls(abandons));
+        }
     }
 
     /// <summary>Calls <see cref="StopAsync"/> with the deadline that applies to disposal.</summary>
@@ -267,7 +276,7 @@ internal sealed partial class GroupRunner
         if (_handler.Actor is { } actor) _ = Guard(WatchActorAsync(actor));
         var loops = Task.WhenAll(
             Guard(ReadLoopAsync()), Guard(WatchPresenceAsync()), Guard(_deadLetters.RunAsync(_ended.Token)),
-            Guard(_deadLetters.PollAsync(_ended.Token)));
+            Guard(_deadLetters.PollAsync(_ended.Token)), Guard(WatchValuesAsync()));
         await Task.WhenAny(_drained.Task, _flood.Completion).ConfigureAwait(false);
         if (!_flood.Completion.IsCompleted)
         {
@@ -288,9 +297,8 @@ internal sealed partial class GroupRunner
         lock (_gate)
         {
             _finalStatus ??= _member.Status with { State = GroupState.Stopped, Problems = [] };
-            foreach (var call in _running) _cancellations.Post(call);
+            foreach (var call in _running) Cancellations.Post(() => Cancel(call));
         }
-        _threads.Stop();
         _handler.Dispose();
         await _ended.CancelAsync().ConfigureAwait(false);
         _readSignal.Dispose();
@@ -299,31 +307,6 @@ internal sealed partial class GroupRunner
     }
 
     private void OnTimer() => Enter(_ => _timerDueAt = long.MaxValue);
-
-    /// <summary>
-    /// Runs on a dedicated thread for as long as handler calls are running. The timer and all inputs use the thread
-    /// pool, so an application that starves the pool would otherwise keep its calls running without a lease.
-    /// </summary>
-    private void Supervise()
-    {
-        while (true)
-        {
-            Thread.Sleep(SupervisionIntervalMs);
-            lock (_gate)
-            {
-                _isSupervising = _running.Count > 0 && _finalStatus is null;
-                if (!_isSupervising) return;
-                try
-                {
-                    _member.SuperviseCalls(Environment.TickCount64);
-                }
-                catch (Exception e) when (e is not OutOfMemoryException)
-                {
-                    Fail(e);
-                }
-            }
-        }
-    }
 
     /// <summary>
     /// Fires a call's token on a dedicated thread. <c>CancelAsync</c> would run its callbacks on the thread pool.
@@ -381,8 +364,7 @@ internal sealed partial class GroupRunner
             ReachableMember[] members =
             [
                 .. from node in _presence.Present
-                from membership in node.Shares
-                where membership.Name == _definition.Id
+                from membership in node.Shares.Where(one => one.Name == _definition.Id)
                 select new ReachableMember(new Member(membership.Id, node.Name), membership.Rule, membership.IsAtWork),
             ];
             var snapshot = new PresenceSnapshot(

@@ -1,21 +1,29 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// A dedicated thread pool on which handlers start. On the .NET thread pool, blocking handlers would starve links,
-/// timers and group coordination. A thread is created when all others are busy, and ends when idle. The threads carry
-/// no <see cref="ExecutionContext"/>, so a handler inherits nothing from the code that subscribed.
+/// A dedicated thread pool on which the handlers of all groups start. On the .NET thread pool, blocking handlers would
+/// starve links, timers and group coordination. A thread is created when all others are busy, so a blocking handler
+/// delays no other, and ends when idle. The threads carry no <see cref="ExecutionContext"/>, so a handler inherits
+/// nothing from the code that subscribed.
 /// </summary>
-internal sealed class HandlerThreadPool(string name, int maxThreads, Action<MessageHandlerInvocation> run)
+internal sealed class HandlerThreadPool(string name)
 {
+    /// <summary>
+    /// While this many threads are idle, one more ends in each <see cref="ShrinkIntervalMs"/>. Idle threads take turns,
+    /// so steady work would otherwise keep all the threads of a burst from timing out.
+    /// </summary>
+    private const int SpareThreads = 4;
+
+    private const int ShrinkIntervalMs = 100;
+
     private static readonly TimeSpan IdleTimeout = TimeSpan.FromSeconds(20);
 
-    private readonly Queue<MessageHandlerInvocation> _queue = new();
-    private int _threads;
+    private readonly Queue<Action> _queue = new();
+    private long _nextShrinkAt;
     private int _idle;
     private bool _isWaking; // a thread is on its way to the queue
-    private bool _isStopped;
 
-    public void Post(MessageHandlerInvocation call)
+    public void Post(Action call)
     {
         lock (_queue)
         {
@@ -24,13 +32,28 @@ internal sealed class HandlerThreadPool(string name, int maxThreads, Action<Mess
         }
     }
 
-    public void Stop()
+    /// <summary>Runs a call when the earlier calls of the same sequence have returned.</summary>
+    /// <param name="sequence">Holds the running call, followed by the waiting calls.</param>
+    /// <param name="call">The call.</param>
+    public void PostInOrder(Queue<Action> sequence, Action call)
     {
-        lock (_queue)
+        lock (sequence)
         {
-            _isStopped = true;
-            _queue.Clear();
-            Monitor.PulseAll(_queue);
+            sequence.Enqueue(call);
+            if (sequence.Count == 1) Post(() => RunInOrder(sequence, call));
+        }
+    }
+
+    private static void RunInOrder(Queue<Action> sequence, Action? call)
+    {
+        while (call is not null)
+        {
+            call();
+            lock (sequence)
+            {
+                sequence.Dequeue();
+                sequence.TryPeek(out call);
+            }
         }
     }
 
@@ -40,36 +63,35 @@ internal sealed class HandlerThreadPool(string name, int maxThreads, Action<Mess
     /// </summary>
     private void WakeOne()
     {
-        if (_isWaking || (_idle == 0 && _threads >= maxThreads)) return;
+        if (_isWaking) return;
+        if (_idle > 0) Monitor.Pulse(_queue);
+        else new Thread(Work) { IsBackground = true, Name = name }.UnsafeStart();
         _isWaking = true;
-        if (_idle > 0)
-        {
-            Monitor.Pulse(_queue);
-            return;
-        }
-        _threads++;
-        new Thread(Work) { IsBackground = true, Name = name }.UnsafeStart();
     }
 
     private void Work()
     {
-        for (var isNew = true; Take(isNew) is { } call; isNew = false) run(call);
+        for (var isNew = true; Take(isNew) is { } call; isNew = false) call();
     }
 
-    private MessageHandlerInvocation? Take(bool isNew)
+    private Action? Take(bool isNew)
     {
         lock (_queue)
         {
             if (isNew) _isWaking = false;
-            while (_queue.Count == 0 && !_isStopped)
+            while (_queue.Count == 0)
             {
+                if (_idle >= SpareThreads && Environment.TickCount64 >= _nextShrinkAt)
+                {
+                    _nextShrinkAt = Environment.TickCount64 + ShrinkIntervalMs;
+                    return null;
+                }
                 _idle++;
                 var wasWoken = Monitor.Wait(_queue, IdleTimeout);
                 (_idle, _isWaking) = (_idle - 1, false);
                 if (!wasWoken) break;
             }
-            if (!_queue.TryDequeue(out var call)) _threads--;
-            else if (_queue.Count > 0) WakeOne();
+            if (_queue.TryDequeue(out var call) && _queue.Count > 0) WakeOne();
             return call;
         }
     }

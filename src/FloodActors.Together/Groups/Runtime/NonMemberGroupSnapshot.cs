@@ -120,10 +120,13 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
         var (next, lag) = counts.TryGetValue(Id, out var known) && known.Version == _version
             ? (known.Next, known.Lag) : (0, 0);
         var logEnd = await flood.Read(node => node.State.Log.Next).WaitAsync(cancellation).ConfigureAwait(false);
-        var scanner = new UnfinishedMessageScanner(flood, topic, name, next);
+        var scanner = new UnfinishedMessageScanner(topic, name, next)
+        {
+            IsDone = IsDoneOrReplicated, StartFrom = StartFrom,
+        };
         while (scanner.Oldest < logEnd)
         {
-            await scanner.AdvanceAsync(IsDoneOrReplicated, StartFrom, logEnd, cancellation).ConfigureAwait(false);
+            await UnfinishedMessageScanner.AdvanceAsync(flood, [scanner], logEnd, cancellation).ConfigureAwait(false);
             lag += scanner.SkipBatch();
         }
         counts[Id] = new CachedGroupLag(_version, logEnd, lag);

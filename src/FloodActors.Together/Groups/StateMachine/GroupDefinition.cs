@@ -13,6 +13,7 @@ internal sealed class GroupDefinition
     public GroupDefinition(string? topic, string name, string keyVersion, IReadOnlyCollection<string> voters)
     {
         (Topic, Name, Id) = (topic, name, IdOf(topic, name));
+        KeyHash = ConsumerGroupKeyFormat.Hash(topic, name);
         Voters = [.. voters.Distinct().Order(StringComparer.Ordinal)];
         Rule = Voters.Count == 0 ? keyVersion : $"{keyVersion}\n{string.Join('\n', Voters)}";
     }
@@ -25,6 +26,9 @@ internal sealed class GroupDefinition
     /// The topic and name combined, which identify the group in log records and presence advertisements.
     /// </summary>
     public string Id { get; }
+
+    /// <summary>Identifies the group in keys and relocations.</summary>
+    public string KeyHash { get; }
 
     public IReadOnlyList<string> Voters { get; }
 

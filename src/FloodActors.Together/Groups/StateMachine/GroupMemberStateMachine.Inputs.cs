@@ -17,6 +17,7 @@ internal sealed partial class GroupMemberStateMachine
     private const long MaxViewStep = 1L << 32;
 
     private long _adoptBefore;
+    private bool _hasOwnHistory; // whether an earlier member has joined the group on this node's store
     private long _lastLinkedAt;
     private long _nextOverdueCheckAt;
 
@@ -33,6 +34,7 @@ internal sealed partial class GroupMemberStateMachine
     public void Resume(ulong predecessor, long resumePosition, bool isCheckpointed)
     {
         _context.Predecessors.Add(predecessor);
+        _hasOwnHistory = true;
         if (!isCheckpointed && !_context.Definition.IsSingleton) (_adoptBefore, resumePosition) = (resumePosition, 0);
         _intake.StartAt(resumePosition);
         _checkpoints.StartAt(resumePosition);
@@ -77,6 +79,7 @@ internal sealed partial class GroupMemberStateMachine
         if (!isOwn && isFromThisStore)
         {
             if (record is not (RetryRequested or WorkCompleted)) _context.Predecessors.Add(author.Id);
+            _hasOwnHistory |= record is MemberJoined or Groups.View or ViewAck;
         }
         else if (!isOwn && HasJoined && !_intake.IsReplaying)
         {
@@ -104,8 +107,11 @@ internal sealed partial class GroupMemberStateMachine
         if (HasJoined || _coordinator.HasLeft) return;
         var (now, patience) = (_context.Now, _context.Timeouts.AbsentPeerMs);
         if (links.Synced.Count + links.Syncing.Count > 0) _lastLinkedAt = now;
-        // A new node has nothing to resume, and would only start a second group beside the running one.
-        if (links.IsNewcomer && View is null) return;
+        // A new node has nothing to resume, and would only start a second group beside the running one. A view
+        // that came with a part of the peers' history is nothing to resume either.
+        if (links.IsNewcomer && (View is null || !_hasOwnHistory)) return;
+        // The wait for a peer's sync counts from the last old message, however long the history is.
+        _joinWaitBeganAt = Math.Max(_joinWaitBeganAt, _intake.LastLateAt);
         // Join when the node has caught up. Keep waiting while a peer is connected and sending history, but give up on
         // unreachable peers after a timeout.
         var isReady = links.IsCaughtUp

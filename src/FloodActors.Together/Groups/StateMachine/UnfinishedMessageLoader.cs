@@ -81,7 +81,6 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     private long _bufferedUpTo;
     private long _unbuffered; // the group's messages between _bufferedUpTo and Head
     private long _replayStartedAt;
-    private long _lastLateAt = long.MinValue / 2;
     private bool _isBacklogRequested;
 
     /// <summary>The log position of the next message to be read at the end of the log.</summary>
@@ -103,6 +102,9 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// <summary>When the first <see cref="Pending"/> message arrived; <c>long.MaxValue</c> if none is read.</summary>
     public long PendingSinceUnixMs => _buffer.TryPeek(out var first) ? first.ReceivedUnixMs : long.MaxValue;
 
+    /// <summary>When the member last read a message of a replayed history.</summary>
+    public long LastLateAt { get; private set; } = long.MinValue / 2;
+
     public bool IsSyncing { get; private set; }
 
     /// <summary>The peer whose unfinished initial sync holds back the next message.</summary>
@@ -112,7 +114,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// Whether old messages are arriving. While they are, a record does not prove that its author is still alive.
     /// </summary>
     public bool IsReplaying =>
-        context.Now - _lastLateAt < ReplayLullMs && context.Now - _replayStartedAt < MaxReplayHoldMs;
+        context.Now - LastLateAt < ReplayLullMs && context.Now - _replayStartedAt < MaxReplayHoldMs;
 
     public bool IsWindowExhausted => Pending > 0 && context.Queues.Count >= ReadAheadSize;
 
@@ -138,8 +140,8 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         Head = entry.Position + 1;
         if (entry.IsLate && HasAgeChanged(entry))
         {
-            if (context.Now - _lastLateAt >= ReplayEpisodeGapMs) _replayStartedAt = context.Now;
-            _lastLateAt = context.Now;
+            if (context.Now - LastLateAt >= ReplayEpisodeGapMs) _replayStartedAt = context.Now;
+            LastLateAt = context.Now;
         }
         if (_publishers.Count >= 4 * MessageIdRangeSet.MaxOrigins) _publishers.Clear();
         if (entry.Payload is not null) _publishers.Add(entry.SequenceId.High);
