@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using FloodActors.Log;
 
 namespace FloodActors.Nodes;
@@ -14,8 +15,8 @@ internal sealed class PublisherRates
     /// <summary>The recent cost of about 100 small messages a second. Less than that is not a bulk load.</summary>
     private const long MinBulkCost = 150 * PacingFloor.MinMessageCost;
 
-    // The recent cost of each origin, by its route number. Origins share an entry only in a very large flood.
-    private readonly long[] _costs = new long[64];
+    // The recent cost of each origin, by its route number. An entry is removed when its cost has decayed to 0.
+    private readonly Dictionary<int, long> _costs = [];
     private long _halvedAt;
     private long _highest;
 
@@ -29,7 +30,7 @@ internal sealed class PublisherRates
     public bool HasSeveralPublishers { get; private set; }
 
     /// <summary>True if an origin publishes at least half as much as any other.</summary>
-    public bool IsAmongHighest(int route) => _costs[route % _costs.Length] >= _highest / 2;
+    public bool IsAmongHighest(int route) => _costs.GetValueOrDefault(route) >= _highest / 2;
 
     /// <summary>Counts the log's messages from a position on.</summary>
     [MethodImpl(Compilation.Untiered)]
@@ -47,10 +48,14 @@ internal sealed class PublisherRates
     {
         if ((now - _halvedAt) / HalfLifeMs is > 0 and var halvings)
         {
-            foreach (ref var recent in _costs.AsSpan()) recent >>= (int)Math.Min(halvings, 63);
+            foreach (var (origin, recent) in _costs)
+            {
+                if (recent >> (int)Math.Min(halvings, 63) is > 0 and var decayed) _costs[origin] = decayed;
+                else _costs.Remove(origin);
+            }
             _halvedAt = now;
         }
-        _costs[route % _costs.Length] += cost;
+        CollectionsMarshal.GetValueRefOrAddDefault(_costs, route, out _) += cost;
     }
 
     /// <summary>Recomputes <see cref="Shares"/> and <see cref="HasSeveralPublishers"/>.</summary>
@@ -58,7 +63,7 @@ internal sealed class PublisherRates
     public void Update()
     {
         var (total, highest) = (0L, 1L);
-        foreach (var cost in _costs) (total, highest) = (total + cost, Math.Max(highest, cost));
+        foreach (var cost in _costs.Values) (total, highest) = (total + cost, Math.Max(highest, cost));
         (_highest, HasSeveralPublishers) = (highest, total - highest > Math.Max(MinBulkCost, highest / 8));
         Shares = HasSeveralPublishers ? (int)((total + (highest / 2)) / highest) : 1;
     }
