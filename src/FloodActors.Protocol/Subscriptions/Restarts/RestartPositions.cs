@@ -22,12 +22,19 @@ internal sealed partial class RestartPositions(
     /// </summary>
     public const int StartupGraceMs = 2000;
 
+    /// <summary>
+    /// Subscribers that may be new extend the startup by at most this long. A trickle of new clients would otherwise
+    /// keep it open, and each of them would receive everything since the restart.
+    /// </summary>
+    private const int MaxUncertainExtensionMs = 25_000;
+
     /// <summary>The pattern of all topics.</summary>
     private const string AllTopics = ">";
 
     private readonly Dictionary<(string, string), SubscriberPosition> _previous = [];
     private readonly HashSet<(string Subject, string Identity)> _endedDuringStartup = [];
     private long _startupEndMs = StartupGraceMs; // uptime
+    private long _unextendedEndMs = StartupGraceMs;
     private bool _hasRunBefore;
     private bool _isHosted;
     private int _openStartups; // the periods after the node's and the host's start can overlap
@@ -62,6 +69,7 @@ internal sealed partial class RestartPositions(
     public void EndStartup()
     {
         if (!IsStopping) _openStartups--;
+        _unextendedEndMs = Math.Max(_unextendedEndMs, call.UptimeMs);
     }
 
     /// <summary>
@@ -77,7 +85,11 @@ internal sealed partial class RestartPositions(
             && !_endedDuringStartup.Contains(claim.Previous?.Key ?? (description.Subject, SubscriberIdentity.Any))
             && !_stopped.ContainsKey((description.Subject, description.Identity!));
         if (claim is { HasReturned: true, MayResume: true })
-            _startupEndMs = Math.Max(_startupEndMs, call.UptimeMs + StartupGraceMs);
+        {
+            var limit = claim.IsCertain || _openStartups > 0
+                ? long.MaxValue : _unextendedEndMs + MaxUncertainExtensionMs;
+            _startupEndMs = Math.Max(_startupEndMs, Math.Min(limit, call.UptimeMs + StartupGraceMs));
+        }
         return (claim, description.IsRegistered || ShouldResume(claim) ? ResumePointOf(claim) : null);
     }
 
