@@ -132,6 +132,43 @@ public sealed class EphemeralKeyTests : InFolder
         Assert.False(tracker.HasKeptMajority([.. after.Split(' ')], 5_000));
     }
 
+    [Theory, InlineData(20), InlineData(200)]
+    public async Task Topics_whose_ephemeral_keys_are_gone_keep_no_subscription(int topics)
+    {
+        await using var node = new TogetherNode("node", Folder).Start();
+        await WriteEphemeral(node, "ann");
+        var before = await CountSubscriptions();
+
+        await Task.WhenAll(Enumerable.Range(0, topics).Select(async number =>
+        {
+            var room = node.Flood.Topic($"room.{number}", FloodCodec.Text);
+            await Task.WhenAll(room.AppendWhileHereAsync("here", "ann"), room.AppendWhileHereAsync("here", "bob"));
+            await room.AppendWhileHereAsync("away", "ann");
+            await Assert.ThrowsAnyAsync<ArgumentException>(() => room.AppendWhileHereAsync("here", new('x', 200)));
+            await room.RemoveAsync("ann");
+            await room.AppendAsync("permanent", "bob");
+        }));
+
+        await Eventually.HoldsAsync(async () => await CountSubscriptions() == before, "the observers have ended");
+
+        Task<int> CountSubscriptions() => node.Flood.Read(owner => owner.State.Subscribers.Count);
+    }
+
+    [Fact]
+    public async Task Expired_key_is_restored_after_the_other_keys_of_its_topic_were_removed()
+    {
+        await using var node = new TogetherNode("node", Folder).Start();
+        await WriteEphemeral(node, "ann");
+        await Users(node).RemoveAsync("ann");
+        await WriteEphemeral(node, "bob");
+        await WriteEphemeral(node, "eve");
+        await Users(node).RemoveAsync("eve");
+
+        await Users(node).ExpireAsync("bob", (await Users(node).LatestAsync("bob"))!.Id);
+
+        await UntilKeysAre(node, "bob");
+    }
+
     private static FloodTopic<string> Users(TogetherNode node) => node.Flood.Topic("users", FloodCodec.Text);
 
     private static async Task WriteEphemeral(TogetherNode node, string key) =>

@@ -26,7 +26,7 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
     private const int RenewalBatch = 256;
 
     private readonly ConcurrentDictionary<(string Topic, string Key), OwnedEphemeralValue> _owned = [];
-    private readonly ConcurrentDictionary<(string Topic, string Codec), Task> _subscriptions = [];
+    private readonly TopicObservers _observers = new(flood); // held by each owned value and each running append
 
     // Only the maintenance loop changes the fields below.
     private readonly PartitionMajorityTracker _majority = new();
@@ -45,19 +45,33 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
     public async Task<AppendResult> AppendAsync<T>(FloodTopic<T> topic, T value, string key)
     {
         var metadata = MetadataOf(topic.Name, topic.Codec.Name);
-        await _subscriptions.GetOrAdd((topic.Name, topic.Codec.Name), _ => metadata.ObserveAsync(OnUpdate))
-            .ConfigureAwait(false);
         var owned = new OwnedEphemeralValue(
             metadata, key, () => topic.AppendAsync(value, new AppendOptions { Key = key, Lifetime = Lifetime }));
-        var result = await owned.AppendAsync().ConfigureAwait(false);
+        var observing = _observers.HoldAsync(metadata, OnUpdate);
+        AppendResult? result = null;
+        try
+        {
+            await observing.ConfigureAwait(false);
+            result = await owned.AppendAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            if (result is not Appended) _observers.Release(metadata);
+        }
         // If the append was rejected, leave the list of owned values unchanged, because this node still owns the key's
         // previous value.
         if (result is not Appended appended) return result;
-        _owned[(topic.Name, key)] = owned;
+        var name = (topic.Name, key);
+        while (_owned.GetOrAdd(name, owned) is var previous && previous != owned) Disown(name, previous);
         // Check for a newer write, because OnUpdate ignored any update that arrived before the value was registered.
         var latest = await metadata.LatestAsync(key).ConfigureAwait(false);
-        if (latest?.Id != appended.Id && !owned.IsRenewed) _owned.TryRemove(new((topic.Name, key), owned));
+        if (latest?.Id != appended.Id && !owned.IsRenewed) Disown(name, owned);
         return result;
+    }
+
+    private void Disown((string, string) name, OwnedEphemeralValue owned)
+    {
+        if (_owned.TryRemove(new(name, owned))) _observers.Release(owned.Topic);
     }
 
     private FloodTopic<object> MetadataOf(string topic, string codec) =>
@@ -72,7 +86,7 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
         if (isEphemeral && update.IsRemoval) Restore(name, owned);
         // Any other update of the key means that this node no longer owns the value, unless the update is this node's
         // own ephemeral write.
-        else if (!isEphemeral || !update.Message.IsOwn) _owned.TryRemove(new(name, owned));
+        else if (!isEphemeral || !update.Message.IsOwn) Disown(name, owned);
     }
 
     /// <summary>Writes an expired value again, after a delay in which a newer write or removal may arrive.</summary>
@@ -139,6 +153,8 @@ internal sealed class EphemeralKeys(Flood flood, PresenceService presence)
     {
         private readonly Lock _gate = new();
         private MessageId? _id;
+
+        public FloodTopic<object> Topic => topic;
 
         /// <summary>The id of the latest write, or null before the first has completed.</summary>
         public MessageId? Id

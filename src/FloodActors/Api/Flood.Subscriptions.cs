@@ -155,7 +155,7 @@ public sealed partial class Flood
         var isReserved = description.Subject.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal);
         sink.Description = isReserved ? description with { Identity = null, LogsLoss = false } : description;
         WarnIfPattern(topic);
-        if (TopicPattern.HasForeignWildcard(pattern ?? topic))
+        if (!description.IsObserver && TopicPattern.HasForeignWildcard(pattern ?? topic))
             Log.Warning(
                 "The subscription to '{Topic}' takes a '*', '>', '#' or '+' in that name literally. A wildcard must be "
                     + "a whole dot-separated word: 'orders.*' matches one word, and a final '>', as in 'orders.>', "
