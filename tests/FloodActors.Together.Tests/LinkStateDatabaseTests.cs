@@ -120,6 +120,18 @@ public sealed class LinkStateDatabaseTests
         Assert.Empty(second.FindExpired(LinkStateDatabase.RetentionMs));
     }
 
+    [Fact]
+    public void Any_node_removes_an_advertisement_that_short_lived_lower_nodes_have_left_for_two_hours()
+    {
+        var database = new LinkStateDatabase(RecordOf("b"));
+        database.OnLinks([new LocalNodeLink("a", IsDialled: false)], 0);
+        foreach (var other in new[] { "a", "gone" }) database.OnAdvertisement(other, RecordOf(other), 0);
+        database.FindExpired(0);
+
+        Assert.Empty(database.FindExpired((2 * LinkStateDatabase.RetentionMs) - 1));
+        Assert.Equal(["gone"], database.FindExpired(2 * LinkStateDatabase.RetentionMs));
+    }
+
     private static NodeAdvertisement RecordOf(string address) => new(address, address, default, [], []);
 
     private sealed class SimulatedLinkStateNetwork

@@ -160,17 +160,17 @@ internal sealed class LinkStateDatabase(NodeAdvertisement own)
     }
 
     /// <summary>
-    /// Returns the nodes that have been unreachable for <see cref="RetentionMs"/>. Only the reachable node with the
-    /// lowest address gets a non-empty result, so that one node removes their advertisements.
+    /// Returns the nodes that have been unreachable for <see cref="RetentionMs"/>. The reachable node with the
+    /// lowest address removes their advertisements. The others wait twice as long, and so act only if the lowest
+    /// address keeps passing to new nodes.
     /// </summary>
     public IReadOnlyList<string> FindExpired(long now)
     {
         foreach (var (address, node) in _remote)
             node.UnreachableSince = Reachable.Contains(address) ? null : node.UnreachableSince ?? now;
         var isLowest = Reachable.Where(_remote.ContainsKey).All(other => string.CompareOrdinal(_self, other) < 0);
-        return isLowest
-            ? [.. _remote.Where(node => now - node.Value.UnreachableSince >= RetentionMs).Select(node => node.Key)]
-            : [];
+        var retentionMs = isLowest ? RetentionMs : 2 * RetentionMs;
+        return [.. _remote.Where(node => now - node.Value.UnreachableSince >= retentionMs).Select(node => node.Key)];
     }
 
     /// <summary>
