@@ -105,7 +105,7 @@ internal sealed partial class GapDetector(
         var known = Find(peer.Incarnation);
         var publishedAtMs = call.UptimeMs - ageMs;
         // The node may have received the messages of an origin that it has since evicted.
-        if (number <= (known?.Highest ?? 0) || (known is null && publishedAtMs <= _evictedUpToMs)) return;
+        if (number <= (known?.Highest ?? 0) || (known is null && MayBeEvicted(ageMs))) return;
         var progress = known ?? Add(peer.Incarnation);
         SkipTo(progress, number, peer, mayBeLoss: true, completeMs: 0, publishedAtMs);
         Advance(progress, number, publishedAtMs);
@@ -221,7 +221,7 @@ internal sealed partial class GapDetector(
         foreach (var (origin, number, ageMs) in record.Entries)
         {
             var (known, publishedAtMs) = (Find(origin), call.UptimeMs - ageMs);
-            if (origin == self.Incarnation || (known is null && publishedAtMs <= _evictedUpToMs)) continue;
+            if (origin == self.Incarnation || (known is null && MayBeEvicted(ageMs))) continue;
             var progress = known ?? Add(origin);
             if (number > progress.Highest)
             {
@@ -342,6 +342,13 @@ internal sealed partial class GapDetector(
         _missed += progress.Expire(idleBefore, foundBefore);
         if (!progress.HasHoles && _withHoles.Remove(progress)) _irregularChanges++;
     }
+
+    /// <summary>
+    /// True if this node may have evicted an origin whose last message has this age. Ages saturate after 24 days, so
+    /// the highest age can mean any earlier time.
+    /// </summary>
+    private bool MayBeEvicted(long ageMs) =>
+        ageMs >= int.MaxValue ? _evictedUpToMs > long.MinValue : call.UptimeMs - ageMs <= _evictedUpToMs;
 
     private OriginSequenceTracker? Find(ulong origin) =>
         _latest?.Origin == origin ? _latest : _latest = _origins.GetValueOrDefault(origin);

@@ -81,6 +81,21 @@ public sealed class GapDetectorTests
         Assert.Single(warnings);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Months_old_origin_in_a_peers_vector_is_a_loss_only_if_it_cannot_have_been_evicted(bool hasEvicted)
+    {
+        var (lossy, _) = Start();
+        var origins = hasEvicted ? VersionVectorProgressRecord.MaxEntries + 1UL : 0;
+        for (var origin = 10UL; origin < 10 + origins; origin++) Receive(lossy, origin, 1);
+        _state.Now = _now += (long)TimeSpan.FromDays(60).TotalMilliseconds;
+
+        _state.Gaps.OnProgress(lossy, new(default, 0, [new VersionVectorEntry(10, 1, _state.Call.AgeOf(0))]));
+        Wait(GapDetector.MaxSettleMs);
+
+        Assert.Equal(hasEvicted ? 0 : 1, _missed.Sum());
+    }
+
     [Fact]
     public void Gap_detector_recovers_progress_since_its_last_snapshot_from_the_stored_messages()
     {
