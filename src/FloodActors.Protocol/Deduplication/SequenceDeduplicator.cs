@@ -8,7 +8,8 @@ namespace FloodActors.Deduplication;
 /// evicted while entries are free. When none is free, a new origin replaces the longest-idle origin, provided that it
 /// has been idle for more than <c>maxAgeMs</c> and has no message in the log. The evicted origin's messages then count
 /// as new again (see <see cref="SeenSet.ForgottenOrigins"/>). If no origin can be evicted, the result is
-/// <see cref="DeduplicationResult.Full"/>.</para>
+/// <see cref="DeduplicationResult.Full"/>. A restored origin counts as idle until it is seen again, because a table
+/// that past publishers have filled would otherwise refuse every new one after each restart.</para>
 /// <para>
 /// <b>Per-peer quota.</b> Origins are easy to forge, so a peer gets no free entry once it has introduced as many
 /// origins as there are free entries. A single peer can thus fill at most half of the table. Network switches share
@@ -155,6 +156,11 @@ internal sealed class SequenceDeduplicator : SeenSet
         var slot = _origins.Find(new MessageId(id.High, 0));
         if (slot == ExpiringLruTable.None) return false;
         ref var origin = ref _states[slot];
+        if (origin.SenderTag == OriginDeduplicationState.RestoredTag)
+        {
+            origin.SenderTag = OriginDeduplicationState.NoSenderTag;
+            _origins.Refresh(slot, evenInSameTick: true);
+        }
         if (!origin.Numbers.Contains(id.Low)) return false;
         _origins.Refresh(slot);
         if (origin.InLog > 0 && _positions is not null && _positions.TryGetValue(id, out var position))
@@ -174,13 +180,13 @@ internal sealed class SequenceDeduplicator : SeenSet
     public override void Restore(ulong origin, IReadOnlyList<NumberInterval> numbers)
     {
         var key = new MessageId(origin, 0);
-        if (_origins.Find(key, out var hash) != ExpiringLruTable.None
-            || _origins.Count >= _maxOrigins)
-            return;
+        if (_origins.Find(key, out var hash) != ExpiringLruTable.None) return;
+        // A store may have more origins than the table holds, and lists the most recent ones last.
+        if (_origins.Count >= _maxOrigins) Evict(_origins.Oldest);
         var slot = AddOrigin(key, hash);
         ref var added = ref _states[slot];
         added.Numbers = IntervalSet.Of(numbers);
-        added.SenderTag = ChargeSender(NoSender);
+        added.SenderTag = OriginDeduplicationState.RestoredTag;
         _gaps += numbers.Count - 1;
         _origins.Unpin(slot);
     }
@@ -242,16 +248,24 @@ internal sealed class SequenceDeduplicator : SeenSet
         var brought = senderSlot >= 0 && senderSlot < _senderQuotas.Length ? _senderQuotas[senderSlot].Origins : 0;
         if (brought < free) return DeduplicationResult.New;
         var oldest = _origins.Oldest;
-        if (oldest == ExpiringLruTable.None || !_origins.IsExpired(oldest))
+        if (oldest == ExpiringLruTable.None || !IsIdle(oldest))
             return free == 0 ? DeduplicationResult.Full : DeduplicationResult.PeerQuotaFull;
 
         LastForgotten = _origins.KeyOf(oldest).High;
         ForgottenOrigins++;
-        Release(_states[oldest].SenderTag);
-        _gaps -= _states[oldest].Numbers.Count - 1;
-        _states[oldest] = default;
-        _origins.Remove(oldest);
+        Evict(oldest);
         return DeduplicationResult.New;
+    }
+
+    private bool IsIdle(int slot) =>
+        _origins.IsExpired(slot) || _states[slot].SenderTag == OriginDeduplicationState.RestoredTag;
+
+    private void Evict(int slot)
+    {
+        Release(_states[slot].SenderTag);
+        _gaps -= _states[slot].Numbers.Count - 1;
+        _states[slot] = default;
+        _origins.Remove(slot);
     }
 
     /// <summary>
@@ -272,7 +286,7 @@ internal sealed class SequenceDeduplicator : SeenSet
     // to another peer, the generation differs and nothing is returned.
     private void Release(uint senderTag)
     {
-        if (senderTag == OriginDeduplicationState.NoSenderTag) return;
+        if (senderTag is OriginDeduplicationState.NoSenderTag or OriginDeduplicationState.RestoredTag) return;
         ref var senderSlot = ref _senderQuotas[(ushort)senderTag];
         if (senderSlot.Generation == senderTag >> 16 && senderSlot.Origins > 0) senderSlot.Origins--;
     }
@@ -285,6 +299,9 @@ internal sealed class SequenceDeduplicator : SeenSet
         // Marks an origin that no peer introduced. It cannot equal a real tag, because peer slots are below max-peers,
         // which is at most 65535.
         public const uint NoSenderTag = uint.MaxValue;
+
+        // Marks an origin from the store that has not been seen in this run. It has the same unused peer slot.
+        public const uint RestoredTag = ushort.MaxValue;
 
         public IntervalSet Numbers;
         public int InLog;
