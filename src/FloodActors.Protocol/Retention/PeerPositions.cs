@@ -2,6 +2,7 @@ using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Scheduling;
 using FloodActors.Subscriptions;
+using FloodActors.Wire;
 
 namespace FloodActors.Retention;
 
@@ -33,9 +34,13 @@ internal readonly record struct PeerPosition(ulong Incarnation, long Position, l
 /// An entry whose position is -1 precedes the peers. Its id holds the subscriber positions of its incarnation, in
 /// Base64. Earlier releases take it for a peer that never returns.
 /// </remarks>
-internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerList peers, CatchUpWindow window)
+internal sealed class PeerPositions(
+    FloodSettings settings, FloodLog log, PeerList peers, CatchUpWindow window, SharedNodeContext call)
 {
     private const long SubscriberPositionsMarker = -1;
+
+    /// <summary>The budget of <see cref="RemovedToSave"/>, which fits the positions of any one peer.</summary>
+    private const int MaxRemovedPositionBytes = RecordReader.MaxControl;
 
     private readonly OrderedDictionary<string, PeerPosition> _removed = [];
     private (long Ticks, long WindowStart)? _restored;
@@ -43,6 +48,7 @@ internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerLi
     private long _removedChanges;
     private long _savedFingerprint;
     private long _savingFingerprint;
+    private bool _hasOmittedPositions;
 
     /// <summary>True if the positions in the store are out of date.</summary>
     public bool HasUnsaved => Fingerprint() != _savedFingerprint;
@@ -85,7 +91,7 @@ internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerLi
         writer.Write(wallTicks);
         writer.Write(window.Oldest);
         var current = peers.All.Where(IsSaved).Select(peer => KeyValuePair.Create(peer.Id, PositionOf(peer)));
-        var runs = _removed.Where(entry => !entry.Value.HasCheckpoint).Concat(current).ToList();
+        var runs = RemovedToSave().Reverse().Concat(current).ToList();
         var subscribers = runs.Select(entry => entry.Value).Where(run => run.SubscriberPositions is not null)
             .Select(run => KeyValuePair.Create(
                 Convert.ToBase64String(run.SubscriberPositions!), run with { Position = SubscriberPositionsMarker }));
@@ -143,12 +149,31 @@ internal sealed class PeerPositions(FloodSettings settings, FloodLog log, PeerLi
         if (!run.HasCheckpoint) _removedChanges++;
     }
 
+    /// <summary>
+    /// Returns the removed peers, latest first. A running node repeats its snapshot in every full batch, so it includes
+    /// only the subscriber positions that are within the catch-up window and a budget. The others are saved as a loss,
+    /// in case the node is killed. A leaving node saves them all.
+    /// </summary>
+    private IEnumerable<KeyValuePair<string, PeerPosition>> RemovedToSave()
+    {
+        var budget = MaxRemovedPositionBytes;
+        foreach (var (id, run) in _removed.Where(entry => !entry.Value.HasCheckpoint).Reverse())
+        {
+            var size = call.Phase == ShutdownPhase.Leaving ? 0 : run.SubscriberPositions?.Length ?? 0;
+            var fits = size == 0 || (size <= budget && run.Position >= window.Oldest);
+            if (fits) budget -= size;
+            else _hasOmittedPositions = true;
+            yield return new(
+                id, fits ? run : run with { SubscriberPositions = null, Missed = Math.Max(1, run.Missed) });
+        }
+    }
+
     private bool IsSaved(Peer peer) => window.IsEnabled && !peer.IsStream && peer.LogId == 0;
 
     /// <summary>Returns a sum that changes with the snapshot's content, and is 0 if there is nothing to save.</summary>
     private long Fingerprint()
     {
-        var sum = _removedChanges;
+        var sum = _removedChanges + (_hasOmittedPositions && call.Phase == ShutdownPhase.Leaving ? 1 : 0);
         foreach (var peer in peers.All)
             if (IsSaved(peer)) sum += (long)peer.Incarnation + peer.Cursor.Acked + peer.SkipCounts.Lost;
         return sum == 0 ? 0 : sum + log.Next;
