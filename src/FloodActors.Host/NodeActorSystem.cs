@@ -94,6 +94,7 @@ internal sealed class NodeActorSystem
     public static async Task<NodeActorSystem> Start(Config config, FloodCallbacks callbacks,
         Func<FloodSettings, FloodSettings> configure, string? configFile = null)
     {
+        callbacks = callbacks with { BelongsToLibrary = true };
         var logs = new StartupLogBuffer();
         ActorSystem? system = null;
         try

@@ -14,7 +14,7 @@ public abstract class FloodTestNode
     {
         Index = index;
         System = system;
-        Flood = start(new FloodCallbacks { OnEvent = _events.Enqueue });
+        Flood = start(new FloodCallbacks { OnEvent = _events.Enqueue, BelongsToLibrary = true });
     }
 
     /// <summary>The node's index in the topology.</summary>

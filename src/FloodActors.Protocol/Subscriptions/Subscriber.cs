@@ -44,6 +44,8 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
     /// <summary>What the subscriber takes over from the previous run; null if it has no description.</summary>
     public RestartClaim? Claim { get; set; }
 
+    public bool WasWarnedOfHistory { get; set; }
+
     /// <summary>
     /// True if the latest batch has a loss notice or a message from <see cref="Overflow"/>. The next run cannot repeat
     /// those from <see cref="BatchStart"/>.

@@ -105,7 +105,7 @@ internal sealed partial class Subscribers
             into.Add(new SubscriberDeliveryItem(null, new ValuesSpared(due.Conflated), false));
             due.Conflated = 0;
         }
-        var bytes = 0;
+        var (bytes, historyEnd) = (0, 0L);
         for (var remaining = subscriber.RequestedCount; remaining > 0 && bytes < MaxBatchBytes; remaining--)
         {
             var hasNotice = NextInOrder(subscriber, out var notice);
@@ -120,9 +120,12 @@ internal sealed partial class Subscribers
                 continue;
             }
             if (notice.Message is not null) subscriber.OnDelivered(notice.Message);
+            if (notice is { Message.PublishedBeforeStart: true, IsDrop: false })
+                historyEnd = subscriber.DeliveredMessages;
             bytes += notice.Message?.AccountedSize ?? 0;
             into.Add(notice);
         }
+        if (historyEnd > 0) HistoryWarning.OnHistory(subscriber, historyEnd);
         if (subscriber.ReplayEnd is var (position, change) && subscriber.Next >= position
             && subscriber.DirtyKeys?.HasSent(change) != false
             && (subscriber.OverflowBytes == 0 || subscriber.Overflow!.Peek().Position >= position))

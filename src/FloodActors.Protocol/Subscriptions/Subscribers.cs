@@ -36,6 +36,7 @@ internal sealed partial class Subscribers
         Durable = new DurableSubscriptions(storedLog, log, keys, call, maxNames, Redeliver, MarkReady);
         _topics = new SubscribedTopicTable(log);
         Positions = new RestartPositions(log, storedLog, keys, call, _topics);
+        HistoryWarning = new HistoryBacklogWarning(this, call);
     }
 
     public int Count { get; private set; }
@@ -56,6 +57,8 @@ internal sealed partial class Subscribers
 
     /// <summary>The positions of the non-durable subscribers across restarts.</summary>
     public RestartPositions Positions { get; }
+
+    public HistoryBacklogWarning HistoryWarning { get; }
 
     /// <summary>
     /// True if a durable subscriber is ready for a batch but must wait for new messages to be written to the store.

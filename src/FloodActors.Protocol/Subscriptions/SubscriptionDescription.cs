@@ -36,6 +36,12 @@ internal sealed record SubscriptionDescription(string? Topic = null, bool Replay
     /// <summary>True for library code that only watches the application's messages, such as the dashboard.</summary>
     public bool IsObserver { get; init; }
 
+    /// <summary>True for an application's non-durable subscriber that has chosen neither Live nor a replay.</summary>
+    public bool HasDefaultStart => Identity is not null && !Replay && !IsExemptFromHistoryWarning;
+
+    /// <summary>True for callbacks that belong to the library, or that take no messages.</summary>
+    public bool IsExemptFromHistoryWarning { get; init; }
+
     /// <summary>The topic or pattern; empty for all topics.</summary>
     public string Subject => Pattern ?? Topic ?? "";
 }

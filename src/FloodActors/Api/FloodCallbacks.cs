@@ -51,4 +51,9 @@ public sealed record FloodCallbacks
 
     /// <summary>True if any callback returns a task.</summary>
     internal bool IsAwaited => OnMessageAsync is not null || OnEventAsync is not null;
+
+    internal bool WantsMessages => this is not { OnMessage: null, OnChange: null, OnEvent: null, IsAwaited: false };
+
+    /// <summary>True for the callbacks of the CLI and the test kit, whose users cannot choose their start.</summary>
+    internal bool BelongsToLibrary { get; init; }
 }

@@ -44,6 +44,9 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
 
     public override (long Position, long KeyChange)? UnfinishedFrom => _forwarded?.Start;
 
+    /// <summary>Within a batch, the mailbox shows the progress. The actor may be handling one more message.</summary>
+    public override long FinishedCount => Math.Max(_processedMessages, _sentMessages - _mailbox.Count - 1);
+
     /// <summary>
     /// False, because a message in the actor's mailbox is not yet handled and is lost if the actor stops.
     /// </summary>

@@ -12,12 +12,12 @@ internal sealed class CallbackSink(FloodCallbacks callbacks) : SubscriberDeliver
 
     public override object Handler => callbacks;
 
-    public override bool IsListed =>
-        callbacks is not { OnMessage: null, OnChange: null, OnEvent: null, IsAwaited: false };
+    public override bool IsListed => callbacks.WantsMessages;
 
     public static SubscriptionDescription Describe(FloodCallbacks callbacks, bool replay) => new(Topic: null, replay)
     {
         Identity = SubscriberIdentity.Listener,
+        IsExemptFromHistoryWarning = callbacks.BelongsToLibrary || !callbacks.WantsMessages,
         LogsLoss = callbacks is { OnLag: null, OnEvent: null, OnEventAsync: null },
     };
 

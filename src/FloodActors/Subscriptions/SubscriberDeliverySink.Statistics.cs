@@ -13,6 +13,10 @@ internal abstract partial class SubscriberDeliverySink
     public virtual bool IsListed =>
         !Description.IsObserver && !Description.Subject.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal);
 
+    public string DisplayName => Label.Name;
+
+    public virtual long FinishedCount => Progress.Finished;
+
     protected long HandledMessages { get; set; }
 
     /// <summary>The messages that the application has handled, and all messages that no longer wait for it.</summary>

@@ -84,7 +84,7 @@ internal sealed partial class RestartPositions
             + "removed them");
     }
 
-    private static string Describe(string subject) =>
+    public static string Describe(string subject) =>
         subject.Length == 0 ? "all topics" : $"'{UntrustedTextSanitizer.Escape(subject)}'";
 
     /// <summary>Counts the keys that last changed between a subscriber's previous position and its start.</summary>
