@@ -53,8 +53,8 @@ internal sealed class GroupCostProgram(string folder)
         {
             GroupConsumer[] members = [];
             var expected = _calls + (200 * count);
-            await MeasureAsync($"groups {count}x", async () =>
-                members = await Task.WhenAll(Enumerable.Range(0, count).Select(_ => JoinAsync(flood, "jobs", _groups++))));
+            await MeasureAsync($"groups {count}x", async () => members = await Task.WhenAll(
+                Enumerable.Range(0, count).Select(_ => JoinAsync(flood, "jobs", _groups++))));
             await Eventually.Holds(() => _calls == expected, "every group has handled every job");
             await MeasureAsync($"guard {count}x", async () =>
             {
@@ -81,7 +81,8 @@ internal sealed class GroupCostProgram(string folder)
             await MeasureAsync($"start {factor}x", () => StartAsync(10 * factor));
             await MeasureAsync($"jobs {factor}x", async () =>
             {
-                for (var round = 0; round < 30; round++) await RunJobsAsync(Enumerable.Range(0, 100).Select(i => i % 10));
+                for (var round = 0; round < 30; round++)
+                    await RunJobsAsync(Enumerable.Range(0, 100).Select(i => i % 10));
             });
         }
 

@@ -32,6 +32,9 @@ internal sealed class GroupFailureDetector(GroupContext context)
     public IReadOnlyDictionary<ulong, ReachableMember> Reachable { get; private set; } =
         new Dictionary<ulong, ReachableMember>();
 
+    /// <summary>Whether any member is tracked by its records or heartbeats, and not by presence alone.</summary>
+    public bool HasMembersBeyondPresence => _knownByRecords.Count + _lastSignOfLife.Count > 0;
+
     /// <summary>
     /// Whether the failure detector would notice the death of the given member, through presence or heartbeats.
     /// </summary>

@@ -39,8 +39,8 @@ internal sealed class ResumeRecordIndex
             return Find();
 
             // A record before _from comes from a search that has failed, and may not be the last.
-            GroupMessageDto? Find() =>
-                _last.TryGetValue(groupId, out var last) && last.Position >= Math.Max(first, _from) ? last.Record : null;
+            GroupMessageDto? Find() => _last.TryGetValue(groupId, out var last)
+                && last.Position >= Math.Max(first, _from) ? last.Record : null;
         }
         finally
         {

@@ -18,6 +18,9 @@ internal sealed partial class GroupRunner
 
     private const int IdlePollMs = 1_000;
 
+    /// <summary>A member whose node has not caught up after this long polls at the idle interval.</summary>
+    private const int LongSyncMs = 10_000;
+
     /// <summary>
     /// A topic without messages. Only subscribers get loss notices, so a member subscribes to this topic for them.
     /// </summary>
@@ -93,6 +96,7 @@ internal sealed partial class GroupRunner
     private async Task ReadLoopAsync()
     {
         var (isFailing, pollMs, polledAt, eventCount) = (false, SyncPollMs, 0L, 0L);
+        var startedAt = Environment.TickCount64;
         var links = new PeerSyncSnapshot(IsCaughtUp: false, [], []);
         while (!_ended.IsCancellationRequested)
         {
@@ -130,7 +134,8 @@ internal sealed partial class GroupRunner
                     PassBatch(member, pushed);
                     member.OnLogEnd(links);
                 });
-                pollMs = IsSyncing() || isReplaying ? SyncPollMs : IdlePollMs;
+                var isLongSync = !isCaughtUp && polledAt - startedAt >= LongSyncMs;
+                pollMs = (IsSyncing() || isReplaying) && !isLongSync ? SyncPollMs : IdlePollMs;
                 await ReadBacklogAsync().ConfigureAwait(false);
                 isFailing = false;
             }

@@ -358,18 +358,22 @@ internal sealed partial class GroupRunner
 
     private async Task WatchPresenceAsync()
     {
+        PresenceSnapshot? previous = null;
         while (true)
         {
-            var changed = _presence.Changed;
-            ReachableMember[] members =
-            [
-                .. from node in _presence.Present
-                from membership in node.Shares.Where(one => one.Name == _definition.Id)
-                select new ReachableMember(new Member(membership.Id, node.Name), membership.Rule, membership.IsAtWork),
-            ];
+            var (changed, members) = (_presence.Changed, new List<ReachableMember>());
+            foreach (var node in _presence.Present)
+            {
+                foreach (var (group, id, rule, isAtWork) in node.Shares)
+                    if (group == _definition.Id) members.Add(new(new Member(id, node.Name), rule, isAtWork));
+            }
             var snapshot = new PresenceSnapshot(
                 members, _presence.KnowsNode, _presence.Nodes.Any(node => node.Since is null));
-            Enter(member => member.OnPresence(snapshot));
+            // Most changes concern other groups.
+            var isSame = previous?.HasSilentNodes == snapshot.HasSilentNodes && previous.Members.SequenceEqual(members);
+            lock (_gate)
+                if (!isSame || _member.HasMembersBeyondPresence) Enter(member => member.OnPresence(snapshot));
+            previous = snapshot;
             await changed.WaitAsync(_ended.Token).ConfigureAwait(false);
         }
     }

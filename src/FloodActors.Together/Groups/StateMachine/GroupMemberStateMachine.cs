@@ -83,6 +83,9 @@ internal sealed partial class GroupMemberStateMachine
     /// <summary>Whether the member has left the group and has passed its last writes to the driver.</summary>
     public bool IsStopped => _status.IsStopped;
 
+    /// <inheritdoc cref="GroupFailureDetector.HasMembersBeyondPresence"/>
+    public bool HasMembersBeyondPresence => _directory.HasMembersBeyondPresence;
+
     public View? View => _coordinator.View;
 
     /// <summary>The position of the next message that the member expects in <see cref="OnLogEntry"/>.</summary>

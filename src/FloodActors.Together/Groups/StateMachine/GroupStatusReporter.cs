@@ -124,7 +124,8 @@ internal sealed class GroupStatusReporter(
     private HealthCheck[] CreateChecks(long stallMs, PendingWorkQueues queues) =>
     [
         new(() => !coordinator.HasJoined, stallMs + CheckIntervalMs,
-            () => "This member has not joined yet, because its node is still receiving history from its peers."),
+            () => "This member has not joined yet, because " + (intake.HasReadLog
+                ? "its node is still receiving history from its peers." : "it is still reading its node's log.")),
         new(() => IsWorking && LacksMajority, stallMs / 3,
             () => $"No work is done, because the quorum has no majority. Missing voters: {Names(MissingVoters)}. Each "
                 + "voter must be the flood.node-name of a running member. Reachable members: "

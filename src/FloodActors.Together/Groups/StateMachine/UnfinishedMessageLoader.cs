@@ -105,6 +105,9 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// <summary>When the member last read a message of a replayed history.</summary>
     public long LastLateAt { get; private set; } = long.MinValue / 2;
 
+    /// <summary>Whether the member has reached the end of the log at least once.</summary>
+    public bool HasReadLog { get; private set; }
+
     public bool IsSyncing { get; private set; }
 
     /// <summary>The peer whose unfinished initial sync holds back the next message.</summary>
@@ -188,7 +191,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
             if (links.Synced.Contains(peer)) _syncs.Remove(peer);
             else if (!links.Syncing.Contains(peer)) _syncs[peer] = (sync.FromPosition, sync.LostAt ?? context.Now);
         }
-        (ConfirmedEnd, IsSyncing) = (Head, links.Syncing.Count > 0);
+        (ConfirmedEnd, IsSyncing, HasReadLog) = (Head, links.Syncing.Count > 0, true);
     }
 
     /// <summary>Takes the group's messages from the requested position up to <paramref name="next"/>.</summary>
