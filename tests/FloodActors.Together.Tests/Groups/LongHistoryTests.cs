@@ -65,6 +65,24 @@ public sealed class LongHistoryTests
         Assert.Equal([_node.Self], _node.Member.View!.Members);
     }
 
+    [Theory]
+    [InlineData(0)]
+    [InlineData(500_000)]
+    public void Copied_job_keeps_its_age_even_if_the_clock_of_its_publisher_is_ahead(long priorAgeMs)
+    {
+        var now = _node.UnixTimeMs;
+        _node.SkipPosition();
+        _node.Member.OnLogEntry(new LogEntry(0, new MessageId(7, 1), "peer", IsLate: false, Payload: 1UL, Size: 100)
+        {
+            ReceivedUnixMs = now, AgeMs = -1_000_000, PriorAgeMs = priorAgeMs,
+        });
+
+        var job = Assert.Single(_node.Run(5_000).Calls).Item;
+
+        // Mirrors and dead letters of postponed jobs count from the first time, and relocations from the second.
+        Assert.Equal((now - priorAgeMs, now - priorAgeMs), (job.ReceivedUnixMs, job.AppendedUnixMs));
+    }
+
     private static View ViewOf(Member member, long number) =>
         new(new ViewId(number, member.Id), "", [member], new int[PartitionSet.Capacity], []);
 

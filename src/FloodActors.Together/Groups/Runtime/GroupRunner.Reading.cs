@@ -274,6 +274,7 @@ internal sealed partial class GroupRunner
             DeadLetterStore.EntryOf(state, message) with
             {
                 From = entry.From, IsLate = entry.IsLate, ReceivedUnixMs = entry.ReceivedUnixMs, AgeMs = entry.AgeMs,
+                PriorAgeMs = entry.PriorAgeMs,
             },
             state.Attempt);
     });

@@ -29,8 +29,14 @@ internal readonly record struct LogEntry(
     /// <summary>When the message arrived on this node, by the wall clock.</summary>
     public long ReceivedUnixMs { get; init; }
 
-    /// <summary>When the message entered its publisher's log, but no later than it arrived here.</summary>
-    public long AppendedUnixMs => ReceivedUnixMs - Math.Max(0, AgeMs);
+    /// <summary>How long other stores had kept the message before this node copied it.</summary>
+    public long PriorAgeMs { get; init; }
+
+    /// <summary>When the message entered its first store, by this node's clock. Retention counts from then.</summary>
+    public long StoredUnixMs => ReceivedUnixMs - PriorAgeMs;
+
+    /// <summary>When the message entered its publisher's log, but no later than it entered a store.</summary>
+    public long AppendedUnixMs => ReceivedUnixMs - Math.Max(PriorAgeMs, AgeMs);
 
     /// <inheritdoc cref="WorkItem.Rank"/>
     public int Rank { get; init; }
@@ -100,7 +106,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     public long Pending => _buffer.Count + _unbuffered + _relocated.Count;
 
     /// <summary>When the first <see cref="Pending"/> message arrived; <c>long.MaxValue</c> if none is read.</summary>
-    public long PendingSinceUnixMs => _buffer.TryPeek(out var first) ? first.ReceivedUnixMs : long.MaxValue;
+    public long PendingSinceUnixMs => _buffer.TryPeek(out var first) ? first.StoredUnixMs : long.MaxValue;
 
     /// <summary>When the member last read a message of a replayed history.</summary>
     public long LastLateAt { get; private set; } = long.MinValue / 2;
@@ -264,7 +270,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     {
         // The dead-letter queue has the message of a retry.
         if (item.IsDeadLetterRetry) return;
-        item.Relocation = new Relocation(entry.Position, entry.ReceivedUnixMs);
+        item.Relocation = new Relocation(entry.Position, entry.StoredUnixMs);
         item.AppendedUnixMs = entry.AppendedUnixMs;
         if (entry.Rank > 0) context.Queues.SetRank(item, entry.Rank);
     }
@@ -308,7 +314,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         var item = new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))
         {
             SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
-            ReceivedUnixMs = entry.ReceivedUnixMs, AppendedUnixMs = entry.AppendedUnixMs,
+            ReceivedUnixMs = entry.StoredUnixMs, AppendedUnixMs = entry.AppendedUnixMs,
         };
         // A message that is read ahead may wait for long, so it leaves room for the payloads that are needed sooner.
         var keepsPayload = queues.Count < context.Timeouts.WindowSize

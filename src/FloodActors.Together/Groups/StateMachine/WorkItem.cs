@@ -40,7 +40,7 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
 
     public long AdmittedAt { get; init; }
 
-    /// <inheritdoc cref="LogEntry.ReceivedUnixMs"/>
+    /// <inheritdoc cref="LogEntry.StoredUnixMs"/>
     public long ReceivedUnixMs { get; init; }
 
     /// <summary>The <see cref="LogEntry.AppendedUnixMs"/> of the entry at <see cref="LogPosition"/>.</summary>
@@ -81,7 +81,7 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
     public WorkItem? Next { get; set; }
 }
 
-/// <summary>The place of a relocation in this node's log, and the time at which it arrived there.</summary>
+/// <summary>The place of a relocation in this node's log, and the time at which it entered a store.</summary>
 internal sealed record Relocation(long Position, long ReceivedUnixMs);
 
 internal enum WorkItemState
