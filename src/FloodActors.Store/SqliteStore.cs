@@ -64,16 +64,22 @@ internal sealed class SqliteStore : IMessageStore
 
     public string Name => _path;
 
-    public RecoveredState Load() => GapDetector.CountUnloaded(LoadTables(), Read);
+    public RecoveredState Load()
+    {
+        var stored = GapDetector.CountUnloaded(LoadTables(), Read);
+        return _setup.ReadOnly || _setup.IdMode == 0 ? stored : LogSummary.Load(stored, _setup.Origins, Read);
+    }
 
     private RecoveredState LoadTables() => WithReader((connection, messages) =>
     {
         if (_setup.ReadOnly && connection.HasMoved())
             throw new StoreIOException($"{_path} was deleted or replaced while it was read: open it again.");
         using var snapshot = connection.Snapshot();
+        var copies = new CopiedRangeTable(connection);
+        copies.Refresh();
         var state = new StoreExtentAndSize(
             connection.Run("SELECT first FROM messages ORDER BY first LIMIT 1") ?? 0,
-            connection.Run("SELECT first_ticks FROM messages ORDER BY first LIMIT 1") ?? 0,
+            copies.OldestTicks(connection.Run("SELECT first_ticks FROM messages ORDER BY first LIMIT 1") ?? 0),
             (connection.Run("PRAGMA page_count") * connection.Run("PRAGMA page_size")) ?? 0)
         {
             Missing = connection.Fact("missing"),

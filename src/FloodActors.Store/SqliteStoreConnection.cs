@@ -72,6 +72,13 @@ internal sealed partial class SqliteStoreConnection : IDisposable
     /// <summary>Returns an integer from the key-value table <c>facts</c>, or zero if it is absent.</summary>
     public long Fact(string name) => Cached("SELECT value FROM facts WHERE name = ?").Set(1, name).Number() ?? 0;
 
+    /// <summary>Returns a blob from the key-value table <c>facts</c>, or null if it is absent.</summary>
+    public byte[]? BlobFact(string name)
+    {
+        using var row = PrepareOnce("SELECT value FROM facts WHERE name = ?");
+        return row.Set(1, name).Step() ? row.Bytes(0).ToArray() : null;
+    }
+
     /// <summary>Returns the statement that sets a fact. Bind the value as parameter 2.</summary>
     public PreparedSqliteStatement SetFact(string name) =>
         Cached("INSERT OR REPLACE INTO facts VALUES (?, ?)").Set(1, name);

@@ -97,7 +97,7 @@ public sealed partial class RestartTests : IDisposable
     }
 
     [Fact]
-    public async Task New_peer_that_skips_part_of_a_long_history_causes_no_warning()
+    public async Task New_peer_copies_more_than_half_its_deduplication_window_without_a_warning()
     {
         await using var a = new RestartableNode("a", _folder, settings => settings with { Capacity = 10 });
         await using var b = new RestartableNode("b", _folder, settings => settings with { SeenMaxCount = 1000 });
@@ -107,11 +107,9 @@ public sealed partial class RestartTests : IDisposable
         await a.Flood.AppendAsync("last", Saved.OnDisk);
         await b.Flood.ConnectAsync(a.Address);
 
-        // The node announces at most half as many message ids as the peer's deduplication window holds, so 500 of
-        // 1,000.
-        await Eventually.Holds(() => a.Events.OfType<PeerLagged>().Any(), "an event reports the skipped messages");
-        Assert.Equal(new PeerLagged("b", 301) { History = 301 }, a.Events.OfType<PeerLagged>().Single());
-        await Eventually.Holds(() => b.Delivered.Count == 500, "b has received the newest 500 messages");
+        await Eventually.Holds(() => b.Delivered.Contains("last"), "b has received the last message");
+        Assert.Equal([.. Enumerable.Range(0, 800).Select(i => $"m{i}"), "last"], b.Delivered);
+        Assert.Empty(a.Events.OfType<PeerLagged>());
         await a.Leave();
         Assert.Empty(a.Log);
     }

@@ -23,7 +23,8 @@ internal sealed class SampleData(int seed)
     public void ShiftClock(TimeSpan by) => _ticks += by.Ticks;
 
     public FloodMessage Message(
-        long position, int? size = null, string? topic = null, string? key = null, long number = 0, bool isLate = false)
+        long position, int? size = null, string? topic = null, string? key = null, long number = 0, bool isLate = false,
+        MessageAge age = default)
     {
         topic ??= Random.Next(3) == 0 ? s_topics[Random.Next(s_topics.Length)] : null;
         var subject = topic is null ? null : TopicCodecAndKey.Of(topic, "json");
@@ -42,6 +43,7 @@ internal sealed class SampleData(int seed)
             Header = header,
             Number = number,
             IsLate = isLate,
+            AgeOnArrival = age,
         };
     }
 

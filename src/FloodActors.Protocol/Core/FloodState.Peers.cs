@@ -37,6 +37,7 @@ internal sealed partial class FloodState
         KeyReplicator.QueueInitialSync(peer, link?.Node?.DroppedTombstoneVersion ?? 0);
         CatchUp.Begin(peer);
         Gaps.OnConnected(peer);
+        HistoryDeduplicator?.OnConnected(peer);
         return peer;
     }
 

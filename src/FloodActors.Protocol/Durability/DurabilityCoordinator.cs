@@ -72,6 +72,7 @@ internal sealed class DurabilityCoordinator
     {
         foreach (var peer in _state.Peers) Checkpoints.SendIfDue(peer);
         PeerCopies.Tick();
+        if (_state.StoredLog.HasStore) _state.StoredLog.Ages.Tick(_state.Now, _state.Log.Next);
     }
 
     /// <summary>Returns store statistics, or null if the node has no store.</summary>

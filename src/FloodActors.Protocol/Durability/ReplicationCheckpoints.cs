@@ -56,8 +56,8 @@ internal sealed class ReplicationCheckpoints(
     public long First => Math.Min(storedLog.First, log.First);
 
     /// <summary>
-    /// How far back in its log a peer may go when it announces message ids to this node, in messages. Older ids may
-    /// have left this node's deduplication window and would look new.
+    /// How many of a peer's newest messages this node recognizes by their ids. Older ids may have left the
+    /// deduplication window, and the messages are then cold.
     /// <para>The limit is half of the window, because peers announce at different rates.</para>
     /// </summary>
     private long AnnounceLimit =>
@@ -138,6 +138,7 @@ internal sealed class ReplicationCheckpoints(
         _checkpoints.Remove(peer.LogId);
         _checkpoints.Add(peer.LogId, new ReplicationCheckpoint(peer.LogId, wire.Epoch, wire.Position));
         _unsaved.Add(peer.LogId);
+        peer.History.ColdUntil = Math.Min(peer.History.ColdUntil, EstimateColdEnd(peer));
         if (_checkpoints.Count <= MaxLogs) return;
         _unsaved.Remove(_checkpoints.GetAt(0).Key);
         _checkpoints.RemoveAt(0);
@@ -149,10 +150,28 @@ internal sealed class ReplicationCheckpoints(
     private void SendResumeRequest(Peer peer)
     {
         var checkpoint = _checkpoints.GetValueOrDefault(peer.LogId);
-        var wire = new WireReplicationCheckpoint(checkpoint.Position, checkpoint.Epoch, AnnounceLimit)
+        var history = peer.History;
+        (history.StoredBacklog, history.LogEndAtStart) = (StoredBacklogOf(peer), log.Next);
+        // An earlier release skips whatever exceeds the depth, so it is told that there is no limit. This node must
+        // then guess which messages are cold, and avoids that if it already has about as many as the peer.
+        var lacking = history.StoredBacklog - (checkpoint.Position > 0 ? 0 : log.Next - First);
+        var liftsLimit = !peer.CopiesWholeLog
+            && (history.SyncedNumbers is not { Count: > 0 } || lacking > AnnounceLimit / 2);
+        if (liftsLimit) history.ColdUntil = EstimateColdEnd(peer);
+        var depth = liftsLimit ? long.MaxValue : AnnounceLimit;
+        var wire = new WireReplicationCheckpoint(checkpoint.Position, checkpoint.Epoch, depth)
             .ToBytes(WireReplicationCheckpoint.Size);
         peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Place, null, wire));
     }
+
+    /// <summary>
+    /// Returns how many positions follow the checkpoint, but had left the peer's memory at the handshake.
+    /// </summary>
+    private long StoredBacklogOf(Peer peer) =>
+        peer.Link?.Node is { } info ? Math.Max(0, info.Dropped - Math.Max(info.Deleted, PositionIn(peer.LogId))) : 0;
+
+    /// <summary>Returns where the local log will end once the peer has sent its cold messages.</summary>
+    private long EstimateColdEnd(Peer peer) => log.Next + StoredBacklogOf(peer) - AnnounceLimit;
 
     /// <summary>
     /// Starts sending the log from the peer's checkpoint, or from the beginning if the peer has none.
@@ -160,7 +179,7 @@ internal sealed class ReplicationCheckpoints(
     private void Start(Peer peer, long? checkpoint)
     {
         var first = Math.Max(First,
-            log.Next - (checkpoint is null ? peer.DeduplicationDepth : storedLog.SpanOf(peer.DeduplicationDepth)));
+            log.Next - (checkpoint is null ? peer.CatchUpDepth : storedLog.SpanOf(peer.CatchUpDepth)));
         // Find the first message that the peer expects. Without a checkpoint, that is the log start that was last
         // reported to the peer. Messages deleted since then count as skipped.
         var due = checkpoint ?? peer.DeletedAnnounced;
@@ -172,7 +191,9 @@ internal sealed class ReplicationCheckpoints(
         if (checkpoint is { } position)
         {
             peer.Gaps.OnCheckpoint(position);
-            peer.Outbox.StoreFilter = null; // the peer lacks most of what follows, and ids alone are cheaper to read
+            // The peer lacks most of what follows, and ids alone are cheaper to read. Cold messages are still filtered,
+            // because the peer would request even those that it has.
+            if (log.Next - peer.Cursor.Acked <= peer.DeduplicationDepth) peer.Outbox.StoreFilter = null;
         }
         // Record that the peer may lack any message before the resume position, because messages may have been skipped
         // for it before it restarted.

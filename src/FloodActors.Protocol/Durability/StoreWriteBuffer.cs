@@ -138,6 +138,8 @@ internal sealed class StoreWriteBuffer(
             KeyWatermarks = keys.Watermarks,
             IsFull = isFull,
             Progress = gaps.TakeSnapshot(at.Now),
+            SummarySnapshot = storedLog.Summary?.TakeSnapshot(log.Next),
+            OffsetsCoverEnd = storedLog.OffsetsCoverEnd,
             PeerPositions = isFull ? peerPositions.TakeSnapshot(at.WallTicks) : null,
             Origins = isFull || _fullBatchEnd < log.DataStart ? OriginsOf(from) : [],
             Checkpoints = isFull ? [.. checkpoints.Unsaved] : [],
@@ -156,6 +158,7 @@ internal sealed class StoreWriteBuffer(
         storedLog.End = _batchEnd;
         storedLog.PublishTimes.Add(writeBatch.Messages);
         if (writeBatch.Progress is not null) gaps.OnSnapshotSaved();
+        if (writeBatch.SummarySnapshot is not null) storedLog.Summary!.OnSnapshotSaved();
         if (writeBatch.PeerPositions is not null) peerPositions.OnSnapshotSaved();
         storedLog.Stored = Math.Max(storedLog.Stored, _batchEnd);
         storedLog.UnstoredEvicted = 0;

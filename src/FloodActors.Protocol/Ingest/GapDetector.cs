@@ -29,7 +29,7 @@ internal sealed partial class GapDetector(
 
     /// <summary>
     /// The longest delay before missing messages are reported. The report is delayed while some of them are still
-    /// arriving or an initial sync is running.
+    /// arriving or an initial sync is running. Only the copying of a store can delay it further.
     /// </summary>
     internal const long MaxSettleMs = 10_000;
 
@@ -268,9 +268,10 @@ internal sealed partial class GapDetector(
         var now = call.Now;
         if (!IsPending || now < _nextReportAt) return;
         var isSyncing = peers.All.Exists(static peer => peer.Connected && !peer.InitialSync.IsDone);
+        var foundBefore = IsCopyingStore ? long.MinValue : now - MaxSettleMs;
         // A HashSet allows removal during enumeration.
         foreach (var progress in _withHoles)
-            Expire(progress, idleBefore: isSyncing ? long.MinValue : now - SettleMs, foundBefore: now - MaxSettleMs);
+            Expire(progress, idleBefore: isSyncing ? long.MinValue : now - SettleMs, foundBefore);
         ExpireRestartLoss(isSyncing);
         if (_missed == default) return;
         var (sinceStart, beforeStart) = _missed;

@@ -14,7 +14,7 @@ namespace FloodActors.Ingest;
 /// </summary>
 internal sealed class LogAppender(
     Origin self, SeenSet seen, FloodLog log, SharedNodeContext call, BroadcastTrees routes,
-    PendingMessageTracker pending, Subscribers subscribers, IPayloadDecoder? decoder)
+    PendingMessageTracker pending, Subscribers subscribers, HistoryDeduplicator? history, IPayloadDecoder? decoder)
 {
     /// <summary>
     /// Small payloads of one batch share arrays of up to this many bytes. This needs few allocations, and a retained
@@ -128,7 +128,7 @@ internal sealed class LogAppender(
             Add(
                 entry.Id, entry.Kind, body, entry.Author, entry.BringsOrigin, run.Carrier, metadata, entry.Hops, at,
                 header, entry.Number, entry.PublishedAtMs(call.UptimeMs), cameEarly: entry.Type == RecordType.Early,
-                entry.IsLate);
+                entry.IsLate, entry.Age);
             if (IsInitialSyncResponse(entry, run.Carrier)) continue;
             if (entry.Type == RecordType.Answer) routes.OnResponse(run.Carrier, route);
             else routes.OnFirstCopy(run.Carrier, route, entry.Hops);
@@ -139,10 +139,10 @@ internal sealed class LogAppender(
     private void Add(
         in MessageId id, PayloadKind kind, ReadOnlyMemory<byte> body, Origin author, bool bringsOrigin, Peer? carrier,
         in LogEntryMetadata metadata, int hops, MonotonicAndWallTime at, byte[]? header, long number,
-        long publishedAtMs, bool cameEarly = false, bool isLate = false)
+        long publishedAtMs, bool cameEarly = false, bool isLate = false, MessageAge age = default)
     {
         var position = log.Next;
-        var source = _sources.Of(kind, author, carrier?.Id, hops, bringsOrigin);
+        var source = _sources.Of(kind, author, carrier?.Id, hops, bringsOrigin, age);
         var message = new FloodMessage(id, body, source, position, call.NextTicks(at))
         {
             Header = header, Number = number, PublishedAtMs = publishedAtMs,
@@ -150,6 +150,7 @@ internal sealed class LogAppender(
         };
         log.Append(message, metadata);
         seen.OnAppended(message);
+        history?.OnAppended(message);
         call.PendingWork |= PendingWork.Dispatch;
         subscribers.OnMessage(message);
         if (cameEarly) log.MarkEarly(position, carrier!.Slot);

@@ -24,9 +24,9 @@ internal readonly record struct IngestItem(ReceivedRecord[] Entries, int Index, 
 internal sealed class LogIngest(
     FloodSettings settings, Origin self, SeenSet seen, FloodLog log, SharedNodeContext call,
     ValidationFilter validation, BroadcastTrees routes, PendingMessageTracker pending, Subscribers subscribers,
-    GapDetector gaps, IPayloadDecoder? decoder)
+    GapDetector gaps, HistoryDeduplicator? history, IPayloadDecoder? decoder)
 {
-    private readonly LogAppender _appender = new(self, seen, log, call, routes, pending, subscribers, decoder);
+    private readonly LogAppender _appender = new(self, seen, log, call, routes, pending, subscribers, history, decoder);
     private ulong _lastSequenceNumber;
 
     /// <summary>
@@ -73,7 +73,15 @@ internal sealed class LogIngest(
                 "it names this node as its origin, but this node did not append it");
             return true;
         }
-        if (entry.Hops > settings.MaxHops && RefuseIfLooping(from, entry.Id, now))
+        if (history?.IsDuplicate(entry, from) == true && !seen.Contains(entry.Id, now, out _))
+        {
+            // Do not mark the id as seen, because that would evict the id of a newer message.
+            pending.Refuse(entry.Id);
+            CountDuplicate(from);
+            return true;
+        }
+        // Each copy to a new store adds a hop without being a loop, so the limit rises by one for each minute of age.
+        if (entry.Hops > settings.MaxHops + (entry.Age.Seconds / 60) && RefuseIfLooping(from, entry.Id, now))
         {
             gaps.OnRefused(ref entry, item.InOrderOf, isMissed: true);
             return false;
@@ -106,6 +114,7 @@ internal sealed class LogIngest(
                 // With content ids, record the duplicate's number. It may be an equal value from another origin, or
                 // have first arrived without a number.
                 if (settings.MessageId != MessageIdMode.Sequence) gaps.OnDuplicate(ref entry, item.InOrderOf);
+                history?.OnDuplicate(entry);
                 OnDuplicate(from, entry, known);
                 break;
             case var refused:

@@ -207,7 +207,10 @@ public sealed record StoreStats
     /// <summary>The number of stored messages, excluding keyed values.</summary>
     public long Messages { get; internal init; }
 
-    /// <summary>The local receive time of the oldest stored message, or null if there is none.</summary>
+    /// <summary>
+    /// The local receive time of the oldest stored message, or null if there is none. For a message that was copied
+    /// from another store, the time that it had spent in other stores is subtracted.
+    /// </summary>
     public DateTimeOffset? Oldest { get; internal init; }
 
     /// <summary>The number of messages in memory that have not yet been written.</summary>

@@ -46,6 +46,16 @@ internal interface INodeDriver
     /// <summary>Logs an event that is also published to subscribers.</summary>
     void Raised(FloodEvent @event);
 
+    /// <summary>Logs progress. A driver without a log does nothing.</summary>
+    void LogInformation(string text)
+    {
+    }
+
+    /// <summary>Logs a problem that has no event. A driver without a log does nothing.</summary>
+    void LogWarning(string text)
+    {
+    }
+
     /// <summary>Replaces <see cref="Raised"/> if the node cannot join until an operator acts.</summary>
     void OnUnusableSeed(PeerRefused refused) => Raised(refused);
 

@@ -143,7 +143,10 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
         _beganAt = now;
         if (mustSync) _syncedAt = now;
         if (isWhole) _fullWriteAt = now;
-        _writing = node.Durability.WriteBuffer.BuildBatch(node.At, isWhole) with { RequiresSync = mustSync };
+        _writing = node.Durability.WriteBuffer.BuildBatch(node.At, isWhole) with
+        {
+            RequiresSync = mustSync, AgeClock = state.StoredLog.Ages.TakeSnapshot(state.Call.UptimeMs, isFinal: false),
+        };
         node.Driver.Write(_writing);
     }
 
@@ -166,7 +169,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
             case StoreResponse.Failed failed: OnFailed(failed.Reason); break;
             case StoreResponse.Read read:
                 node.State.StoredLog.IsUnreadable = read.Page is null;
-                node.State.StoredLog.PublishTimes.Apply(read.Page?.Messages ?? [], node.State.Call.UptimeMs);
+                node.State.StoredLog.SetPublishTimes(read.Page?.Messages ?? [], node.State.Call.UptimeMs);
                 read.Request.OnPage(read.Request, node.State.StoredLog.Complete(read.Request, read.Page));
                 break;
         }
@@ -178,14 +181,18 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
     }
 
     /// <summary>
-    /// Returns the subscribers' resume points, and the unwritten changes of a node that stops abruptly. The node does
-    /// not learn whether the batch was written.
+    /// Returns the subscribers' resume points, the messages' ages, and the unwritten changes of a node that stops
+    /// abruptly. The node does not learn whether the batch was written.
     /// </summary>
     public WriteBatch? FinalBatch()
     {
+        if (!node.State.StoredLog.HasStore) return null;
         var points = node.State.Subscribers.EncodeResumePoints();
-        return node.State.StoredLog.HasStore && (points is not null || !node.Durability.WriteBuffer.IsEmpty)
-            ? node.Durability.WriteBuffer.BuildBatch(node.At, isFull: true) with { ResumePoints = points } : null;
+        return node.Durability.WriteBuffer.BuildBatch(node.At, isFull: true) with
+        {
+            ResumePoints = points,
+            AgeClock = node.State.StoredLog.Ages.TakeSnapshot(node.State.Call.UptimeMs, isFinal: true),
+        };
     }
 
     /// <summary>Fails all waiting appends because the node has stopped.</summary>

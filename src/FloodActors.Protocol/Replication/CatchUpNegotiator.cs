@@ -63,6 +63,7 @@ internal sealed class CatchUpNegotiator(
         // The peer measured its uptime after this node had first heard from it, so this estimate is never too late.
         var startedAt = peer.Link!.HeardAt - request.UptimeMs;
         peer.Gaps.PeerStartMs = startedAt - call.StartedAt;
+        if (storedLog.Summary is not null) peer.History.Request = request;
         if (!peer.AwaitsStart) return;
         var (_, from) = FirstPosition(Math.Min(window.PositionSince(startedAt - request.DowntimeMs), peer.WindowStart));
         if (from > window.RestoredEnd)

@@ -68,6 +68,8 @@ internal sealed class HeldBackMessageForwarder(
     private bool ShouldForward(PendingMessage message, Peer peer)
     {
         ref var entry = ref message.Copy.Entry;
+        // Stored history waits until it is in the log, where LogSender withholds it from the peers that have had it.
+        if (entry.Age.IsCold || message.Copy.Carrier.IsSendingStoredLog) return false;
         // Forward nothing while the intake of messages is paused. Otherwise a node that is shutting down would always
         // have data in flight.
         return !orderer.IsPaused && message.Copy.Carrier != peer && settings.Validator is null
@@ -86,6 +88,7 @@ internal sealed class HeldBackMessageForwarder(
         {
             Header = entry.Header.IsEmpty ? null : entry.Header.ToArray(),
             Number = entry.Number,
+            AgeOnArrival = entry.Age,
             PublishedAtMs = entry.PublishedAtMs(call.UptimeMs),
         };
     }

@@ -34,6 +34,14 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
     private long _checkedUpTo;
     private long _oldAt;
 
+    /// <summary>
+    /// True if a peer without a store cannot end the sync at once, because it lacks the stored history.
+    /// </summary>
+    public bool ExpectsStore { get; set; }
+
+    /// <summary>True if the node has only part of a peer's stored log, and must wait for the rest.</summary>
+    public bool HasPartialCopy { get; set; }
+
     /// <summary>True if this node has its peers' history. Peers are notified when this becomes true.</summary>
     public bool HasCaughtUp
     {
@@ -65,19 +73,20 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
             if (!IsLinkedNode(peer)) continue;
             isLinked = true;
             areDone &= peer.InitialSync.IsDone;
-            hasOneCaughtUp |= peer.InitialSync.HadPeerCaughtUp;
+            hasOneCaughtUp |= peer.InitialSync.HadPeerCaughtUp && (peer.LogId != 0 || !ExpectsStore);
+            needsCaughtUpPeer &= !peer.InitialSync.HadPeerCaughtUp;
             since = Math.Min(since, peer.InitialSync.Since);
             _oldAt = Math.Max(_oldAt, peer.InitialSync.OldKeyAt);
         }
         if (!isLinked)
         {
-            HasCaughtUp = !expectsPeers;
+            HasCaughtUp = !expectsPeers && !HasPartialCopy;
         }
         else if (!HasCaughtUp)
         {
             if (!areDone || HasIngestedHistory(now - since)) _oldAt = now;
             var isQuiet = now - since >= MaxSyncMs || now - Math.Max(since, _oldAt) >= QuietMs;
-            HasCaughtUp = areDone && (hasOneCaughtUp || (isQuiet && !needsCaughtUpPeer));
+            HasCaughtUp = areDone && !HasPartialCopy && (hasOneCaughtUp || (isQuiet && !needsCaughtUpPeer));
         }
         _checkedUpTo = log.Next;
     }

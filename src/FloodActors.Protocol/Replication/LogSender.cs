@@ -37,6 +37,7 @@ internal sealed class LogSender(
         {
             var message = log[position];
             if (!rule.ShouldSend(message, peer, log.IsKnown(position, peer.Slot))) continue;
+            if (storedLog.Summary is not null && Withholds(message, peer)) continue;
             // For most messages only the id is sent. Get the size from the log's contiguous metadata, so that this
             // common path does not touch the message object.
             var size = announcer.SizeOf(position);
@@ -67,7 +68,9 @@ internal sealed class LogSender(
         // Per-topic rules may keep messages out of the store. Those messages are not counted as missed by the peer, but
         // the peer must still be warned of the gaps.
         if (retention.HasUnstoredTopics || storedLog.State.Unstored > 0) peer.Gaps.OnSkipped();
-        outbox.StoreReader ??= new StoredLogReader(storedLog, call) { IdsOnly = outbox.StoreFilter is null };
+        var isFiltered = outbox.StoreFilter is not null || cursor.Scanned < storedLog.Summary?.ColdEnd;
+        if (outbox.StoreReader is null || (isFiltered && outbox.StoreReader.IdsOnly))
+            outbox.StoreReader = new StoredLogReader(storedLog, call) { IdsOnly = !isFiltered };
         while (cursor.Scanned < log.First)
         {
             if (!HasCapacity(builder)) return false;
@@ -90,11 +93,25 @@ internal sealed class LogSender(
                 continue;
             }
             var next = Math.Min(Math.Min(log.First, unstored), page.Next);
-            if (outbox.StoreFilter is { } request) OfferLacking(builder, page.Messages, request, next);
+            if (!outbox.StoreReader.IdsOnly) OfferLacking(builder, page.Messages, next);
             else Offer(builder, page.AnnouncementsFrom(cursor.Scanned, next, LinkRecord.MaxIds, out next));
             cursor.ScanTo(next);
         }
         (outbox.StoreReader, outbox.StoreFilter) = (null, null);
+        return true;
+    }
+
+    /// <summary>
+    /// Returns true for history that this node has copied but must not pass on: the peer either has had the message, or
+    /// could not recognize it as a duplicate. In the second case, the peer is warned of a gap.
+    /// </summary>
+    private static bool Withholds(FloodMessage message, Peer peer)
+    {
+        var isHistory = message.PublishedBeforeStart || message.AgeOnArrival != default;
+        if (isHistory && peer.History.Request?.Has(message) == true) return true;
+        if (!message.AgeOnArrival.IsCold || peer.CopiesWholeLog || peer.IsStream) return false;
+        peer.Gaps.OnHistoryWithheld(message.Position);
+        peer.Gaps.UnsentUpToMs = Math.Max(peer.Gaps.UnsentUpToMs, message.PublishedAtMs);
         return true;
     }
 
@@ -105,11 +122,11 @@ internal sealed class LogSender(
     }
 
     /// <summary>Offers the stored messages from the peer's cursor up to <c>end</c> that the peer lacks.</summary>
-    private void OfferLacking(
-        OutboundBatchBuilder builder, IReadOnlyList<FloodMessage> page, CatchUpRequest request, long end)
+    private void OfferLacking(OutboundBatchBuilder builder, IReadOnlyList<FloodMessage> page, long end)
     {
-        var from = builder.Peer.Cursor.Scanned;
-        foreach (var chunk in page.Where(one => one.Position >= from && one.Position < end && !request.Has(one))
+        var (peer, from) = (builder.Peer, builder.Peer.Cursor.Scanned);
+        foreach (var chunk in page.Where(one => one.Position >= from && one.Position < end)
+            .Where(one => peer.Outbox.StoreFilter?.Has(one) != true && !Withholds(one, peer))
             .Chunk(LinkRecord.MaxIds))
         {
             var ids = new byte[chunk.Length * LinkRecord.AnnouncementSize];

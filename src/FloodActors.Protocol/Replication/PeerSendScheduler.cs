@@ -4,18 +4,19 @@ using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Routing;
 using FloodActors.Scheduling;
+using FloodActors.Storage;
 using FloodActors.Wire;
 
 namespace FloodActors.Replication;
 
 /// <summary>Builds each peer's next batch from control records, responses, keyed values and log entries.</summary>
 internal sealed class PeerSendScheduler(
-    FloodLog log, SharedNodeContext call, BroadcastTrees routes, PendingMessageTracker pending,
+    FloodLog log, StoredLog storedLog, SharedNodeContext call, BroadcastTrees routes, PendingMessageTracker pending,
     HeldBackMessageForwarder early,
     MessageRequestResponder wantResponder,
     KeyReplicator keys, LogSender logSender, MessageGapAnnouncer gaps)
 {
-    private readonly OutboundBatchBuilder _builder = new(log, call);
+    private readonly OutboundBatchBuilder _builder = new(log, storedLog, call);
 
     /// <summary>
     /// Builds the peer's next batch, which uses up the link's request for one. The batch has at most

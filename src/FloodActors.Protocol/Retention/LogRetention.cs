@@ -349,7 +349,7 @@ internal sealed partial class LogRetention(
     private bool CanContinueFromStore(Peer peer, long floor)
     {
         if (peer.IsStream || floor > storedLog.Stored) return false;
-        if (log.Next - peer.Cursor.Acked > peer.DeduplicationDepth) return false;
+        if (log.Next - peer.Cursor.Acked > peer.CatchUpDepth) return false;
         if (peer.LogId == 0 && peer.Cursor.Acked >= log.First) peer.BehindSince = call.Now;
         if (peer.LogId == 0 && call.Now - peer.BehindSince > settings.SeenMaxAge.TotalMilliseconds / 2) return false;
         return true;

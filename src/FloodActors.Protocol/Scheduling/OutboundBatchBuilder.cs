@@ -1,5 +1,7 @@
+using System.Buffers.Binary;
 using FloodActors.Log;
 using FloodActors.Peers;
+using FloodActors.Storage;
 using FloodActors.Wire;
 
 namespace FloodActors.Scheduling;
@@ -8,7 +10,7 @@ namespace FloodActors.Scheduling;
 /// Collects one batch of records for one peer, up to the bytes that its link has asked for but with at least one record
 /// if any is available. Batches are built one at a time, so a single instance is reused.
 /// </summary>
-internal sealed class OutboundBatchBuilder(FloodLog log, SharedNodeContext call)
+internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, SharedNodeContext call)
 {
     private List<LinkRecord> _into = null!;
     private int _start;
@@ -63,6 +65,7 @@ internal sealed class OutboundBatchBuilder(FloodLog log, SharedNodeContext call)
     public void AddMessage(FloodMessage message, RecordType type = RecordType.Message)
     {
         if (Peer.LacksHeaderExtensions) message = WithoutLargeBaggage(message);
+        if (Peer.CopiesWholeLog) AddAgeOf(message);
         Add(new LinkRecord(message, type) { AgeMs = call.AgeOf(message.PublishedAtMs) });
         call.Counters.Forwarded++;
         Peer.CountSent();
@@ -78,6 +81,19 @@ internal sealed class OutboundBatchBuilder(FloodLog log, SharedNodeContext call)
         if (Peer.Accepts(message)) return true;
         ReportUnsendable(message);
         return false;
+    }
+
+    /// <summary>States the age of the next message, unless it equals that of the previous one.</summary>
+    private void AddAgeOf(FloodMessage message)
+    {
+        var isCold = message.AgeOnArrival.IsCold
+            || (message.Position >= 0 && log.Next - message.Position > storedLog.SpanOf(Peer.DeduplicationDepth));
+        var age = new MessageAge(storedLog.Ages.SecondsOf(message), isCold);
+        if (age == Peer.History.SentAge) return;
+        Peer.History.SentAge = age;
+        var body = new byte[sizeof(uint)];
+        BinaryPrimitives.WriteUInt32BigEndian(body, age.Encoded);
+        Add(new LinkRecord(RecordType.Age, null, body));
     }
 
     /// <summary>Removes the header's extension. The remaining fields have the baggage members that fit.</summary>

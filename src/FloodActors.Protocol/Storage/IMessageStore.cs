@@ -103,7 +103,9 @@ internal sealed record StoreOpenOptions(string Path)
 
 /// <summary>The state of the store after a write.</summary>
 /// <param name="First">The position of the oldest stored message; the next position if the store is empty.</param>
-/// <param name="OldestTicks">When that message was received, in UTC ticks; 0 if the store is empty.</param>
+/// <param name="OldestTicks">
+/// The value of <see cref="StoreStats.Oldest"/> in UTC ticks; 0 if the store is empty.
+/// </param>
 /// <param name="Bytes">The size of the store.</param>
 internal readonly record struct StoreExtentAndSize(long First, long OldestTicks, long Bytes)
 {

@@ -22,6 +22,8 @@ internal ref struct MessageGroupReader
     private int _extensionsOffset;
     private ReadOnlySpan<byte> _extension; // the end of the current message's header
     private bool _isLate;
+    private int _agesOffset = sizeof(ulong); // in _numbers
+    private MessageAge _age;
     private readonly HashSet<Origin>? _shared;
     private int _offset = MessageGroupWriter.RecordsOffset;
     private int _index = -1;
@@ -52,11 +54,14 @@ internal ref struct MessageGroupReader
                 != MessageGroupWriter.ChecksumOf(first, ids, records)) throw Damaged();
         if (BinaryPrimitives.TryReadUInt64BigEndian(numbers, out var check)
             && check == MessageGroupWriter.ChecksumOfNumbers(numbers, records)) _numbers = numbers;
+        for (var i = 0; i < ids.Length && !_numbers.IsEmpty; i += LinkRecord.AnnouncementSize)
+            if (!Varint.TryRead(_numbers, ref _agesOffset, out _)) throw Damaged();
         var footer = numbers.Length < 2 * sizeof(ulong) ? 0 : BinaryPrimitives.ReadUInt64BigEndian(numbers[^8..]);
         if ((uint)footer != MessageGroupWriter.ExtensionsMark) return;
         // A message can be delivered without its number, but not without its headers.
         if (_numbers.IsEmpty || footer >> 32 > (ulong)numbers.Length - 8) throw Damaged();
         _extensions = numbers[(int)(footer >> 32)..^8];
+        _numbers = numbers[..(int)(footer >> 32)];
     }
 
     /// <inheritdoc cref="MessageGroupWriter.Length"/>
@@ -96,6 +101,8 @@ internal ref struct MessageGroupReader
         if (_numbers.IsEmpty) _lastNumbers[_origin] = MessageGroupWriter.NumberIn(Id, _origins[_origin].Origin);
         else if (!Varint.TryRead(_numbers, ref _numbersOffset, out var step)) throw Damaged();
         else (_lastNumbers[_origin], _isLate) = (_lastNumbers[_origin] + Varint.UnZigZag(step >> 1), step % 2 == 1);
+        if (_agesOffset < _numbers.Length && Varint.TryRead(_numbers, ref _agesOffset, out var ageStep))
+            _age = new MessageAge((uint)(_age.Encoded + Varint.UnZigZag(ageStep)));
         _peer = Number(_peers.Count + 1) - 2;
         if (_peer == -1)
         {
@@ -122,6 +129,7 @@ internal ref struct MessageGroupReader
             Header = Header.IsEmpty ? null : [.. Header, .. _extension],
             Number = _first < 0 ? 0 : _lastNumbers[_origin], // keyed values and dead letters are not in the log
             IsLate = _isLate,
+            AgeOnArrival = _age,
         };
     }
 

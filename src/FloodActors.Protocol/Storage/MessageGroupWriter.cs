@@ -31,6 +31,8 @@ namespace FloodActors.Storage;
 ///   check     8 bytes, big-endian: XXH3 of all that follows, with the records' check as its seed
 ///   each message:
 ///     number    varint: twice the zig-zag difference to the origin's last number in this group, plus 1 if it was late
+///   only if a message was old on arrival:
+///     age        varint for each message: the zig-zag difference to the preceding MessageAge, the first one's to 0
 ///   only if a header exceeds MessageHeader.MaxLength:
 ///     extension  for each message up to the last such one: varint length and the end of its header
 ///     footer     8 bytes, big-endian: the offset of the first extension (4), and ExtensionsMark (4)
@@ -68,6 +70,9 @@ internal sealed class MessageGroupWriter
     private readonly List<long> _lastNumbers = []; // by origin
     private readonly List<ulong> _numbers = [];
     private readonly List<ReadOnlyMemory<byte>> _extensions = [];
+    private readonly List<ulong> _ageSteps = [];
+    private MessageAge _lastAge;
+    private bool _hasAges;
     private int _extensionBytes;
     private bool _needsNumbers;
     private byte[] _ids = new byte[64 * LinkRecord.AnnouncementSize];
@@ -110,7 +115,8 @@ internal sealed class MessageGroupWriter
         _lastNumbers.Clear();
         _numbers.Clear();
         _extensions.Clear();
-        (_needsNumbers, _extensionBytes) = (false, 0);
+        _ageSteps.Clear();
+        (_needsNumbers, _hasAges, _lastAge, _extensionBytes) = (false, false, default, 0);
         (First, Count, FirstTicks, LastTicks, _length) = (first, 0, 0, 0, RecordsOffset);
         (_latestOrigin, _latestPeer) = (default, default);
     }
@@ -129,6 +135,7 @@ internal sealed class MessageGroupWriter
         WriteNumber((ulong)message.Hops);
         WriteOrigin(message.Author);
         AddNumber(message, _latestOrigin.Number - 1);
+        AddAge(message.AgeOnArrival);
         WritePeer(message.From);
         if (header is not null)
         {
@@ -155,10 +162,13 @@ internal sealed class MessageGroupWriter
     /// </summary>
     public ReadOnlySpan<byte> EncodeNumbers()
     {
-        if (!_needsNumbers) return [];
-        var capacity = (2 * sizeof(ulong)) + ((Count + _extensions.Count) * Varint.MaxLength) + _extensionBytes;
+        if (!_needsNumbers && !_hasAges) return [];
+        var varints = (_hasAges ? 2 * Count : Count) + _extensions.Count;
+        var capacity = (2 * sizeof(ulong)) + (varints * Varint.MaxLength) + _extensionBytes;
         var (bytes, length) = (new byte[capacity], sizeof(ulong));
         foreach (var number in _numbers) length += Varint.Write(bytes.AsSpan(length), number);
+        if (_hasAges)
+            foreach (var step in _ageSteps) length += Varint.Write(bytes.AsSpan(length), step);
         if (_extensions.Count > 0) length = WriteExtensions(bytes, length);
         BinaryPrimitives.WriteUInt64BigEndian(bytes, ChecksumOfNumbers(bytes.AsSpan(0, length), _records));
         return bytes.AsSpan(0, length);
@@ -187,6 +197,13 @@ internal sealed class MessageGroupWriter
         _numbers.Add((Varint.ZigZag(message.Number - _lastNumbers[origin]) << 1) | (message.IsLate ? 1UL : 0));
         _lastNumbers[origin] = message.Number;
         _needsNumbers |= message.IsLate || message.Number != NumberIn(message.Id, message.Author);
+    }
+
+    private void AddAge(MessageAge age)
+    {
+        _ageSteps.Add(Varint.ZigZag((long)age.Encoded - _lastAge.Encoded));
+        _lastAge = age;
+        _hasAges |= age != default;
     }
 
     /// <summary>Keeps the end of a long header for the optional blob, and returns its length.</summary>

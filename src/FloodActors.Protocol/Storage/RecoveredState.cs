@@ -84,7 +84,18 @@ internal sealed record RecoveredState(ulong Log, StoreExtentAndSize State, long 
     /// <summary>The last saved <see cref="WriteBatch.PeerPositions"/>, or null.</summary>
     public byte[]? PeerPositions { get; init; }
 
-    /// <summary>The read error that left <see cref="UnloadedSinceProgress"/> incomplete, or null.</summary>
+    /// <summary>The last saved <see cref="WriteBatch.AgeClock"/>, or null.</summary>
+    public byte[]? AgeClock { get; init; }
+
+    /// <summary>The last saved <see cref="WriteBatch.SummarySnapshot"/>, or null.</summary>
+    public byte[]? SummarySnapshot { get; init; }
+
+    /// <summary>With <c>message-id = content</c>: the result of <see cref="LogSummary.Load"/>.</summary>
+    public LogSummary? Summary { get; init; }
+
+    /// <summary>
+    /// The read error that left <see cref="UnloadedSinceProgress"/> or <see cref="Summary"/> incomplete, or null.
+    /// </summary>
     public string? CountFailure { get; init; }
 }
 
@@ -184,6 +195,18 @@ internal sealed record WriteBatch
 
     /// <summary>A snapshot of the positions of the peers without a store, or null to keep the stored one.</summary>
     public byte[]? PeerPositions { get; init; }
+
+    /// <summary>A snapshot of the <see cref="MessageAgeClock"/>, or null to keep the stored one.</summary>
+    public byte[]? AgeClock { get; init; }
+
+    /// <summary>A snapshot of the <see cref="LogSummary"/>, or null to keep the stored one.</summary>
+    public byte[]? SummarySnapshot { get; init; }
+
+    /// <summary>
+    /// Every consumer group that needs a message before this position has an offset in the store. From this position
+    /// on, retention ignores <see cref="FloodMessage.AgeOnArrival"/>, because an old job can arrive before its group.
+    /// </summary>
+    public long OffsetsCoverEnd { get; init; }
 
     public bool IsEmpty => Progress is null && ResumePoints is null && PeerPositions is null
         && Messages.Count + Keys.Count + DeletedKeys.Count + EvictedTombstones.Count + Origins.Count

@@ -20,8 +20,8 @@ internal sealed class RetentionClock
     internal const int DowntimeCreditRate = 24;
 
     /// <summary>
-    /// The maximum number of samples of log position and time. Beyond it, every second sample is dropped, which can
-    /// only delay deletion.
+    /// The maximum number of samples of log position and time. Beyond it, samples are dropped, which can only delay
+    /// deletion.
     /// </summary>
     internal const int MaxSamples = 512;
 
@@ -33,6 +33,9 @@ internal sealed class RetentionClock
 
     private const long MaxSampleIntervalTicks = TimeSpan.TicksPerHour;
 
+    private static readonly Comparer<LogPositionAgeSample> s_byPosition =
+        Comparer<LogPositionAgeSample>.Create((one, other) => one.Before.CompareTo(other.Before));
+
     private readonly List<LogPositionAgeSample> _samples = []; // both fields increase
     private long _uptime; // total uptime with this store, in ticks
     private long _savedUptime; // total uptime at the last save
@@ -43,6 +46,9 @@ internal sealed class RetentionClock
 
     /// <summary>True if the clock has changed enough to be saved again.</summary>
     public bool IsDirty { get; private set; }
+
+    /// <summary>The total time for which nodes have run with this store.</summary>
+    public long UptimeTicks => _uptime;
 
     /// <summary>Advances the clock to the given time.</summary>
     public void Advance(MonotonicAndWallTime at)
@@ -74,10 +80,17 @@ internal sealed class RetentionClock
     {
         var (before, kept) = _samples.Count > 0 ? _samples[^1] : new LogPositionAgeSample(0, long.MinValue / 2);
         if (end <= before || _uptime - kept < Math.Min(shortest.Ticks / 100, MaxSampleIntervalTicks)) return;
-        if (_samples.Count == MaxSamples)
-            for (var i = MaxSamples - 2; i >= 0; i -= 2) _samples.RemoveAt(i);
+        if (_samples.Count >= MaxSamples) _samples.RemoveAt(Enumerable.Range(1, MaxSamples - 2).MinBy(ErrorWithout));
         _samples.Add(new LogPositionAgeSample(end, _uptime));
         IsDirty = true;
+    }
+
+    /// <summary>Returns a lower bound for the time since the message at a position was received.</summary>
+    public TimeSpan AgeOf(long position)
+    {
+        if (_samples.Count == 0 || position >= _samples[^1].Before) return TimeSpan.Zero;
+        var index = _samples.BinarySearch(new LogPositionAgeSample(position + 1, 0), s_byPosition);
+        return TimeSpan.FromTicks(_uptime - _samples[index < 0 ? ~index : index].Uptime);
     }
 
     /// <summary>Returns the position before which all messages are older than <c>time</c>.</summary>
@@ -96,6 +109,10 @@ internal sealed class RetentionClock
         var gone = _samples.FindIndex(sample => sample.Before > first);
         _samples.RemoveRange(0, gone < 0 ? Math.Max(0, _samples.Count - 1) : gone);
     }
+
+    /// <summary>Returns the largest fraction of its age that a message would lose if a sample were dropped.</summary>
+    private double ErrorWithout(int index) =>
+        (_samples[index + 1].Uptime - _samples[index - 1].Uptime) / (_uptime - _samples[index - 1].Uptime + 1.0);
 
     /// <summary>Adds downtime to the age of the messages from before the restart.</summary>
     private void CreditDowntime(long ticks)

@@ -63,6 +63,15 @@ internal sealed class StoredLog
     /// <summary>The publish times of the stored messages.</summary>
     public PublishTimeIndex PublishTimes { get; private init; } = new(0);
 
+    /// <summary>The ages of the messages, as stated to other stores.</summary>
+    public MessageAgeClock Ages { get; private init; } = new(null, 0);
+
+    /// <summary>Null without a store, and with sequence ids, which a node does not forget.</summary>
+    public LogSummary? Summary { get; private init; }
+
+    /// <inheritdoc cref="WriteBatch.OffsetsCoverEnd"/>
+    public long OffsetsCoverEnd { get; set; }
+
     /// <summary>
     /// The position up to which messages may be delivered to durable subscribers. A message is delivered only after it
     /// has been written, unless writes are failing.
@@ -91,8 +100,18 @@ internal sealed class StoredLog
         {
             Log = stored.Log, State = stored.State, Stored = stored.Next, End = stored.Next,
             PublishTimes = new PublishTimeIndex(stored.Next),
+            Ages = new MessageAgeClock(stored.AgeClock, stored.Next), Summary = stored.Summary,
             _epochs = [.. stored.Epochs, new LogEpoch(self.Incarnation, stored.Next)],
         };
+
+    /// <summary>Sets the publish times of messages that were read from the store.</summary>
+    public void SetPublishTimes(IReadOnlyList<FloodMessage> messages, long uptimeMs)
+    {
+        PublishTimes.Apply(messages, uptimeMs);
+        // The index is exact for recent messages, but makes the old messages of a long run look recent.
+        foreach (var message in messages.Where(message => message.Position >= Epoch.First))
+            message.PublishedAtMs = Math.Min(message.PublishedAtMs, uptimeMs + 1 - (Ages.SecondsOf(message) * 1000));
+    }
 
     public void RequestRead(PendingRangeRead request) => _pending.Add(request);
 

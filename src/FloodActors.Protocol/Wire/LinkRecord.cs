@@ -165,6 +165,12 @@ internal enum RecordType : byte
     /// <see cref="VersionVectorProgressRecord"/> whose only entry is the sender's own.
     /// </summary>
     LastNumber = 59,
+
+    /// <summary>
+    /// The <see cref="MessageAge"/> of the log messages that follow on this link, as 4 big-endian bytes. Used between
+    /// nodes with stores. The value is 0 until the first such record.
+    /// </summary>
+    Age = 51,
 }
 
 internal static class RecordTypeExtensions
@@ -236,12 +242,20 @@ internal record struct ReceivedRecord(
 {
     private long _time; // the age, until FixPublishTime replaces it with the publish time
     private bool _isFixed;
+    private uint _age; // a field of a primitive type fits into the struct's padding
 
     /// <inheritdoc cref="FloodMessage.Number"/>
     public long Number { get; set; }
 
     /// <inheritdoc cref="FloodMessage.IsLate"/>
     public bool IsLate { get; set; }
+
+    /// <inheritdoc cref="FloodMessage.AgeOnArrival"/>
+    public MessageAge Age
+    {
+        readonly get => new(_age);
+        set => _age = value.Encoded;
+    }
 
     /// <summary>
     /// True if <see cref="Body"/> can be retained. Otherwise it is a slice of a frame and must be copied if the message

@@ -68,6 +68,9 @@ internal enum LinkFeatures : ulong
 
     /// <summary>The node reports starved nodes, and slows its publishers for them.</summary>
     StarvationReports = 1 << 26,
+
+    /// <summary>With a store, the node sends and accepts messages of any age, and states their ages.</summary>
+    WholeLog = 1 << 27,
 }
 
 /// <summary>
@@ -106,6 +109,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.Addressed => Has(LinkFeatures.Addressed),
         RecordType.Pause => Has(LinkFeatures.PauseRequests),
         RecordType.Starved => Has(LinkFeatures.StarvationReports),
+        RecordType.Age => Has(LinkFeatures.WholeLog),
         RecordType.HeaderExtension => Has(LinkFeatures.HeaderExtensions),
         RecordType.ValueRoutes => Has(LinkFeatures.ValueRoutes),
         RecordType.KeyDigest => Has(LinkFeatures.KeyDigests),

@@ -211,6 +211,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
                 RecordType.Addressed or RecordType.KeyDigest or RecordType.Pause or RecordType.HeaderExtension => 1,
                 RecordType.ValueRoutes => LinkRecord.ValueRouteSize,
                 RecordType.Starved => LinkRecord.StarvedNodeSize,
+                RecordType.Age => sizeof(uint),
                 RecordType.Mark => WireReplicationCheckpoint.MarkSize,
                 RecordType.SubscriberPositions or RecordType.PreviousPositions or RecordType.LastNumber => 1,
                 _ => MessageId.Size,

@@ -11,7 +11,8 @@ namespace FloodActors.Wire;
 /// <param name="Position">The log position, or 0 if the two nodes have never been linked.</param>
 /// <param name="Epoch">The incarnation that wrote the message before the position.</param>
 /// <param name="DeduplicationDepth">
-/// How many of the newest messages the sender can still deduplicate if they are announced.
+/// How many of the newest messages the sender can still deduplicate if they are announced. The receiver marks older
+/// messages as cold if both nodes have <see cref="LinkFeatures.WholeLog"/>, and otherwise skips them.
 /// </param>
 internal readonly record struct WireReplicationCheckpoint(long Position, ulong Epoch, long DeduplicationDepth)
 {

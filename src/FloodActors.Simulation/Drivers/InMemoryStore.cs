@@ -30,6 +30,8 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
     private byte[]? _progress;
     private byte[]? _peerPositions;
     private byte[]? _resumePoints;
+    private byte[]? _ageClock;
+    private byte[]? _summary;
     private RetentionClock _retentionClock = new();
     private long _first; // everything before this position is deleted
     private long _bytes;
@@ -111,6 +113,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
         foreach (var (name, count) in _missed) copy._missed.Add(name, count);
         (copy._progress, copy._peerPositions, copy._resumePoints) = (_progress, _peerPositions, _resumePoints);
         (copy._watermarks, copy._first, copy._bytes, copy._startupCount) = (_watermarks, _first, _bytes, _startupCount);
+        (copy._ageClock, copy._summary) = (_ageClock, _summary);
         (copy._lostBefore, copy._maxAnnounceable) = (_lostBefore, _maxAnnounceable);
         copy._retentionClock = RetentionClock.Read(_retentionClock.Write(), Next);
         return copy;
@@ -145,6 +148,8 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
             Progress = _progress,
             PeerPositions = _peerPositions,
             ResumePoints = _resumePoints,
+            AgeClock = _ageClock,
+            SummarySnapshot = _summary,
             EvictedTombstones = [.. _evictedTombstones.Values.OrderBy(removal => removal.Version)],
             Epochs = [.. _epochs],
             Checkpoints = [.. _checkpoints.Values],
@@ -155,6 +160,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
                 [.. _missed.Select(one => new SubscriptionMissedMessageCount(one.Key.Item1, one.Key.Item2, one.Value))],
         };
         node = GapDetector.CountUnloaded(node, Read);
+        if (settings.MessageId == MessageIdMode.Content) node = LogSummary.Load(node, settings.SeenMaxOrigins, Read);
         if (TopicRules.Of(settings) is not { BufferRules.Count: > 0 } topics) return node;
         var maxIds = settings.MessageId == MessageIdMode.Sequence ? 0 : settings.SeenMaxCount;
         var buffers = new TopicBufferRestorer(topics, settings.Capacity, settings.CapacityBytes, maxIds, node.Recent);
@@ -232,6 +238,7 @@ internal sealed class InMemoryStore(ulong log, long retainCount, TimeSpan retain
         _progress = writeBatch.Progress ?? _progress;
         _peerPositions = writeBatch.PeerPositions ?? _peerPositions;
         _resumePoints = writeBatch.ResumePoints ?? _resumePoints;
+        (_ageClock, _summary) = (writeBatch.AgeClock ?? _ageClock, writeBatch.SummarySnapshot ?? _summary);
         var marks = writeBatch.KeyWatermarks;
         _watermarks = new KeyVersionWatermarks(
             Math.Max(_watermarks.Changes, marks.Changes), Math.Max(_watermarks.EvictedUpTo, marks.EvictedUpTo),

@@ -139,7 +139,7 @@ internal sealed class DurabilityChecker(SimWorld world, Oracle oracle) : Invaria
             // The handshake told the peer how many messages had left the node's memory, but the node's store may still
             // have those messages.
             var first = Math.Max(
-                node.Node.Durability.Checkpoints.First, node.Node.State.Log.Next - peer.DeduplicationDepth);
+                node.Node.Durability.Checkpoints.First, node.Node.State.Log.Next - peer.CatchUpDepth);
             CheckDeletionsReported(node, obligations);
             ExcuseRange(node, obligations, Math.Min(first, obligations.LogAtOpen.First), obligations.GoneBeforeLink);
         }
@@ -158,7 +158,7 @@ internal sealed class DurabilityChecker(SimWorld world, Oracle oracle) : Invaria
             || node.Node.State.Peers.FirstOrDefault(p => p.Id == lagged.Peer) is not { } peer)
             return;
         var state = node.Node.State;
-        if (peer.IsStream || state.StoredLog.First > 0 || store.HasFailed || peer.DeduplicationDepth < state.Log.Next
+        if (peer.IsStream || state.StoredLog.First > 0 || store.HasFailed || peer.CatchUpDepth < state.Log.Next
             || (peer.LogId == 0 && World.Time > SimWorld.Micros(node.Settings.SeenMaxAge) / 2)
             || MayHaveSkippedTransient(node, lagged.Skipped)) return;
         Break(

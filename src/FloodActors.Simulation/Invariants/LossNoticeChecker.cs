@@ -191,6 +191,13 @@ internal sealed class LossNoticeChecker(SimWorld world, Oracle oracle) : Invaria
     private void CheckAge(SimNode node, FloodMessage delivered)
     {
         if (!Model.MessagesById.TryGetValue(delivered.Id, out var message)) return;
+        if (delivered.AgeOnArrival.Seconds * 1000 > ((World.Time - message.AppendedAt) / 1000) + 1)
+        {
+            Break(
+                Guarantee.Everywhere,
+                $"{node.Name} would delete message {message.Index} early, because it takes it to be "
+                    + $"{delivered.AgeOnArrival.Seconds} s old after {Ms(World.Time - message.AppendedAt)} ms");
+        }
         var before = node.Record.StartedAt - message.AppendedAt;
         if (delivered.PublishedBeforeStart && before < 0)
         {

@@ -6,9 +6,9 @@ namespace FloodActors.Store;
 /// Enforces retention by deleting the oldest rows of the <c>messages</c> table, each of which holds a group of
 /// consecutive messages. Each write deletes only a few rows, which bounds write latency. <see cref="IsEligible"/>
 /// decides whether a row may be deleted. Messages of topics with shorter retention are removed earlier by
-/// <see cref="TopicCompactor"/>.
+/// <see cref="TopicCompactor"/>, and rows that were copied from another store by <see cref="DeleteOldCopies"/>.
 /// </summary>
-internal sealed class RetentionSweeper(
+internal sealed partial class RetentionSweeper(
     SqliteStoreConnection connection, StoreOpenOptions setup, SubscriberTables subscribers)
 {
     /// <summary>
@@ -98,7 +98,9 @@ internal sealed class RetentionSweeper(
         _gaps.Refresh();
         (_hasFreed, _estimatedAt, _isClockSaved) = (true, -1, false);
         ReadOldest();
-        _retentionClock ??= ReadClock(next);
+        _copies.Refresh();
+        _copies.RemoveEmpty(0, _first.First); // an earlier release does not update the table
+        _retentionClock ??= RetentionClock.Read(connection.BlobFact("ages"), next);
         _compactor.Refresh(next);
         _needed = new LogTailTracker(setup.Recent, setup.RecentBytes);
         _announceable = new LogTailTracker(setup.Ids / 2, long.MaxValue);
@@ -131,12 +133,14 @@ internal sealed class RetentionSweeper(
     {
         _needed.RemoveFrom(first);
         _announceable.RemoveFrom(first);
+        _copies.RemoveEmpty(first, long.MaxValue);
     }
 
     /// <summary>Returns the store's state. The size excludes the WAL.</summary>
     public StoreExtentAndSize State(long next) => _gaps.Correct(
         new StoreExtentAndSize(
-            _first.Count > 0 ? _first.First : next, _first.FirstTicks, (_pages.Number() ?? 0) * _pageSize)
+            _first.Count > 0 ? _first.First : next, _copies.OldestTicks(_first.FirstTicks),
+            (_pages.Number() ?? 0) * _pageSize)
         {
             Missing = _missing, HasMoreToDelete = HasMore, Newest = _announceable.State,
         },
@@ -178,18 +182,23 @@ internal sealed class RetentionSweeper(
         _gaps.SetEnd(end);
     }
 
+    /// <summary>Advances the clocks. Call before the batch's messages are added.</summary>
+    public void BeginWrite(WriteBatch writeBatch)
+    {
+        (_wallTicks, _offsetsCoverEnd) = (writeBatch.At.WallTicks, writeBatch.OffsetsCoverEnd);
+        _retentionClock!.Advance(writeBatch.At);
+    }
+
     /// <summary>Performs a bounded amount of deletion, compaction and vacuuming.</summary>
     /// <param name="at">The current time.</param>
     /// <param name="next">The end of the log.</param>
     /// <param name="written">The number of message rows added by this write.</param>
     public void Run(MonotonicAndWallTime at, long next, int written)
     {
-        _wallTicks = at.WallTicks;
-        _retentionClock!.Advance(at);
-        _retentionClock.Record(next, setup.KeepFor);
+        _retentionClock!.Record(next, setup.KeepFor);
         ReadOldest();
         var max = written > 0 ? written + DeletedPerWrite : DeletedWhenIdle;
-        HasMore = !DeleteOld(next, max);
+        HasMore = !DeleteOld(next, max) || !DeleteOldCopies(next, max);
         if (_compactor.IsEnabled) Compact(at, next, max);
         Shrink(written > 0 ? VacuumPagesPerWrite : VacuumPagesWhenIdle);
         if (_isClockSaved && !_retentionClock.IsDirty) return;
@@ -219,9 +228,13 @@ internal sealed class RetentionSweeper(
         var oldest = _first.First;
         _gaps.Begin(oldest);
         var gone = _compactor.Run(Math.Min(_needed.From, OpenFrom), next, max * MessageGroupWriter.MaxCount);
-        HasMore |= _compactor.HasMore;
+        HasMore |= _compactor.HasMore || !CompactCopies(next, max, gone);
         if (gone.Count == 0) return;
-        foreach (var (first, count) in gone) _announceable.Remove(first, count);
+        foreach (var (first, count) in gone)
+        {
+            _announceable.Remove(first, count);
+            _copies.RemoveEmpty(first, first + 1);
+        }
         _dropIds.Set(1, next - setup.Recent - setup.Ids - MessageGroupWriter.MaxCount).Run();
         ReadOldest();
         SaveMissing(_missing + gone.Sum(group => group.Gone) - (_first.First - oldest));
@@ -255,16 +268,21 @@ internal sealed class RetentionSweeper(
             if (budget <= 0) return false;
             budget -= _compactor.IsEnabled
                 ? Math.Max((int)_first.Count, TopicCompactor.MinRowCost) : MessageGroupWriter.MaxCount;
-            Delete(_first, next);
-            var end = _first.End;
-            ReadOldest();
-            // A gap that followed the deleted group is now before the start of the log, so it no longer counts as
-            // missing.
-            if (_missing > 0 && _first.First > end) SaveMissing(Math.Max(0, _missing - (_first.First - end)));
-            _gaps.OnDeleted(end);
-            _hasFreed = true;
+            DeleteFirst(next);
         }
         return true;
+    }
+
+    private void DeleteFirst(long next)
+    {
+        Delete(_first, next);
+        var end = _first.End;
+        _retentionClock!.TrimBefore(end);
+        _clockRegressions.DeleteUpTo(_first.First);
+        ReadOldest();
+        // A gap that followed the deleted group is now before the start of the log, so it no longer counts as missing.
+        if (_missing > 0 && _first.First > end) SaveMissing(Math.Max(0, _missing - (_first.First - end)));
+        _gaps.OnDeleted(end);
     }
 
     private void Delete(in MessageBatchRow group, long next)
@@ -277,8 +295,8 @@ internal sealed class RetentionSweeper(
         subscribers.OnDeleting(
             group.First, group.End, HasRoomForCopies, PostponedCopies.MaxBytes(setup.KeepBytes), _wallTicks);
         connection.Cached("DELETE FROM messages WHERE first = ?").Set(1, group.First).Run();
-        _retentionClock!.TrimBefore(group.End);
-        _clockRegressions.DeleteUpTo(group.First);
+        _copies.RemoveEmpty(group.First, group.End);
+        _hasFreed = true;
     }
 
     /// <summary>
@@ -329,12 +347,6 @@ internal sealed class RetentionSweeper(
         using var row = connection.PrepareOnce(DeadLetterBytesSql);
         if (!row.Set(1, _lastDeadLetterRow).Step()) return;
         (_nonMessageBytes, _lastDeadLetterRow) = (_nonMessageBytes + row.Number(0), row.Number(1));
-    }
-
-    private RetentionClock ReadClock(long next)
-    {
-        using var row = connection.PrepareOnce("SELECT value FROM facts WHERE name = 'ages'");
-        return RetentionClock.Read(row.Step() ? row.Bytes(0) : [], next);
     }
 
     private void ReadOldest()

@@ -104,11 +104,15 @@ internal sealed class TopicCompactor(
         return removed;
     }
 
-    private long CompactGroup(long first, long end, long next)
+    /// <summary>Removes the expired messages of one row, and returns their count.</summary>
+    /// <param name="first">The row's first position.</param>
+    /// <param name="end">The position after the row.</param>
+    /// <param name="next">The end of the log.</param>
+    /// <param name="ageTicks">The age of a copied row, which is older than its position suggests.</param>
+    public long CompactGroup(long first, long end, long next, long ageTicks = 0)
     {
         if (MessagesFrom(first) is not { } messages || messages.Count != end - first) return 0;
-        var isExpired = messages.ConvertAll(
-            message => message.Position < _watermarks.EndOf(MessageHeader.TopicOf(message.Header)));
+        var isExpired = messages.ConvertAll(message => IsExpired(message, ageTicks));
         if (!isExpired.Contains(true) || !SavesSpace(messages, isExpired)) return 0;
         _delete.Set(1, first).Run();
         var isBehind = connection.Cached("SELECT 1 FROM subscribers WHERE position < ? LIMIT 1")
@@ -131,6 +135,14 @@ internal sealed class TopicCompactor(
         }
         if (removed.Count > 0 && end > next - setup.Recent - setup.Ids) KeepIds(removed);
         return removed.Count;
+    }
+
+    private bool IsExpired(FloodMessage message, long ageTicks)
+    {
+        var topic = MessageHeader.TopicOf(message.Header);
+        foreach (var index in setup.Topics.LimitsOf(topic))
+            if (setup.Topics.Limits[index] is { Unit: RetentionUnit.Ticks } limit && limit.Max < ageTicks) return true;
+        return message.Position < _watermarks.EndOf(topic);
     }
 
     /// <summary>Returns false if the additional rows would use more space than compaction frees.</summary>

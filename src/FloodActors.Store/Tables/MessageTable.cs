@@ -37,6 +37,7 @@ internal sealed class MessageTable(SqliteStoreConnection connection, RetentionSw
 
     private readonly List<MergeableMessageRow> _small = []; // trailing groups that may be merged
     private long _lastTicks;
+    private MessageAge _rowAge; // the age with which the last rows began
 
     /// <summary>The position after the last stored message.</summary>
     public long Next { get; private set; }
@@ -106,7 +107,7 @@ internal sealed class MessageTable(SqliteStoreConnection connection, RetentionSw
         if (from > Next) _small.Clear();
         sweeper.OnAdding(messages);
         sweeper.OnAppending(Next, from, Math.Min(unstored, from - Next));
-        if (messages[0].ReceivedTicks < _lastTicks) _small.Clear();
+        if (messages[0].ReceivedTicks < _lastTicks || HasOtherAge(messages[0])) _small.Clear();
         var mergeFrom = _small.Count;
         var isTiny = weight < TinyBytes
             && (mergeFrom < TinyGroups || _small[mergeFrom - TinyGroups].Weight >= TinyBytes);
@@ -137,14 +138,15 @@ internal sealed class MessageTable(SqliteStoreConnection connection, RetentionSw
             // Start a new group if the clock went backwards. A search by time relies on timestamps increasing within
             // each group.
             var clockRegressed = message.ReceivedTicks < _lastTicks;
-            if (_group.Count > 0
-                && (clockRegressed || _group.Count == MessageGroupWriter.MaxCount || _group.Length >= GroupBytes))
+            var isFull = _group.Count == MessageGroupWriter.MaxCount || _group.Length >= GroupBytes;
+            if (_group.Count > 0 && (clockRegressed || isFull || HasOtherAge(message)))
             {
                 EndGroup();
                 _small.Clear();
                 group = new MergeableMessageRow(group.First + group.Messages.Count, [], 0);
                 _group.Begin(group.First);
             }
+            if (HasOtherAge(message)) _rowAge = message.AgeOnArrival;
             if (clockRegressed) _clockRegressions.Add(group.First);
             Add(message);
             _lastTicks = message.ReceivedTicks;
@@ -165,9 +167,12 @@ internal sealed class MessageTable(SqliteStoreConnection connection, RetentionSw
         void EndGroup()
         {
             sweeper.OnGroup(_group.First, _group.Count, _rows.Insert(_group));
+            sweeper.RecordAges(group.First, group.Messages);
             groups++;
         }
     }
+
+    private bool HasOtherAge(FloodMessage message) => !CopiedRangeTable.MayShareRow(_rowAge, message.AgeOnArrival);
 
     /// <summary>
     /// Stops tracking older groups that can no longer be merged, because together with the groups after them they reach

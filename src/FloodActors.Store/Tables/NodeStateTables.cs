@@ -74,17 +74,17 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
         var epochs = new List<LogEpoch>();
         using var epoch = connection.PrepareOnce("SELECT life, first FROM lives ORDER BY first");
         while (epoch.Step()) epochs.Add(new LogEpoch((ulong)epoch.Number(0), epoch.Number(1)));
-        using var progress = connection.PrepareOnce("SELECT value FROM facts WHERE name = 'progress'");
-        using var resume = connection.PrepareOnce("SELECT value FROM facts WHERE name = 'resume_points'");
-        using var peers = connection.PrepareOnce("SELECT value FROM facts WHERE name = 'peers'");
         return SubscriberTables.Load(connection, node with
         {
             LastTicks = keys.Aggregate(node.LastTicks, (last, key) => Math.Max(last, key.Message.ReceivedTicks)),
             Keys = keys,
             KeyWatermarks = ReadWatermarks(connection),
-            Progress = progress.Step() ? progress.Bytes(0).ToArray() : null,
-            ResumePoints = resume.Step() ? resume.Bytes(0).ToArray() : null,
-            PeerPositions = peers.Step() ? peers.Bytes(0).ToArray() : null,
+            Progress = connection.BlobFact("progress"),
+            ResumePoints = connection.BlobFact("resume_points"),
+            PeerPositions = connection.BlobFact("peers"),
+            // The messages that an earlier release has stored keep the ages in its retention clock.
+            AgeClock = connection.BlobFact("uptime_ages") ?? connection.BlobFact("ages"),
+            SummarySnapshot = ReadSummary(connection),
             EvictedTombstones = EvictedTombstoneTable.Load(connection),
             Origins = origins,
             Epochs = epochs,
@@ -108,6 +108,8 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
         if (writeBatch.Progress is { } progress) connection.SetFact("progress").Set(2, progress).Run();
         if (writeBatch.ResumePoints is { } points) connection.SetFact("resume_points").Set(2, points).Run();
         if (writeBatch.PeerPositions is { } peers) connection.SetFact("peers").Set(2, peers).Run();
+        if (writeBatch.AgeClock is { } ages) connection.SetFact("uptime_ages").Set(2, ages).Run();
+        if (writeBatch.SummarySnapshot is { } summary) WriteSummary(summary);
         _evictedTombstones.Write(writeBatch.EvictedTombstones, setup.MaxEvictedTombstones);
         if (writeBatch.Origins.Count + writeBatch.Checkpoints.Count > 0) _changed++;
         foreach (var origin in writeBatch.Origins) Write(origin);
@@ -119,6 +121,20 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
         _origins = Limit("origins", _origins, setup.Origins);
         _checkpoints = Limit("places", _checkpoints, MaxCheckpoints);
         Subscribers.Write(writeBatch);
+    }
+
+    private static byte[]? ReadSummary(SqliteStoreConnection connection)
+    {
+        if (!connection.HasTable("log_summary")) return null;
+        using var row = connection.PrepareOnce("SELECT snapshot FROM log_summary");
+        return row.Step() ? row.Bytes(0).ToArray() : null;
+    }
+
+    // The snapshot has its own table, because a large value in facts would slow down every lookup there.
+    private void WriteSummary(byte[] snapshot)
+    {
+        connection.Run("CREATE TABLE IF NOT EXISTS log_summary (id INTEGER PRIMARY KEY, snapshot BLOB NOT NULL)");
+        connection.Cached("INSERT OR REPLACE INTO log_summary VALUES (1, ?)").Set(1, snapshot).Run();
     }
 
     private void Begin(in LogEpoch epoch)

@@ -17,6 +17,8 @@ internal static class StoreSchema
     /// messages     one row per group: first position, count, times in UTC ticks, newline-separated topics (NULL
     ///              if there are too many) and the encoded messages: see <see cref="Storage.MessageGroupWriter"/>
     /// message_numbers  the origins' numbers of a row of messages, if known: see <see cref="MessageRowWriter"/>
+    /// copied_ranges  the rows of messages that were old on arrival: see <see cref="CopiedRangeTable"/>
+    /// log_summary  one snapshot of the <see cref="Storage.LogSummary"/>
     /// earlier_ids  ids of deleted messages that are still in the deduplication window
     /// keys         the latest value of each key, encoded as a group of one message
     /// origins      in sequence id mode, the ranges seen from each origin, as varints: first, last, count received

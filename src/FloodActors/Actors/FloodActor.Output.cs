@@ -58,6 +58,10 @@ public sealed partial class FloodActor
     void INodeDriver.OnStillUnreachable(FloodAddress address, string? hint) =>
         EventLogging.LogNeverReached(_log, address, hint);
 
+    void INodeDriver.LogInformation(string text) => _log.Info("{Text}", text);
+
+    void INodeDriver.LogWarning(string text) => _log.Warning("{Text}", text);
+
     void INodeDriver.Received(long from) => _diagnostics.Delivered(from);
 
     void INodeDriver.ReceivedKey(FloodMessage message) => _diagnostics.Delivered(message);

@@ -35,9 +35,13 @@ public sealed partial class Flood
     /// <param name="waiter">Names the waiting call in the log, as in <c>the map 'flags'</c>.</param>
     /// <exception cref="OperationCanceledException">The application is stopping.</exception>
     internal Task AwaitInitialSyncAsync(Task wait, string waiter) =>
-        AwaitPeersAsync(wait, waiter, () => Tell((node, _) => Log.Warning(
-            "Flood '{Flood}': {Waiter} has waited {Seconds} s for the initial sync. {Advice}",
-            Name, waiter, LongWait.TotalSeconds, AdviceForSync(node.Expected.DescribeWait()))));
+        AwaitPeersAsync(wait, waiter, () => Tell((node, _) =>
+        {
+            if (node.Expected.StoreCopy.Status is not null) return; // the node logs the state of the copy
+            Log.Warning(
+                "Flood '{Flood}': {Waiter} has waited {Seconds} s for the initial sync. {Advice}",
+                Name, waiter, LongWait.TotalSeconds, AdviceForSync(node.Expected.DescribeWait()));
+        }));
 
     private static string AdviceForSync(string? waitReason) => waitReason is not null
         ? $"Other replicas may have the data, and {waitReason}. Check the replicas and the addresses of that name"

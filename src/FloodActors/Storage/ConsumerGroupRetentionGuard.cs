@@ -59,7 +59,9 @@ internal sealed class ConsumerGroupRetentionGuard
         await _updating.WaitAsync().ConfigureAwait(false);
         try
         {
+            var syncedEnd = await _flood.Read(node => node.Expected.StoreCopy.SyncedLogEnd).ConfigureAwait(false);
             await UpdateAsync().ConfigureAwait(false);
+            await _flood.Read(node => ReleaseCopies(node.State, syncedEnd)).ConfigureAwait(false);
         }
         finally
         {
@@ -159,6 +161,19 @@ internal sealed class ConsumerGroupRetentionGuard
             }
         }
         return offsets;
+    }
+
+    /// <summary>
+    /// Lets retention delete the copied messages before a position by their true age. Returns false if a group still
+    /// lacks the offset that protects its jobs.
+    /// </summary>
+    private bool ReleaseCopies(Core.FloodState state, long syncedEnd)
+    {
+        var protectedGroups = state.Subscribers.Durable.Offsets
+            .Select(offset => (offset.Topic ?? "", ConsumerGroupKeyFormat.GroupOfOffset(offset.Name)));
+        if (_groups.Keys.Except(protectedGroups).Any()) return false;
+        state.StoredLog.OffsetsCoverEnd = Math.Max(state.StoredLog.OffsetsCoverEnd, syncedEnd);
+        return true;
     }
 
     private async Task SynchronizeDeadLettersAsync()

@@ -128,7 +128,7 @@ public sealed class FloodLogFile : IDisposable
 /// <param name="Bytes">The file size in bytes.</param>
 public sealed record FloodLogState(long First, long Next, long Bytes)
 {
-    /// <summary>When the oldest message entered the log; null if the store is empty.</summary>
+    /// <inheritdoc cref="StoreStats.Oldest"/>
     public DateTimeOffset? Oldest { get; init; }
 
     /// <summary>The name of the node that owns the store; null if that node has no explicit name.</summary>

@@ -44,6 +44,8 @@ internal sealed partial record IntendedDifference
             "An adapter stopped waiting for a stalled link, and lost the rest of its burst."),
         new([Main7], "ReplicaTests.Shared_public_host_name_is_remembered", "Assert.False",
             "A stale address of the seed's name, at which no node ran, counted as a shared name."),
+        new([Main5, Main6, Main7, Main8], "RestartTests.New_peer_that_skips_part", "reports the skipped messages",
+            "A new store copied only part of a long log, and so lost unfinished jobs."),
 
         // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
         new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",
@@ -53,8 +55,8 @@ internal sealed partial record IntendedDifference
         new([Main5], "ApiSurfaceTests.Entry_point_types_stay", "Flood shows", "Flood has gained members."),
         new([Main5], "LayeringTests.(Each_protocol_folder|InternalsVisibleTo)", null,
             "Overlays have moved to the protocol, and more packages use its internals."),
-        new([Main5, Main6, Main7], "ProtocolFeatureCompatibilityTests.Handshake_feature_bits", "Strings differ",
-            "The handshake has gained feature bits."),
+        new([Main5, Main6, Main7, Main8], "ProtocolFeatureCompatibilityTests.Handshake_feature_bits",
+            "Strings differ", "The handshake has gained feature bits."),
         new([Main5, Main6, Main7], "DeploymentTests.Grafana_dashboard_shows_every", "Collection was not empty",
             "The release's dashboard lacks the added metrics."),
         new([Main5, Main6, Main7], "CliDocumentationTests.Docs_have_a_section", "Tuple (\"run\"",

@@ -12,25 +12,11 @@ internal sealed partial record IntendedDifference(string[] Releases, string Prob
     private const string Main5 = "0.2.0-main.5";
     private const string Main6 = "0.2.0-main.6";
     private const string Main7 = "0.2.0-main.7";
+    private const string Main8 = "0.2.0-main.8";
 
     /// <summary>Remove the entries of a release when it is no longer one of the last three.</summary>
     public static IReadOnlyList<IntendedDifference> All { get; } =
     [
-        new([Main5], "json/other-case/|(upgrade/)?stored/other-case", null, "Case is ignored with any options."),
-        new([Main5], "generated/other-case/custom", "whole", "Case is ignored with any options."),
-        new([Main5], "json/whole/", null, "A value that can arrive whole is sent."),
-        new([Main5], "(upgrade/)?stored/built-in-json", null, "Values from before a registered codec stay readable."),
-        new([Main5], "upgrade/codec/unsigned", "[5]", "Values from before a registered codec stay readable."),
-        new([Main5], "configuration/empty-retention/value", null, "An empty variable never shortens retention."),
-        new([Main5], "timer/50ms", null, "Akka's timers are precise."),
-        new([Main5], "json/resolver-subclass", """{"User":"ada"}""", "A resolver decides what is written."),
-        new([Main5], "configuration/empty-.*/warns", "True", "An empty variable erases no value silently."),
-        new([Main5], "configuration/quoted-topic/warns", "True", "A name in quotation marks matches no topic."),
-        new([Main5], "lifecycle/handles-start", "True", "A handler's position is taken when the node starts."),
-        new([Main5], "rule/", "valid", "Topic rules accept the spellings of other settings."),
-        new([Main5], "(upgrade/)?codec/resolver", "[17, 99.5, null]", "A removed password stays removed."),
-        new([Main5], "rollback/codec/(generated/\\w+-)?resolver", null, "A resolver decides what is written."),
-
         new([Main6], "(upgrade/)?codec/cents", "[9.95, null]", "The registered converter reads 995 cents."),
         new([Main6], "(upgrade/)?codec/newtonsoft", "[c17, null]", "The registered codec reads its own names."),
         new([Main6], "codec/unsigned", "undecodable", "A codec's refusal of a current node's message stands."),

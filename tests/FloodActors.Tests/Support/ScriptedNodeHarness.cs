@@ -49,7 +49,9 @@ internal sealed class ScriptedNodeHarness : INodeDriver
 
     public List<FloodEvent> Events { get; } = [];
 
-    /// <summary>The warnings logged for addresses that never answered.</summary>
+    public List<string> Information { get; } = [];
+
+    /// <summary>The warnings that have no event, such as those for addresses that never answered.</summary>
     public List<string> Warnings { get; } = [];
 
     /// <summary>
@@ -103,6 +105,10 @@ internal sealed class ScriptedNodeHarness : INodeDriver
     (string? Hint, bool IsFault) INodeDriver.DiagnoseUnreachable(Link link) => Hint;
 
     void INodeDriver.OnStillUnreachable(FloodAddress address, string? hint) => Warnings.Add($"{address}: {hint}");
+
+    void INodeDriver.LogInformation(string text) => Information.Add(text);
+
+    void INodeDriver.LogWarning(string text) => Warnings.Add(text);
 
     void INodeDriver.Received(long from)
     {

@@ -189,6 +189,16 @@ public sealed class FloodMessage
     /// </summary>
     internal long PublishedAtMs { get; set; }
 
+    /// <summary>How old the message was when it entered this node's log. Only a node with a store records it.</summary>
+    internal MessageAge AgeOnArrival
+    {
+        get => _source.AgeOnArrival;
+        init
+        {
+            if (value != default) _source = _source with { AgeOnArrival = value };
+        }
+    }
+
     /// <summary>
     /// The bytes that the message counts against memory limits: payload, header and bookkeeping overhead.
     /// </summary>

@@ -14,14 +14,29 @@ namespace FloodActors;
 internal sealed record SharedMessageMetadata(
     PayloadKind Kind, Origin Author, string? From, int Hops, object? Decoder, bool BringsOrigin)
 {
+    // The KeyChange of a keyed value, or the negated AgeOnArrival of a log message. Sharing one field keeps the memory
+    // of each key within its accounted size.
+    private long _changeOrAge;
+
     /// <summary>
     /// The storage for <see cref="FloodMessage.KeyChange"/>. It can be kept here because each keyed value has its own
     /// source instance.
     /// </summary>
-    public long KeyChange { get; set; }
+    public long KeyChange
+    {
+        get => Math.Max(0, _changeOrAge);
+        set => _changeOrAge = value;
+    }
 
     /// <summary>The storage for <see cref="FloodMessage.IsLate"/>. A late message has its own instance.</summary>
     public bool IsLate { get; init; }
+
+    /// <summary>The storage for <see cref="FloodMessage.AgeOnArrival"/>.</summary>
+    public MessageAge AgeOnArrival
+    {
+        get => new((uint)Math.Max(0, -_changeOrAge));
+        init => _changeOrAge = -value.Encoded;
+    }
 }
 
 /// <summary>
@@ -38,11 +53,16 @@ internal sealed class SharedMessageMetadataCache(IPayloadDecoder? decoder)
 
     private readonly SharedMessageMetadata?[] _latest = new SharedMessageMetadata?[Size];
 
-    public SharedMessageMetadata Of(PayloadKind kind, Origin author, string? from, int hops, bool bringsOrigin)
+    public SharedMessageMetadata Of(
+        PayloadKind kind, Origin author, string? from, int hops, bool bringsOrigin, MessageAge age = default)
     {
         ref var latest = ref _latest[author.Incarnation % Size];
         if (latest is { } same && same.Kind == kind && ReferenceEquals(same.Author, author)
-            && ReferenceEquals(same.From, from) && same.Hops == hops && same.BringsOrigin == bringsOrigin) return same;
-        return latest = new SharedMessageMetadata(kind, author, from, hops, decoder, bringsOrigin);
+            && ReferenceEquals(same.From, from) && same.Hops == hops && same.BringsOrigin == bringsOrigin
+            && same.AgeOnArrival == age) return same;
+        return latest = new SharedMessageMetadata(kind, author, from, hops, decoder, bringsOrigin)
+        {
+            AgeOnArrival = age,
+        };
     }
 }

@@ -33,6 +33,8 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
 
     public UnreachedReplicas Unreached { get; } = new(node, targets);
 
+    public StoreCopyMonitor StoreCopy { get; } = new(node);
+
     /// <summary>Whether a cluster or the application knows of other nodes; null if neither has reported.</summary>
     public bool? ExpectsPeers { get; set; }
 
@@ -165,6 +167,9 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
             isWaiting = !_isReadyAlone;
         }
         var sync = node.State.CatchUp;
+        StoreCopy.Update(isNewStore: !HasStoredPeers);
+        sync.HasPartialCopy = StoreCopy.IsIncomplete && HasPeerSource && AloneAfter == TimeSpan.Zero;
+        sync.ExpectsStore = node.State.Gaps.ExpectsStore = IsNewcomer && node.State.StoredLog.HasStore;
         // New replicas that have met only each other lack the data if a replica that they cannot reach has it.
         sync.Check(isWaiting, needsCaughtUpPeer: IsNewcomer && AloneAfter == TimeSpan.Zero
             && _views.Values.Any(view => view.MissingReplicas is not null));

@@ -1,0 +1,39 @@
+using FloodActors.Wire;
+
+namespace FloodActors.Peers;
+
+/// <summary>
+/// The state of one link that concerns old messages: their ages, and which of them each end can take.
+/// </summary>
+internal sealed class PeerHistoryState
+{
+    /// <summary>The value of the latest <see cref="RecordType.Age"/> record to the peer.</summary>
+    public MessageAge SentAge { get; set; }
+
+    /// <summary>The value of the latest <see cref="RecordType.Age"/> record from the peer.</summary>
+    public MessageAge ReceivedAge { get; set; }
+
+    /// <summary>The peer's description of what it had when the link came up; null until that has arrived.</summary>
+    public CatchUpRequest? Request { get; set; }
+
+    /// <summary>
+    /// How many positions of the peer's log this node had to read from the peer's store when the link came up. The
+    /// node may already have the messages.
+    /// </summary>
+    public long StoredBacklog { get; set; }
+
+    /// <summary>The end of the local log when the link came up.</summary>
+    public long LogEndAtStart { get; set; }
+
+    /// <summary>
+    /// For an earlier release, which does not mark cold messages: its messages count as cold until the local log has
+    /// reached this position.
+    /// </summary>
+    public long ColdUntil { get; set; }
+
+    /// <summary>
+    /// For each origin, the number up to which this node had synced with a store before the link came up. Null if the
+    /// node could not have forgotten any id by then.
+    /// </summary>
+    public Dictionary<ulong, long>? SyncedNumbers { get; set; }
+}

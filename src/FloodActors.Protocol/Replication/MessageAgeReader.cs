@@ -1,0 +1,36 @@
+using System.Buffers.Binary;
+using FloodActors.Log;
+using FloodActors.Peers;
+using FloodActors.Wire;
+
+namespace FloodActors.Replication;
+
+/// <summary>Sets the <see cref="ReceivedRecord.Age"/> of the messages that a node with a store receives.</summary>
+internal sealed class MessageAgeReader(FloodLog log, SharedNodeContext call)
+{
+    public void Apply(Peer from, ReceivedBatch batch, MonotonicAndWallTime at)
+    {
+        var history = from.History;
+        var isCold = !from.InitialSync.IsDone && log.Next < history.ColdUntil;
+        foreach (ref var entry in batch.Entries.AsSpan(batch.Next..batch.Count))
+        {
+            if (entry.Type == RecordType.Age && BinaryPrimitives.TryReadUInt32BigEndian(entry.Body.Span, out var age))
+                history.ReceivedAge = new MessageAge(age);
+            else if (entry.IsMessage)
+                entry.Age = from.CopiesWholeLog ? history.ReceivedAge : new(EstimateSeconds(entry, from, at), isCold);
+        }
+    }
+
+    /// <summary>
+    /// Estimates the age of a message from a peer that sends no <see cref="RecordType.Age"/> records. The age that such
+    /// a peer states can rest on a wall clock, so it counts only as far as the peer's uptime and the publisher's
+    /// timestamp both confirm it.
+    /// </summary>
+    private long EstimateSeconds(in ReceivedRecord entry, Peer from, MonotonicAndWallTime at)
+    {
+        var publishedAtMs = Math.Max(entry.PublishedAtMs(call.UptimeMs), from.Gaps.PeerStartMs ?? call.UptimeMs);
+        var seconds = call.AgeOf(publishedAtMs) / 1000;
+        return seconds > 0 && MessageHeader.AppendedAt(entry.Header.Span) is { } appendedTicks
+            ? Math.Min(seconds, (at.WallTicks - appendedTicks) / TimeSpan.TicksPerSecond) : 0;
+    }
+}

@@ -1,0 +1,81 @@
+namespace FloodActors.Store;
+
+/// <content>
+/// Applies the time limits to rows that were copied from another store, by their true age. A new node publishes while
+/// it copies, so an expired row can follow a recent one, and is then deleted from the middle of the log.
+/// </content>
+internal sealed partial class RetentionSweeper
+{
+    private readonly CopiedRangeTable _copies = new(connection);
+    private readonly PreparedSqliteStatement _rowIn = connection.Prepare(
+        "SELECT first, count, first_ticks FROM messages WHERE first >= ? AND first < ? ORDER BY first LIMIT 1");
+    private long _offsetsCoverEnd;
+
+    /// <summary>Copied rows that end after this position are left alone.</summary>
+    private long CopiesEnd => Math.Min(_offsetsCoverEnd, Math.Min(_needed.From, OpenFrom));
+
+    /// <summary>Records the ages that the messages of a new row had on arrival.</summary>
+    public void RecordAges(long first, List<FloodMessage> row) => _copies.Add(first, row, _retentionClock!.UptimeTicks);
+
+    /// <summary>
+    /// Deletes expired copied rows in log order. As in the store that they came from, an unhandled message also retains
+    /// the rows after it. Returns false if more than <c>max</c> rows may have expired.
+    /// </summary>
+    private bool DeleteOldCopies(long next, int max)
+    {
+        var uptime = _retentionClock!.UptimeTicks;
+        for (; _copies.FirstPublishedBefore(uptime - setup.KeepFor.Ticks, CopiesEnd) is { } range; max--)
+        {
+            if (max == 0) return false;
+            if (FirstRowIn(range.First, range.End) is not { } row)
+            {
+                _copies.RemoveEmpty(range.First, range.End);
+                continue;
+            }
+            var isFirst = row.First == _first.First;
+            var isUnhandled = subscribers.AreWaitedFor(row.First, row.End, mayCopy: isFirst && HasRoomForCopies);
+            if (isUnhandled && uptime - range.PublishedUptimeTicks <= setup.KeepUnhandled.Ticks) break;
+            if (isFirst) DeleteFirst(next);
+            else DeleteFromMiddle(row, next, isLoss: isUnhandled);
+        }
+        return true;
+    }
+
+    private void DeleteFromMiddle(in MessageBatchRow row, long next, bool isLoss)
+    {
+        _gaps.Begin(_first.First);
+        Delete(row, next);
+        if (isLoss) _gaps.RecordLoss(row.End, row.Count);
+        _announceable.Remove(row.First, row.Count);
+        SaveMissing(_missing + row.Count);
+    }
+
+    /// <summary>
+    /// Compacts the copied rows that have passed a topic's time limit, and adds the removed messages to <c>gone</c>.
+    /// Returns false if more than <c>max</c> rows are due.
+    /// </summary>
+    private bool CompactCopies(long next, int max, List<(long First, long Gone)> gone)
+    {
+        var uptime = _retentionClock!.UptimeTicks;
+        var limits = setup.Topics.Limits.Where(limit => limit.Unit == RetentionUnit.Ticks).Select(limit => limit.Max);
+        for (; _copies.FirstDue(uptime, CopiesEnd) is { } range; max--)
+        {
+            if (max == 0) return false;
+            var age = uptime - range.PublishedUptimeTicks;
+            var hasPassedLimit = limits.Any(limit => limit < age);
+            for (var from = range.First; hasPassedLimit && FirstRowIn(from, range.End) is { } row; from = row.End)
+                if (_compactor.CompactGroup(row.First, row.End, next, age) is > 0 and var count)
+                    gone.Add((row.First, count));
+            _copies.SetDue(range, range.PublishedUptimeTicks + limits.Where(limit => limit >= age).Cast<long?>().Min());
+        }
+        return true;
+    }
+
+    private MessageBatchRow? FirstRowIn(long from, long before)
+    {
+        if (!_rowIn.Set(1, from).Set(2, before).Step()) return null;
+        var row = new MessageBatchRow(_rowIn.Number(0), _rowIn.Number(1), _rowIn.Number(2));
+        _rowIn.Reset();
+        return row;
+    }
+}

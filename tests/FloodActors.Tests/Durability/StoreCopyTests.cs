@@ -1,0 +1,152 @@
+using FloodActors.Log;
+using FloodActors.Storage;
+using FloodActors.Tests.Wire;
+using FloodActors.Wire;
+
+namespace FloodActors.Tests.Durability;
+
+/// <summary>Tests a new store that copies a log which is longer than its deduplication window.</summary>
+public sealed class StoreCopyTests
+{
+    private const int Window = 1000;
+    private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
+    private static readonly LinkRecord s_caughtUp = new(RecordType.CaughtUp, null, new byte[] { 1 });
+    private static readonly ProtocolCapabilities s_earlierRelease =
+        ProtocolCapabilities.Own with { Features = ProtocolCapabilities.Own.Features & ~LinkFeatures.WholeLog };
+
+    private readonly ScriptedNodeHarness _node = new(
+        new FloodSettings { SeenMaxCount = Window, Capacity = 10 },
+        stored: new RecoveredState(Log: 1, default, Next: 0) { Summary = new LogSummary(maxOrigins: 10) });
+
+    private FloodLog Log => _node.Node.State.Log;
+
+    [Fact]
+    public void Long_copy_logs_its_progress_and_no_warning()
+    {
+        var source = Link("source", stored: 5000);
+        for (var number = 1; number <= 11; number++)
+        {
+            source.Receive(Message(number));
+            _node.Advance(s_second);
+        }
+        source.Receive(s_caughtUp);
+        _node.Advance(30 * s_second);
+
+        Assert.Matches("messages of source, and has received 1[01] of about 5000$", Assert.Single(_node.Information));
+        Assert.Empty(_node.Warnings);
+        Assert.True(_node.Node.HasCaughtUp);
+    }
+
+    [Fact]
+    public void Node_whose_source_leaves_is_not_ready_until_another_store_has_supplied_the_rest()
+    {
+        var source = Link("source", stored: 5000);
+        source.Receive(Message(1));
+        _node.Advance(s_second);
+        Link("client", stored: null).Receive(s_caughtUp);
+        source.CloseRemotely(LinkEnd.Timeout);
+        source.Terminate();
+        _node.Advance(40 * s_second);
+
+        Assert.False(_node.Node.HasCaughtUp);
+        Assert.Contains("Start a node that has", _node.Node.Stats().WaitReason, StringComparison.Ordinal);
+        Assert.Single(_node.Warnings, text => text.Contains("unfinished jobs", StringComparison.Ordinal));
+
+        Link("other", stored: 5000).Receive(Message(2), s_caughtUp);
+        Assert.True(_node.Node.HasCaughtUp);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Message_from_a_peer_without_a_store_waits_only_while_the_copy_makes_progress(bool isCopied)
+    {
+        var source = Link("source", stored: 5000);
+        Link("client", stored: null).Receive(Message(2));
+        Assert.Equal(0, Log.Next);
+
+        if (isCopied) source.Receive(Message(1));
+        else _node.Advance(6 * s_second);
+
+        Assert.Equal(isCopied ? [1, 2] : [2], Log.Data.Select(message => message.Number));
+    }
+
+    [Fact]
+    public void Earlier_release_is_asked_for_its_whole_log_and_is_sent_no_cold_message()
+    {
+        var (source, earlier) = (Link("a", Window, s_earlierRelease), Link("b", Window, s_earlierRelease));
+        var (current, client) = (Link("c", stored: 0), Link("d", stored: null));
+        var request = Assert.Single(SentTo(source), record => record.Type == RecordType.Place);
+        Assert.Equal(long.MaxValue, WireReplicationCheckpoint.Read(request.Control.Span).DeduplicationDepth);
+
+        for (var number = 1; number <= Window; number++) source.Receive(Message(number));
+
+        Assert.Equal(Enumerable.Range(1, Window), NumbersSentTo(current));
+        Assert.Equal(Enumerable.Range((Window / 2) + 1, Window / 2), NumbersSentTo(earlier));
+        Assert.Equal(NumbersSentTo(earlier), NumbersSentTo(client));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Known_number_suppresses_history_but_no_live_message(bool isLive)
+    {
+        var source = Link("source", stored: Window);
+        for (var number = 1; number <= Window; number++) source.Receive(Message(number));
+
+        source.Receive(Message(1, content: 99) with { Type = isLive ? RecordType.Message : RecordType.Answer });
+
+        Assert.Equal(isLive ? Window + 1 : Window, Log.Next);
+    }
+
+    [Fact]
+    public void Age_record_applies_to_the_following_messages_and_is_passed_on()
+    {
+        var (source, other) = (Link("source", stored: 5), Link("other", stored: 0));
+        byte[] body = [0, 0, 0x01, 0x01];
+
+        source.Receive(Message(1), new LinkRecord((RecordType)51, null, body), Message(2));
+        source.Receive(Message(3));
+
+        var age = new MessageAge(seconds: 128, isCold: true);
+        Assert.Equal([default, age, age], Log.Data.Select(message => message.AgeOnArrival));
+        Assert.Equal(body, Assert.Single(SentTo(other), record => record.Type == RecordType.Age).Control.ToArray());
+    }
+
+    [Theory, InlineData(50, 900, 900), InlineData(900, 50, 900), InlineData(900, 900, 50)]
+    public void Age_from_an_earlier_release_is_the_lowest_of_three_measures(int stated, int uptime, int stamped)
+    {
+        var source = Link("source", stored: 5, s_earlierRelease, uptime * 1000);
+        var header = MessageHeader.Create(default);
+        MessageHeader.Stamp(header, _node.At.WallTicks - (stamped * TimeSpan.TicksPerSecond));
+
+        source.Receive(new LinkRecord(Message(1).Message!.WithHeader(header)) { AgeMs = stated * 1000 });
+
+        Assert.InRange(Log[0].AgeOnArrival.Seconds, 49, 50);
+    }
+
+    /// <summary>Links a peer that has so many messages in its store alone, or that has no store.</summary>
+    private ScriptedPeerLink Link(string name, long? stored, ProtocolCapabilities? release = null, long uptimeMs = 1)
+    {
+        _node.Connect(name);
+        var (link, id) = (_node.Links[^1], 100 + (ulong)_node.Links.Count);
+        var info = ScriptedNodeHarness.InfoOf(name, id, release);
+        link.Ready(info with { Log = stored is null ? 0 : id, Dropped = stored ?? 0 });
+        var checkpoint = new WireReplicationCheckpoint(0, 0, Window / 2).ToBytes(WireReplicationCheckpoint.Size);
+        link.Receive(
+            new LinkRecord(RecordType.CatchUpRequest, null, new CatchUpRequest(uptimeMs, []).ToBytes()),
+            new LinkRecord(RecordType.Place, null, checkpoint));
+        link.AckAll();
+        return link;
+    }
+
+    // The scripted link takes a message's number from the low half of its id.
+    private static LinkRecord Message(long number, ulong content = 7) => new(new FloodMessage(
+        new MessageId(content, (ulong)number), PayloadKind.Bytes, new byte[1], LinkSamples.Author, position: 0,
+        receivedTicks: 0, from: null, hops: 0, decoder: null));
+
+    private static IEnumerable<LinkRecord> SentTo(ScriptedPeerLink link)
+    {
+        link.AckAll();
+        return link.Sent.SelectMany(batch => batch);
+    }
+
+    private static List<int> NumbersSentTo(ScriptedPeerLink link) =>
+        [.. SentTo(link).Where(record => record.Message is not null).Select(record => (int)record.Message!.Number)];
+}
