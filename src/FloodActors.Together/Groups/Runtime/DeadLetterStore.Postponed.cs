@@ -43,6 +43,7 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
         {
             SequenceId = state.SequenceId, Rank = state.Rank,
             ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(), AgeMs = LogEntry.AgeOf(message),
+            PriorAgeMs = message.AgeOnArrival.Seconds * 1_000,
         };
 
     public async Task RestorePostponedAsync(GroupMemberStateMachine member)

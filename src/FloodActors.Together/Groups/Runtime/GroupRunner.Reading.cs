@@ -223,7 +223,8 @@ internal sealed partial class GroupRunner
         }
         return new PeerSyncSnapshot(isCaughtUp, [.. isSynced[true]], [.. isSynced[false]])
         {
-            IsNewcomer = !isCaughtUp && await _flood.Read(node => node.Expected.IsNewcomer).ConfigureAwait(false),
+            IsNewcomer = !isCaughtUp && await _flood.Read(
+                node => node.Expected.IsNewcomer || node.Expected.StoreCopy.IsIncomplete).ConfigureAwait(false),
         };
     }
 
@@ -237,7 +238,7 @@ internal sealed partial class GroupRunner
         {
             SequenceId = message.SequenceId(), IsSkipped = isSkipped,
             ReceivedUnixMs = message.Received.ToUnixTimeMilliseconds(),
-            AgeMs = LogEntry.AgeOf(message),
+            AgeMs = LogEntry.AgeOf(message), PriorAgeMs = message.AgeOnArrival.Seconds * 1_000,
         };
     }
 

@@ -53,7 +53,7 @@ internal readonly record struct LogEntry(
 internal sealed record PeerSyncSnapshot(
     bool IsCaughtUp, IReadOnlyCollection<string> Synced, IReadOnlyCollection<string> Syncing)
 {
-    /// <inheritdoc cref="Nodes.ExpectedMembers.IsNewcomer"/>
+    /// <summary>Whether a new node has yet to find its flood, or has copied only part of a peer's log.</summary>
     public bool IsNewcomer { get; init; }
 }
 
