@@ -163,14 +163,16 @@ internal sealed partial class PendingMessageTracker(
     }
 
     /// <summary>
-    /// Registers a peer's announcement of a message again, if the message is no longer tracked as missing.
+    /// Registers a peer's announcement of a message again, if the message is no longer tracked as missing. That happens
+    /// if the message has arrived, and its id has since been forgotten. Returns false if it is still tracked.
     /// </summary>
-    public void EnsureAnnounced(in MessageId id, Peer peer, long now)
+    public bool EnsureAnnounced(in MessageId id, Peer peer, long now)
     {
-        if (TryFindAnnounced(id, out _)) return;
+        if (TryFindAnnounced(id, out _)) return false;
         peer.Inbox.Wants.Remove(id);
         OnAnnounced(id, peer, now, isOffer: false);
         RestartScans();
+        return true;
     }
 
     /// <summary>

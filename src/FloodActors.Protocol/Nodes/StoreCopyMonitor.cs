@@ -13,7 +13,7 @@ internal sealed class StoreCopyMonitor(NodeContext node)
     private Peer? _source; // the peer whose log a new store has begun to copy
     private bool _hasCopy;
     private long _nextReportAt = long.MaxValue;
-    private long _reportedLogEnd;
+    private long _reportedCount;
     private bool _hasWarned;
 
     /// <summary>True from when a new store begins to copy a log until it has a complete one.</summary>
@@ -37,6 +37,10 @@ internal sealed class StoreCopyMonitor(NodeContext node)
 
     private Peer? Sender => node.State.Peers.Find(static peer => peer.IsSendingStoredLog);
 
+    /// <summary>A number that changes while any copy makes progress.</summary>
+    private long ReceivedCount =>
+        node.State.Peers.Where(peer => peer.IsSendingStoredLog).Sum(peer => peer.Received + peer.Duplicates);
+
     /// <param name="isNewStore">True if no earlier run with this store has completed a sync.</param>
     public void Update(bool isNewStore)
     {
@@ -59,7 +63,7 @@ internal sealed class StoreCopyMonitor(NodeContext node)
 
     private void Report(Peer? sender)
     {
-        if (sender is not null && node.State.Log.Next > _reportedLogEnd)
+        if (sender is not null && ReceivedCount != _reportedCount)
         {
             node.Driver.LogInformation($"Catching up: {Status}");
         }
@@ -73,5 +77,5 @@ internal sealed class StoreCopyMonitor(NodeContext node)
     }
 
     private void ScheduleReport() =>
-        (_nextReportAt, _reportedLogEnd) = (node.At.Now + ReportIntervalMs, node.State.Log.Next);
+        (_nextReportAt, _reportedCount) = (node.At.Now + ReportIntervalMs, ReceivedCount);
 }

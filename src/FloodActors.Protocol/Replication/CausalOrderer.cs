@@ -209,9 +209,8 @@ internal sealed class CausalOrderer(
             }
             else if (!pending.TrySkip(id, from, at.Now))
             {
-                // Register the awaited id again, because the message may have been received and then have expired from
-                // the deduplication cache since the peer announced it.
-                if (from.Inbox.Length > 0) pending.EnsureAnnounced(id, from, at.Now);
+                if (from.Inbox.Length > 0 && pending.EnsureAnnounced(id, from, at.Now))
+                    AwaitForgotten(from, entry, batch.NextId + 1);
                 call.PendingWork |= PendingWork.MatchPending;
                 return false;
             }
@@ -219,6 +218,19 @@ internal sealed class CausalOrderer(
         }
         batch.NextId = 0;
         return true;
+    }
+
+    /// <summary>
+    /// Awaits the further ids of a record whose messages have arrived over another link, and have already left the
+    /// deduplication cache. Finding them one at a time would cost a request delay for each.
+    /// </summary>
+    private void AwaitForgotten(Peer from, in ReceivedRecord entry, int first)
+    {
+        for (var n = first; n < entry.IdCount; n++)
+        {
+            var id = entry.IdAt(n, out _);
+            if (!seen.Contains(id, call.Now, out _)) pending.EnsureAnnounced(id, from, call.Now);
+        }
     }
 
     /// <summary>

@@ -96,6 +96,22 @@ public sealed class StoreCopyTests
     }
 
     [Fact]
+    public void Ids_that_are_forgotten_while_their_link_waits_are_requested_together()
+    {
+        var node = new NodeStateHarness(settings => settings with { SeenMaxCount = 100, Capacity = 1, MaxLag = 1000 });
+        var (slow, fast) = (node.Connect("slow", 100), node.Connect("fast", 101));
+        var texts = Enumerable.Range(0, 300).Select(i => $"m{i}").ToArray();
+        node.ReceiveControl(slow, NodeStateHarness.Ids(RecordType.Offer, ["first", .. texts[..50]]));
+        node.Receive(fast, texts);
+        slow.Outbox.Wants.Clear();
+
+        node.Receive(fast, "first");
+        node.Advance(s_second);
+
+        Assert.Equal(texts[..50].Select(NodeStateHarness.IdOf), slow.Outbox.Wants);
+    }
+
+    [Fact]
     public void Age_record_applies_to_the_following_messages_and_is_passed_on()
     {
         var (source, other) = (Link("source", stored: 5), Link("other", stored: 0));
@@ -112,6 +128,7 @@ public sealed class StoreCopyTests
     [Theory, InlineData(50, 900, 900), InlineData(900, 50, 900), InlineData(900, 900, 50)]
     public void Age_from_an_earlier_release_is_the_lowest_of_three_measures(int stated, int uptime, int stamped)
     {
+        _node.Advance(1000 * s_second); // the wall clock starts in 1970, and earlier timestamps are invalid
         var source = Link("source", stored: 5, s_earlierRelease, uptime * 1000);
         var header = MessageHeader.Create(default);
         MessageHeader.Stamp(header, _node.At.WallTicks - (stamped * TimeSpan.TicksPerSecond));
