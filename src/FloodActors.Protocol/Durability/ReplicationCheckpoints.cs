@@ -153,7 +153,7 @@ internal sealed class ReplicationCheckpoints(
         var history = peer.History;
         (history.StoredBacklog, history.LogEndAtStart) = (StoredBacklogOf(peer), log.Next);
         // An earlier release skips whatever exceeds the depth, so it is told that there is no limit. This node must
-        // then guess which messages are cold, and avoids that if it already has about as many as the peer.
+        // then guess which messages are cold. A node whose log is about as long as the peer's keeps the limit instead.
         var lacking = history.StoredBacklog - (checkpoint.Position > 0 ? 0 : log.Next - First);
         var liftsLimit = !peer.CopiesWholeLog
             && (history.SyncedNumbers is not { Count: > 0 } || lacking > AnnounceLimit / 2);

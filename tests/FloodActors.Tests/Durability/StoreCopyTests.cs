@@ -84,6 +84,18 @@ public sealed class StoreCopyTests
         Assert.Equal(NumbersSentTo(earlier), NumbersSentTo(client));
     }
 
+    [Theory, InlineData(0, 5), InlineData(Window, 0)]
+    public void Cold_history_is_offered_to_an_earlier_release_only_if_its_log_is_short(int stored, int offered)
+    {
+        // Most of the source's positions belong to a topic that it does not store.
+        Link("source", stored: 5000, s_earlierRelease)
+            .Receive([.. Enumerable.Range(1, 5).Select(number => Message(number)), s_caughtUp]);
+
+        var offers = SentTo(Link("later", stored, s_earlierRelease)).Where(record => record.Type == RecordType.Offer);
+
+        Assert.Equal(offered, offers.SelectMany(NodeStateHarness.AnnouncedIds).Count());
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public void Known_number_suppresses_history_but_no_live_message(bool isLive)
     {
