@@ -26,6 +26,33 @@ public sealed class LogSummaryTests : StoreTestBase
         Assert.All(messages, one => Assert.True(summary.Numbers.Contains(one.Author.Incarnation, one.Number)));
         Assert.Equal(10, summary.ColdEnd);
         store.Write(new WriteBatch { SummarySnapshot = snapshot });
-        Assert.Equal(isDamaged, store.Load().Summary!.TakeSnapshot(position: 1000) is not null);
+        Assert.Equal(!isDamaged, store.Load().Summary!.IsFromSnapshot);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Restarted_node_knows_the_numbers_of_deleted_messages(bool isUpgrade)
+    {
+        await using var node = new RestartableNode("a", Folder, settings => settings with
+        {
+            Capacity = 1, SeenMaxCount = 1000, Topics = ["ticks: store = off"],
+        });
+        node.Start();
+        var origin = await node.Flood.Read(running => running.State.Self.Incarnation);
+        for (var i = 0; i < 600; i++) await node.Append($"m{i}");
+        await node.Leave();
+        // With an unstored topic, this restart erases the runs from the stored version vector.
+        node.Start();
+        await node.Leave();
+        using (var file = new SqliteStoreConnection(node.File, Microsoft.Data.Sqlite.SqliteOpenMode.ReadWrite))
+        {
+            file.Run("DELETE FROM messages");
+            file.SetFact("log_end").Set(2, 600).Run();
+            if (isUpgrade) file.Run("DROP TABLE log_summary");
+        }
+
+        node.Start();
+
+        var numbers = await node.Flood.Read(running => running.State.StoredLog.Summary!.Numbers);
+        Assert.Equal(Enumerable.Range(1, 600), Enumerable.Range(0, 700).Where(one => numbers.Contains(origin, one)));
     }
 }

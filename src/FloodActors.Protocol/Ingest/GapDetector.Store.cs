@@ -166,6 +166,7 @@ internal sealed partial class GapDetector
             progress.Received = new NumberRun(progress.Highest, hasAll ? count : 0);
             if (count > 0) OnBackfill(progress, backfillEnd);
         }
+        if (stored is { Summary: { } summary, LostBefore: 0 }) AddDeletedNumbers(summary, received, stored.Next);
         foreach (var (origin, count) in stored.UnloadedSinceProgress) CountStored(origin, count);
         foreach (var message in stored.Recent.Where(message => message.Position >= position))
         {
@@ -189,6 +190,18 @@ internal sealed partial class GapDetector
         // A gap after the last stored message has no known time.
         if (_lastStoredTicks is not null && _lastGapAt < log.Next)
             MissingUpToMs = -Math.Min(downtimeMs, MaxTrustedDowntimeMs);
+    }
+
+    /// <summary>Adds the messages that retention may have deleted before a snapshot of the summary had them.</summary>
+    private void AddDeletedNumbers(LogSummary summary, VersionVectorProgressRecord received, long logEnd)
+    {
+        foreach (var (origin, _, count) in received.Entries)
+            if (count > 0 && Find(origin) is { Highest: var last }) summary.Numbers.Add(origin, last - count + 1, last);
+        // An earlier release has recorded only the latest runs. In a long log, it has had or skipped all lower numbers,
+        // and its subscribers are past them.
+        if (summary.IsFromSnapshot || _wasInterrupted || logEnd < settings.SeenMaxCount / 2) return;
+        foreach (var progress in _origins.Values.Where(progress => progress.Highest > 0))
+            summary.Numbers.Add(progress.Origin, 1, progress.Highest);
     }
 
     /// <summary>Adds stored messages that follow the snapshot to the version vector.</summary>

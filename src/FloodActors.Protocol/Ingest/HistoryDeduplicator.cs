@@ -27,13 +27,7 @@ internal sealed class HistoryDeduplicator(
     private bool MayHaveForgottenIds => log.End > settings.SeenMaxCount / 2;
 
     /// <summary>Call after the version vector has been restored.</summary>
-    public void Restore()
-    {
-        _restoredVector = CurrentVector();
-        // The vector also covers the messages that retention deleted before a snapshot of the summary included them.
-        foreach (var (origin, run) in gaps.CreateCatchUpRequest().Received)
-            summary.Numbers.Add(origin, run.Last - run.Count + 1, run.Last);
-    }
+    public void Restore() => _restoredVector = CurrentVector();
 
     public void OnConnected(Peer peer) =>
         peer.History.SyncedNumbers = MayHaveForgottenIds ? _restoredVector ?? CurrentVector() : null;

@@ -191,6 +191,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
         return node.Durability.WriteBuffer.BuildBatch(node.At, isFull: true) with
         {
             ResumePoints = points,
+            SummarySnapshot = node.State.StoredLog.Summary?.TakeSnapshot(node.State.Log.Next, isFinal: true),
             AgeClock = node.State.StoredLog.Ages.TakeSnapshot(node.State.Call.UptimeMs, isFinal: true),
         };
     }

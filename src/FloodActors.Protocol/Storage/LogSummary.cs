@@ -27,6 +27,10 @@ internal sealed class LogSummary(int maxOrigins)
 
     private long _unsavedBytes;
     private long _savingBytes;
+    private bool _hasSaved;
+
+    /// <summary>False if the store had no valid snapshot, as after an upgrade.</summary>
+    public bool IsFromSnapshot { get; private set; }
 
     public MessageNumberSet Numbers { get; } = new(maxOrigins);
 
@@ -67,10 +71,14 @@ internal sealed class LogSummary(int maxOrigins)
         _unsavedBytes += message.AccountedSize;
     }
 
-    /// <summary>Returns a snapshot for a write that ends at a position, or null if none is due.</summary>
-    public byte[]? TakeSnapshot(long position)
+    /// <summary>
+    /// Returns a snapshot for a write that ends at a position, or null if none is due. The first and the last write of
+    /// a run always have one.
+    /// </summary>
+    public byte[]? TakeSnapshot(long position, bool isFinal = false)
     {
-        if (_unsavedBytes < SnapshotIntervalBytes + (Numbers.RangeCount * IntervalBytesPerRange)) return null;
+        var intervalBytes = SnapshotIntervalBytes + (Numbers.RangeCount * IntervalBytesPerRange);
+        if (_hasSaved && !isFinal && _unsavedBytes < intervalBytes) return null;
         _savingBytes = _unsavedBytes;
         using var stream = new MemoryStream { Position = sizeof(ulong) };
         using var writer = new BinaryWriter(stream);
@@ -82,7 +90,7 @@ internal sealed class LogSummary(int maxOrigins)
         return snapshot;
     }
 
-    public void OnSnapshotSaved() => _unsavedBytes -= _savingBytes;
+    public void OnSnapshotSaved() => (_unsavedBytes, _hasSaved) = (_unsavedBytes - _savingBytes, true);
 
     private static ulong ChecksumOf(byte[] snapshot) => XxHash3.HashToUInt64(snapshot.AsSpan(sizeof(ulong)));
 
@@ -95,6 +103,7 @@ internal sealed class LogSummary(int maxOrigins)
         var position = reader.ReadInt64();
         ColdEnd = reader.ReadInt64();
         Numbers.ReadFrom(reader);
+        IsFromSnapshot = true;
         return position;
     }
 }
