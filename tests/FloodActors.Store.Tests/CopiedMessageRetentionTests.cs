@@ -34,6 +34,16 @@ public sealed class CopiedMessageRetentionTests : StoreTestBase
     }
 
     [Fact]
+    public void New_store_keeps_expired_copies_for_ten_minutes()
+    {
+        using var store = SqliteStore.Open(WeekLong);
+        Copy(store, "orders", ageDays: [8, 0]);
+
+        Assert.Equal([8, 0], AgesAfter(store, TimeSpan.FromMinutes(9)));
+        Assert.Equal([0], AgesAfter(store, TimeSpan.FromMinutes(2)));
+    }
+
+    [Fact]
     public void Oldest_time_includes_the_time_in_other_stores()
     {
         using var store = SqliteStore.Open(WeekLong);

@@ -140,7 +140,8 @@ internal sealed partial class DurableSubscriptions
         !_active.ContainsKey((name, topic)) && _offsets.GetValueOrDefault((name, topic)).KeyChange == GroupKeyChange;
 
     /// <summary>The recorded offset of a subscription or group; 0 if there is none.</summary>
-    public long PositionOf(string name, string? topic) => _offsets.GetValueOrDefault((name, topic)).Position;
+    public long PositionOf(string name, string? topic, long ifUnknown = 0) =>
+        _offsets.TryGetValue((name, topic), out var offset) ? offset.Position : ifUnknown;
 
     /// <summary>True if the subscription has a recorded offset.</summary>
     public bool Knows(Subscriber subscriber) => _offsets.ContainsKey(subscriber.Key);

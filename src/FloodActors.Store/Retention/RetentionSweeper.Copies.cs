@@ -6,6 +6,11 @@ namespace FloodActors.Store;
 /// </content>
 internal sealed partial class RetentionSweeper
 {
+    /// <summary>
+    /// The longest time for which a new store keeps expired copies; see <see cref="DeleteOldCopies"/>.
+    /// </summary>
+    private const long MaxSubscriptionGraceTicks = 10 * TimeSpan.TicksPerMinute;
+
     private readonly CopiedRangeTable _copies = new(connection);
     private readonly PreparedSqliteStatement _rowIn = connection.Prepare(
         "SELECT first, count, first_ticks FROM messages WHERE first >= ? AND first < ? ORDER BY first LIMIT 1");
@@ -24,6 +29,8 @@ internal sealed partial class RetentionSweeper
     private bool DeleteOldCopies(long next, int max)
     {
         var uptime = _retentionClock!.UptimeTicks;
+        // Durable subscriptions are not replicated, so a new store gives the application time to create them again.
+        if (uptime < Math.Min(setup.KeepFor.Ticks / 100, MaxSubscriptionGraceTicks)) return true;
         for (; _copies.FirstPublishedBefore(uptime - setup.KeepFor.Ticks, CopiesEnd) is { } range; max--)
         {
             if (max == 0) return false;

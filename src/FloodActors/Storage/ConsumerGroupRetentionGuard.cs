@@ -165,13 +165,13 @@ internal sealed class ConsumerGroupRetentionGuard
 
     /// <summary>
     /// Lets retention delete the copied messages before a position by their true age. Returns false if a group still
-    /// lacks the offset that protects its jobs.
+    /// lacks the offset that protects its jobs, or if the application is still creating its subscriptions.
     /// </summary>
     private bool ReleaseCopies(Core.FloodState state, long syncedEnd)
     {
         var protectedGroups = state.Subscribers.Durable.Offsets
             .Select(offset => (offset.Topic ?? "", ConsumerGroupKeyFormat.GroupOfOffset(offset.Name)));
-        if (_groups.Keys.Except(protectedGroups).Any()) return false;
+        if (state.Subscribers.Positions.IsStarting || _groups.Keys.Except(protectedGroups).Any()) return false;
         state.StoredLog.OffsetsCoverEnd = Math.Max(state.StoredLog.OffsetsCoverEnd, syncedEnd);
         return true;
     }

@@ -57,7 +57,7 @@ internal sealed partial class RestartPositions(
         ? Math.Max(log.First, RunStart.Position) : long.MaxValue;
 
     /// <summary>True while new subscribers resume. A startup that the shutdown interrupts never ends.</summary>
-    private bool IsStarting => _openStartups > 0 || call.UptimeMs < _startupEndMs;
+    public bool IsStarting => _openStartups > 0 || call.UptimeMs < _startupEndMs;
 
     public void BeginStartup()
     {

@@ -279,8 +279,10 @@ internal sealed partial class GroupRunner : IGroupDriver
         var (durable, name, topic) = (node.State.Subscribers.Durable, _definition.Name, _definition.Topic);
         // The offset may have passed postponed messages. Moving it back would report their part of the log as lost.
         // After a kill, the checkpoint can also point to finished messages that retention has deleted.
-        var passed = _deadLetters.HasCopiedPostponed ? long.MaxValue : node.State.StoredLog.First;
-        position = Math.Max(position, Math.Min(passed, durable.PositionOf(name, topic)));
+        // A group that is new to this store has lost nothing before the start of the log.
+        var first = node.State.StoredLog.First;
+        var passed = _deadLetters.HasCopiedPostponed ? long.MaxValue : first;
+        position = Math.Max(position, Math.Min(passed, durable.PositionOf(name, topic, ifUnknown: first)));
         return durable.SetOffset(name, topic, position, isGroup: true);
     });
 
