@@ -37,8 +37,8 @@ public sealed class LogSummaryTests : StoreTestBase
             Capacity = 1, SeenMaxCount = 1000, Topics = ["ticks: store = off"],
         });
         node.Start();
-        var origin = await node.Flood.Read(running => running.State.Self.Incarnation);
         for (var i = 0; i < 600; i++) await node.Append($"m{i}");
+        var origin = (await node.Flood.DataAsync()).Messages[0].Author.Incarnation;
         await node.Leave();
         // With an unstored topic, this restart erases the runs from the stored version vector.
         node.Start();
@@ -51,8 +51,10 @@ public sealed class LogSummaryTests : StoreTestBase
         }
 
         node.Start();
+        await node.Leave();
 
-        var numbers = await node.Flood.Read(running => running.State.StoredLog.Summary!.Numbers);
+        using var store = SqliteStore.Open(Setup with { Path = node.File });
+        var numbers = store.Load().Summary!.Numbers;
         Assert.Equal(Enumerable.Range(1, 600), Enumerable.Range(0, 700).Where(one => numbers.Contains(origin, one)));
     }
 }

@@ -135,7 +135,10 @@ internal sealed class AgedApplication(Flood flood)
         var deadJobs = letters.SelectMany(group => group).Select(letter => letter.Message.AsJson().Deserialize<Job>()!);
         var beganAt = Stopwatch.GetTimestamp();
         List<Entry> history = [];
-        await foreach (var message in flood.Topic<Entry>(HistoryTopic).ReadAsync()) history.Add(message.Value);
+        // Read the file, because the node's catch-up window can keep a deleted message in memory.
+        using var file = FloodLogFile.Open(flood.Settings.StorePath);
+        await foreach (var message in file.ReadAsync(HistoryTopic, FloodCodec.Json<Entry>()))
+            history.Add(message.Value);
         return new NodeSnapshot(beganAt, Stopwatch.GetTimestamp())
         {
             DeadLetters = [.. deadJobs.Select(job => job.Key)],
