@@ -10,6 +10,9 @@ internal sealed class SharedLogReader(Flood flood)
 {
     private const int GatherIntervalMs = 20;
 
+    /// <summary>A member shares a pass that is at most this many times as long as its own range.</summary>
+    private const int MaxLengthRatio = 4;
+
     /// <summary>
     /// A pass reads all topics for this many positions after each job, because the numbers of the publishers' other
     /// messages close the gaps in a checkpoint. Elsewhere it skips other topics, which adds one gap for each publisher.
@@ -61,7 +64,24 @@ internal sealed class SharedLogReader(Flood flood)
         do await Task.Delay(GatherIntervalMs).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         while (GroupRunner.IsAnyStarting(flood) && Environment.TickCount64 < deadline);
         lock (_gate) _gathering = null;
-        await RunAsync(requests).ConfigureAwait(false);
+        await Task.WhenAll(SplitIntoPasses(requests).Select(RunAsync)).ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Groups the requests that have a similar amount to read. A member that resumes near the end of the log then does
+    /// not wait for a new group, and a singleton task does not wait for jobs.
+    /// </summary>
+    internal static List<List<Request>> SplitIntoPasses(List<Request> requests)
+    {
+        List<List<Request>> passes = [];
+        foreach (var request in requests.OrderByDescending(request => request.Length))
+        {
+            var shared = passes.Find(pass => pass[0].Group.IsSingleton == request.Group.IsSingleton
+                && pass[0].Length <= MaxLengthRatio * request.Length);
+            if (shared is null) passes.Add([request]);
+            else shared.Add(request);
+        }
+        return passes;
     }
 
     private async Task RunAsync(List<Request> requests)
@@ -149,6 +169,8 @@ internal sealed class SharedLogReader(Flood flood)
     {
         /// <summary>Holds one page at a time, and so needs no limit of its own.</summary>
         public LogTail Tail { get; } = new(Group.Topic, () => { }) { Group = Group, MaxBytes = long.MaxValue };
+
+        public long Length => Math.Max(0, Before - From);
 
         public Task Receiving { get; set; } = Task.CompletedTask;
 

@@ -12,7 +12,7 @@ internal sealed class HandlerThreadPool(string name)
     /// While this many threads are idle, one more ends in each <see cref="ShrinkIntervalMs"/>. Idle threads take turns,
     /// so steady work would otherwise keep all the threads of a burst from timing out.
     /// </summary>
-    private const int SpareThreads = 4;
+    private const int SpareThreads = 16;
 
     private const int ShrinkIntervalMs = 100;
 

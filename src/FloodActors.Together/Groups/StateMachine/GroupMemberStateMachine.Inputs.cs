@@ -108,7 +108,7 @@ internal sealed partial class GroupMemberStateMachine
         var (now, patience) = (_context.Now, _context.Timeouts.AbsentPeerMs);
         if (links.Synced.Count + links.Syncing.Count > 0) _lastLinkedAt = now;
         // A new node has nothing to resume, and would only start a second group beside the running one. A view
-        // that came with a part of the peers' history is nothing to resume either.
+        // that was copied from a peer does not show that this node was a member.
         if (links.IsNewcomer && (View is null || !_hasOwnHistory)) return;
         // The wait for a peer's sync counts from the last old message, however long the history is.
         _joinWaitBeganAt = Math.Max(_joinWaitBeganAt, _intake.LastLateAt);
