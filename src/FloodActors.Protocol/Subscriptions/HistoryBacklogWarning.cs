@@ -24,6 +24,8 @@ internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeC
     public void OnHistory(Subscriber subscriber, long end)
     {
         if (!subscriber.Description.HasDefaultStart || subscriber.WasWarnedOfHistory) return;
+        // A subscriber that resumes is handling the messages of its downtime, which StartPosition.Live would lose.
+        if (subscriber.Claim is { HasReturned: true }) return;
         if (!_replays.TryGetValue(subscriber, out var replay)) _replays[subscriber] = replay = new Replay(call.Now);
         (replay.End, replay.BusyAt) = (end, call.Now);
     }
@@ -49,7 +51,8 @@ internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeC
             $"The subscriber '{handler.DisplayName}' of {RestartPositions.Describe(subscriber.Description.Subject)} is "
             + $"still working through history from before this node started, after {DelayMs / 1000} s. New messages "
             + $"wait behind its backlog of about {backlog} messages. Subscribe with StartPosition.Live to skip the "
-            + "history, or with StartPosition.Oldest if the subscriber needs it. This is logged once");
+            + "history, or with StartPosition.Oldest if the subscriber needs it. Callbacks can instead ignore the "
+            + "messages that are PublishedBeforeStart. This is logged once");
     }
 
     private sealed record Replay(long Since)

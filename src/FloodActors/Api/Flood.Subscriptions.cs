@@ -154,7 +154,7 @@ public sealed partial class Flood
         // Reserved topics keep no position and log no loss, because the library recovers their state itself.
         var isReserved = description.Subject.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal);
         sink.Description = isReserved ? description with { Identity = null, LogsLoss = false } : description;
-        WarnIfPattern(topic);
+        if (!description.IsObserver) WarnIfPattern(topic);
         if (!description.IsObserver && TopicPattern.HasForeignWildcard(pattern ?? topic))
             Log.Warning(
                 "The subscription to '{Topic}' takes a '*', '>', '#' or '+' in that name literally. A wildcard must be "

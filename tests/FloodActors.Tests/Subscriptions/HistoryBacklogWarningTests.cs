@@ -26,7 +26,7 @@ public sealed class HistoryBacklogWarningTests
     }
 
     [Fact]
-    public void Handler_that_resumes_in_its_own_store_is_warned()
+    public void Handler_that_resumes_after_a_restart_is_not_warned()
     {
         _node = new NodeRun(stored: new RecoveredState(1, default, Next: 0));
         _node.Subscribe();
@@ -39,7 +39,7 @@ public sealed class HistoryBacklogWarningTests
 
         Handle(_node.Subscribe(), seconds: 11);
 
-        Assert.Contains("working through history", Assert.Single(_node.Warnings), StringComparison.Ordinal);
+        Assert.Empty(_node.Warnings);
     }
 
     [Fact]

@@ -86,7 +86,8 @@ internal sealed partial class RestartPositions(
             && !_stopped.ContainsKey((description.Subject, description.Identity!));
         if (claim is { HasReturned: true, MayResume: true })
         {
-            var limit = claim.IsCertain || _openStartups > 0
+            // The last claim of a position cannot be part of a trickle, because no further client can take it.
+            var limit = claim.IsCertain || claim.Previous!.AbsentCount == 0 || _openStartups > 0
                 ? long.MaxValue : _unextendedEndMs + MaxUncertainExtensionMs;
             _startupEndMs = Math.Max(_startupEndMs, Math.Min(limit, call.UptimeMs + StartupGraceMs));
         }

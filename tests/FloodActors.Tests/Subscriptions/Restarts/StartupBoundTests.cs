@@ -20,6 +20,21 @@ public sealed class StartupBoundTests
     public void Subscribers_with_positions_of_their_own_all_resume() =>
         Assert.All(Trickle(client => $"/user/worker-{client}", hostSeconds: 0), item => Assert.Equal(1L, item));
 
+    [Fact]
+    public void Lambdas_that_are_alone_on_their_topics_all_resume()
+    {
+        var topics = Enumerable.Range(1, Clients).Select(client => $"topic{client}").ToList();
+        var first = new NodeRun();
+        foreach (var topic in topics) first.Subscribe(topic: topic);
+        var second = new NodeRun(first.Stop());
+
+        foreach (var topic in topics)
+        {
+            second.State.Now += 1000;
+            Assert.True(second.Subscribe(topic: topic).Claim!.MayResume);
+        }
+    }
+
     private static List<object> Trickle(Func<int, string> identityOf, int hostSeconds)
     {
         var first = new NodeRun();
