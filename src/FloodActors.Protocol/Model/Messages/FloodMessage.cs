@@ -176,7 +176,7 @@ public sealed class FloodMessage
     [EditorBrowsable(EditorBrowsableState.Never)]
     public long KeyChange
     {
-        get => _source.KeyChange;
+        get => Math.Max(0, _source.KeyChange);
         internal set => _source.KeyChange = value;
     }
 

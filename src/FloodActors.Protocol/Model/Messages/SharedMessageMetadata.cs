@@ -14,28 +14,23 @@ namespace FloodActors;
 internal sealed record SharedMessageMetadata(
     PayloadKind Kind, Origin Author, string? From, int Hops, object? Decoder, bool BringsOrigin)
 {
-    // The KeyChange of a keyed value, or the negated AgeOnArrival of a log message. Sharing one field keeps the memory
-    // of each key within its accounted size.
-    private long _changeOrAge;
-
     /// <summary>
     /// The storage for <see cref="FloodMessage.KeyChange"/>. It can be kept here because each keyed value has its own
     /// source instance.
     /// </summary>
-    public long KeyChange
-    {
-        get => Math.Max(0, _changeOrAge);
-        set => _changeOrAge = value;
-    }
+    public long KeyChange { get; set; }
 
     /// <summary>The storage for <see cref="FloodMessage.IsLate"/>. A late message has its own instance.</summary>
     public bool IsLate { get; init; }
 
-    /// <summary>The storage for <see cref="FloodMessage.AgeOnArrival"/>.</summary>
+    /// <summary>
+    /// The storage for <see cref="FloodMessage.AgeOnArrival"/>, which a log message keeps as a negative KeyChange. A
+    /// further field would enlarge every key, and earlier releases could not deserialize it.
+    /// </summary>
     public MessageAge AgeOnArrival
     {
-        get => new((uint)Math.Max(0, -_changeOrAge));
-        init => _changeOrAge = -value.Encoded;
+        get => new((uint)Math.Max(0, -KeyChange));
+        init => KeyChange = -value.Encoded;
     }
 }
 
