@@ -62,6 +62,8 @@ internal sealed class DurabilityCoordinator
         if (_state.StoredLog.HasStore && peerLog != 0 && peer.Capabilities.Has(LinkFeatures.Disks))
             peer.Outbox.Durability = new LinkDurabilityRecordHandler(peer, Checkpoints, Local, PeerCopies);
         Checkpoints.Begin(peer, peer.Outbox.Durability is null ? 0 : peerLog, reportedDeleted);
+        peer.History.OffersColdHistory = peer.Link?.Node?.Dropped < peer.DeduplicationDepth
+            && !_state.Peers.Exists(other => other != peer && other.IsSendingStoredLog);
     }
 
     /// <summary>

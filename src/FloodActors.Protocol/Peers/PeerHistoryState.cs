@@ -22,6 +22,13 @@ internal sealed class PeerHistoryState
     /// </summary>
     public long StoredBacklog { get; set; }
 
+    /// <summary>
+    /// True if the history that this link offers may include cold messages. The cold marks on a copy from an earlier
+    /// release are estimates, and can cover the newest messages. They are therefore ignored if the peer's log is too
+    /// short for it to have forgotten an id, and this node was not in the middle of a copy.
+    /// </summary>
+    public bool OffersColdHistory { get; set; }
+
     /// <summary>The end of the local log when the link came up.</summary>
     public long LogEndAtStart { get; set; }
 

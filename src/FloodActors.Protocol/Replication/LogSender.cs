@@ -110,9 +110,7 @@ internal sealed class LogSender(
         var isHistory = message.PublishedBeforeStart || message.AgeOnArrival != default;
         if (isHistory && peer.History.Request?.Has(message) == true) return true;
         if (!message.AgeOnArrival.IsCold || peer.CopiesWholeLog || peer.IsStream) return false;
-        // A peer with a short log has forgotten no id, so it can take the history that a new link offers. That matters
-        // because the cold marks on a copy from an earlier release are estimates, and can cover the newest messages.
-        if (message.Position < peer.Cursor.OfferEnd && peer.Link?.Node?.Dropped < peer.DeduplicationDepth) return false;
+        if (message.Position < peer.Cursor.OfferEnd && peer.History.OffersColdHistory) return false;
         peer.Gaps.OnHistoryWithheld(message.Position);
         peer.Gaps.UnsentUpToMs = Math.Max(peer.Gaps.UnsentUpToMs, message.PublishedAtMs);
         return true;

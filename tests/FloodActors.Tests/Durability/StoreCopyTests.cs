@@ -84,12 +84,14 @@ public sealed class StoreCopyTests
         Assert.Equal(NumbersSentTo(earlier), NumbersSentTo(client));
     }
 
-    [Theory, InlineData(0, 5), InlineData(Window, 0)]
-    public void Cold_history_is_offered_to_an_earlier_release_only_if_its_log_is_short(int stored, int offered)
+    [Theory, InlineData(true, 0, 5), InlineData(true, Window, 0), InlineData(false, 0, 0)]
+    public void Cold_history_is_offered_to_an_earlier_release_only_after_the_copy_and_if_its_log_is_short(
+        bool isCopied, int stored, int offered)
     {
         // Most of the source's positions belong to a topic that it does not store.
-        Link("source", stored: 5000, s_earlierRelease)
-            .Receive([.. Enumerable.Range(1, 5).Select(number => Message(number)), s_caughtUp]);
+        var source = Link("source", stored: 5000, s_earlierRelease);
+        source.Receive([.. Enumerable.Range(1, 5).Select(number => Message(number))]);
+        if (isCopied) source.Receive(s_caughtUp);
 
         var offers = SentTo(Link("later", stored, s_earlierRelease)).Where(record => record.Type == RecordType.Offer);
 
