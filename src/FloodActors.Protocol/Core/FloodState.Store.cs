@@ -24,7 +24,7 @@ internal sealed partial class FloodState
         OnKeysChanged();
         Subscribers.Durable.Restore(stored);
         Gaps.Restore(stored);
-        HistoryDeduplicator?.Restore();
+        HistoryDeduplicator?.Restore(stored.Next);
         StoredLog.PublishTimes.Apply(stored.Older.Concat(stored.Recent), uptimeMs: 0);
         foreach (var (origin, numbers) in stored.Origins) _seen.Restore(origin, numbers);
         foreach (var message in stored.Older) _seen.Restore(message.Id, message.Position);

@@ -23,11 +23,12 @@ internal sealed class HistoryDeduplicator(
 
     // The version vector of the previous run, until this run has synced with a store.
     private Dictionary<ulong, long>? _restoredVector;
+    private long _restoredEnd;
 
-    private bool MayHaveForgottenIds => log.End > settings.SeenMaxCount / 2;
+    private bool MayHaveForgottenIds => log.End >= settings.SeenMaxCount / 2;
 
-    /// <summary>Call after the version vector has been restored.</summary>
-    public void Restore() => _restoredVector = CurrentVector();
+    /// <summary>Takes the end of the stored log. Call after the version vector has been restored.</summary>
+    public void Restore(long logEnd) => (_restoredVector, _restoredEnd) = (CurrentVector(), logEnd);
 
     public void OnConnected(Peer peer) =>
         peer.History.SyncedNumbers = MayHaveForgottenIds ? _restoredVector ?? CurrentVector() : null;
@@ -51,6 +52,9 @@ internal sealed class HistoryDeduplicator(
             && call.AgeOf(entry.PublishedAtMs(call.UptimeMs)) < LiveMs;
         // A restarted node has lost the messages that it does not store, and may get them again.
         if (isLive || !MayHaveForgottenIds || _topics.IsUnstored(entry.Header.Span)) return false;
+        // The numbers of earlier runs can include messages that the store lacks. Ids are exact, so they decide about a
+        // message that is not cold, until this run may have evicted the newest restored ids.
+        if (!entry.Age.IsCold && log.End - _restoredEnd <= settings.SeenMaxCount / 2) return false;
         if (summary.Numbers.Contains(entry.Author.Incarnation, entry.Number)) return true;
         // A number does not identify a value that several origins can append, and early releases stored no numbers.
         // Such a message is certain to be new only if it follows what this node had synced.

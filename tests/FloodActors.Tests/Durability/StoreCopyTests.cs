@@ -14,7 +14,7 @@ public sealed class StoreCopyTests
     private static readonly ProtocolCapabilities s_earlierRelease =
         ProtocolCapabilities.Own with { Features = ProtocolCapabilities.Own.Features & ~LinkFeatures.WholeLog };
 
-    private readonly ScriptedNodeHarness _node = new(
+    private ScriptedNodeHarness _node = new(
         new FloodSettings { SeenMaxCount = Window, Capacity = 10 },
         stored: new RecoveredState(Log: 1, default, Next: 0) { Summary = new LogSummary(maxOrigins: 10) });
 
@@ -107,6 +107,21 @@ public sealed class StoreCopyTests
         source.Receive(Message(1, content: 99) with { Type = isLive ? RecordType.Message : RecordType.Answer });
 
         Assert.Equal(isLive ? Window + 1 : Window, Log.Next);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Number_from_an_earlier_run_suppresses_only_a_cold_message(bool isCold)
+    {
+        var summary = new LogSummary(maxOrigins: 10);
+        summary.Numbers.Add(LinkSamples.Author.Incarnation, 1, Window);
+        var stored = new RecoveredState(Log: 1, new(First: Window, 0, 0), Next: Window) { Summary = summary };
+        _node = new(_node.Settings, stored: stored);
+
+        Link("source", stored: 0).Receive(
+            new LinkRecord(RecordType.Age, null, new byte[] { 0, 0, 0, (byte)(isCold ? 1 : 0) }),
+            Message(900) with { Type = RecordType.Answer });
+
+        Assert.Equal(isCold ? Window : Window + 1, Log.Next);
     }
 
     [Fact]
