@@ -19,6 +19,9 @@ internal sealed class DurabilityCoordinator
 {
     private readonly FloodState _state;
 
+    // The syncs that bring cold messages, by the peer's log id. An interrupted one stays until any of them completes.
+    private readonly Dictionary<ulong, InitialSyncState> _longCopies = [];
+
     /// <summary>
     /// Creates the components and restores them from <c>stored</c>, which is null if the node has no store.
     /// </summary>
@@ -62,8 +65,10 @@ internal sealed class DurabilityCoordinator
         if (_state.StoredLog.HasStore && peerLog != 0 && peer.Capabilities.Has(LinkFeatures.Disks))
             peer.Outbox.Durability = new LinkDurabilityRecordHandler(peer, Checkpoints, Local, PeerCopies);
         Checkpoints.Begin(peer, peer.Outbox.Durability is null ? 0 : peerLog, reportedDeleted);
-        peer.History.OffersColdHistory = peer.Link?.Node?.Dropped < peer.DeduplicationDepth
-            && !_state.Peers.Exists(other => other != peer && other.IsSendingStoredLog);
+        if (_longCopies.Values.Any(copy => copy.IsDone)) _longCopies.Clear();
+        peer.History.OffersColdHistory = _longCopies.Count == 0 && peer.Link?.Node?.Dropped < peer.DeduplicationDepth;
+        if (peer.History.StoredBacklog > peer.DeduplicationDepth || _longCopies.ContainsKey(peerLog))
+            _longCopies[peerLog] = peer.InitialSync;
     }
 
     /// <summary>

@@ -92,6 +92,8 @@ public sealed class StoreCopyTests
         var source = Link("source", stored: 5000, s_earlierRelease);
         source.Receive([.. Enumerable.Range(1, 5).Select(number => Message(number))]);
         if (isCopied) source.Receive(s_caughtUp);
+        source.CloseRemotely(LinkEnd.Timeout);
+        source.Terminate();
 
         var offers = SentTo(Link("later", stored, s_earlierRelease)).Where(record => record.Type == RecordType.Offer);
 
