@@ -35,7 +35,8 @@ public sealed class FloodProbeTopic<T>
     /// message, even if an equal value was sent before.
     /// </summary>
     /// <param name="value">The value.</param>
-    public void Publish(T value) => _probe.Send(TopicValueEncoder.Write(_codec, value, _subject).MayRepeat());
+    public void Publish(T value) =>
+        _probe.Send(TopicValueEncoder.Write(_codec, value, _subject, addsDiscriminator: true).MayRepeat());
 
     /// <summary>
     /// Sends a value to the node under test, as if a peer node had called <c>AppendAsync</c>. With content ids, the

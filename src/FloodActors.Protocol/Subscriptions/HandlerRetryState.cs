@@ -162,15 +162,15 @@ internal sealed class HandlerRetryState(
     }
 
     /// <summary>
-    /// Handles a message that the subscription's filter excludes. An excluded tombstone still removes its key's failed
-    /// value from the dead-letter queue.
+    /// Handles a message that the subscription's filter excludes. A tombstone or a message of a sibling type still
+    /// removes its own dead letter, or its key's failed value, from the dead-letter queue.
     /// </summary>
-    public void Skip(in SubscriberDeliveryItem notice, SubscriberBatchDemand batch)
+    public void Skip(in SubscriberDeliveryItem notice, SubscriberBatchDemand batch, bool isSibling = false)
     {
-        if (notice.Message is not { IsRemoval: true } tombstone) return;
-        var name = DeadLetterKey.Of(tombstone);
+        if (notice.Message is not { } message || !(isSibling || message.IsRemoval)) return;
+        var name = DeadLetterKey.Of(message);
         if (_suspected.RemoveAll(one => one.Name == name) > 0 || notice.WasDeadLettered)
-            batch.DeadLetterUpdates.Enqueue(new DeadLetterUpdate(tombstone, DeadLetterCause.None, "", 0));
+            batch.DeadLetterUpdates.Enqueue(new DeadLetterUpdate(message, DeadLetterCause.None, "", 0));
     }
 
     private bool GiveUp(SubscriberBatchDemand batch, string reason, Exception? error)

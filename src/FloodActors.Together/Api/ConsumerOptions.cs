@@ -76,6 +76,9 @@ public sealed record ConsumerOptions<T>
     /// </summary>
     public DateTimeOffset StartFrom { get; init; }
 
+    /// <summary>The registered handler class, which names the member in the log; otherwise null.</summary>
+    internal Type? HandlerClass { get; init; }
+
     internal DeliveryPolicy ToPolicy() => new()
     {
         MaxConcurrency = MaxConcurrency, MaxAttempts = MaxAttempts, Backoff = Backoff,

@@ -40,10 +40,13 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(handler);
         options ??= new ConsumerOptions<T>();
         ThrowIfPattern(topic);
+        var function = new FunctionHandler<T>(topic, options.OrderingKey, options.StartFrom, handler)
+        {
+            Source = options.HandlerClass,
+        };
         var runner = await GroupRunner.StartAsync(
             topic.Flood, Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum),
-            options.ToPolicy(), new FunctionHandler<T>(topic, options.OrderingKey, options.StartFrom, handler),
-            cancellation).ConfigureAwait(false);
+            options.ToPolicy(), function, cancellation).ConfigureAwait(false);
         return new GroupConsumer(runner);
     }
 

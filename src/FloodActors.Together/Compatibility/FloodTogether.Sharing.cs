@@ -34,7 +34,10 @@ public static partial class FloodTogether
         ArgumentOutOfRangeException.ThrowIfLessThan(options.AtATime, 1, nameof(options));
         var runner = await GroupRunner.StartAsync(
             topic.Flood, Define(topic.Flood, topic.Name, name, options.Rule, options.Quorum), options.ToPolicy(),
-            new FunctionHandler<T>(topic, options.By, options.From, context => handler(SharedMessage<T>.Of(context))),
+            new FunctionHandler<T>(topic, options.By, options.From, context => handler(SharedMessage<T>.Of(context)))
+            {
+                Source = handler,
+            },
             CancellationToken.None).ConfigureAwait(false);
         return new GroupConsumer(runner, abandonsOnDispose: false);
     }

@@ -81,13 +81,14 @@ public sealed partial class Flood
     public IAsyncEnumerable<FloodEvent> EventsAsync(
         bool replay = false, bool drops = false, CancellationToken cancellation = default) =>
         ReadChannel<FloodEvent>(
-            new(Topic: null, replay) { Identity = SubscriberIdentity.Enumeration }, decode: null, onEvent: null, drops,
-            cancellation);
+            new(Topic: null, replay) { Identity = SubscriberIdentity.Enumeration }, decode: null, types: null,
+            onEvent: null, drops, cancellation);
 
     /// <summary>Enumerates the recent and subsequent events for a client that keeps its own position.</summary>
     internal IAsyncEnumerable<FloodEvent> ObserveEventsAsync(CancellationToken cancellation) =>
         ReadChannel<FloodEvent>(
-            new(Replay: true) { IsObserver = true }, decode: null, onEvent: null, drops: false, cancellation);
+            new(Replay: true) { IsObserver = true }, decode: null, types: null, onEvent: null, drops: false,
+            cancellation);
 
     /// <summary>Returns the log position from which a replay has every message.</summary>
     internal Task<long> ReplayStartAsync() => Read(node => node.State.Log.DataStart);
@@ -105,11 +106,14 @@ public sealed partial class Flood
 
     /// <summary>Enumerates a non-durable subscription; see <see cref="ChannelSink{T}"/>.</summary>
     internal IAsyncEnumerable<T> ReadChannel<T>(
-        SubscriptionDescription description, Func<FloodMessage, T>? decode, Action<FloodEvent>? onEvent, bool drops,
-        CancellationToken cancellation) =>
+        SubscriptionDescription description, Func<FloodMessage, T>? decode, IMessageTypeFilter? types,
+        Action<FloodEvent>? onEvent, bool drops, CancellationToken cancellation) =>
         Enumerate<T>(description, () =>
         {
-            var sink = new ChannelSink<T>(Settings.ListenerBatch, decode, onEvent) { WantsDrops = drops };
+            var sink = new ChannelSink<T>(Settings.ListenerBatch, decode, onEvent)
+            {
+                WantsDrops = drops, TypeFilter = types,
+            };
             return (sink, sink.ReadAsync(CancellationToken.None));
         }, cancellation);
 
@@ -165,6 +169,7 @@ public sealed partial class Flood
         do result = await Ask<SubscribeResult>(to => new FloodCommand.AddSubscription(sink, to)).ConfigureAwait(false);
         while (result.Holder is { } holder && await ActorStopDetector.IsStoppingAsync(holder).ConfigureAwait(false));
         if (result.Rejection is { } why) throw new InvalidOperationException(why);
+        if (sink.IsListed) UnrelatedTypesWarning.Check(this, description.Subject, sink.TypeFilter);
         return new SubscriptionDisposer(this, result.Sink, sink);
     }
 

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using Akka.Actor;
 using FloodActors.Subscriptions;
+using FloodActors.Topics;
 
 namespace FloodActors;
 
@@ -51,7 +52,7 @@ public sealed partial class Flood
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> ListenAsync(
         string name, Func<FloodMessage, Task> onMessage, SubscriberOptions? options = null) =>
-        ListenDurably(name, topic: null, message => message, onMessage, options);
+        ListenDurably(name, topic: null, types: null, message => message, onMessage, options);
 
     /// <summary>
     /// Starts a durable subscription that sends each message to an actor as <see cref="MessageReceived"/> or
@@ -83,7 +84,8 @@ public sealed partial class Flood
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> SubscribeAsync(string name, IActorRef subscriber, SubscriberOptions options) =>
         AskDurably(
-            name, topic: null, message => SubscriberDeliverySink.EventOf(message, isDrop: false), subscriber, options);
+            name, topic: null, types: null, message => SubscriberDeliverySink.EventOf(message, isDrop: false),
+            subscriber, options);
 
     /// <summary>
     /// Enumerates the messages of a durable subscription. A message is acknowledged when the loop requests the next
@@ -98,7 +100,7 @@ public sealed partial class Flood
     public IAsyncEnumerable<FloodMessage> MessagesAsync(
         string name, bool replay = false, CancellationToken cancellation = default) =>
         ReadDurably<FloodMessage>(
-            name, topic: null, (loop, message) => loop.DeliverAsync(message),
+            name, topic: null, types: null, (loop, message) => loop.DeliverAsync(message),
             new SubscriberOptions { Replay = replay, SkipsUnreadableWhenFull = true }, cancellation);
 
     /// <summary>
@@ -120,16 +122,18 @@ public sealed partial class Flood
     public IAsyncEnumerable<FloodDelivery<FloodMessage>> DeliveriesAsync(
         string name, SubscriberOptions options, CancellationToken cancellation = default) =>
         ReadDurably<FloodDelivery<FloodMessage>>(
-            name, topic: null, FloodDelivery<FloodMessage>.DeliverAsync, options, cancellation);
+            name, topic: null, types: null, FloodDelivery<FloodMessage>.DeliverAsync, options, cancellation);
 
     /// <summary>Starts a durable subscription that calls a handler with each decoded message.</summary>
     internal Task<IAsyncDisposable> ListenDurably<T>(
-        string name, string? topic, Func<FloodMessage, T> decode, Func<T, Task> onMessage, SubscriberOptions? options)
+        string name, string? topic, IMessageTypeFilter? types, Func<FloodMessage, T> decode, Func<T, Task> onMessage,
+        SubscriberOptions? options)
     {
         ArgumentNullException.ThrowIfNull(onMessage);
         options ??= new SubscriberOptions();
         var invoker = new HandlerInvoker(this, (message, _, _) => onMessage(decode(message)), onMessage);
-        return AddListener(new DurableHandlerSink(invoker, options), new(topic, options.Replay, CheckName(name)));
+        var sink = new DurableHandlerSink(invoker, options) { TypeFilter = types };
+        return AddListener(sink, new(topic, options.Replay, CheckName(name)));
     }
 
     /// <summary>
@@ -137,7 +141,8 @@ public sealed partial class Flood
     /// events, unless the options have a callback for them.
     /// </summary>
     internal Task<IAsyncDisposable> AskDurably<T>(
-        string name, string? topic, Func<FloodMessage, T> decode, IActorRef subscriber, SubscriberOptions options)
+        string name, string? topic, IMessageTypeFilter? types, Func<FloodMessage, T> decode, IActorRef subscriber,
+        SubscriberOptions options)
         where T : class
     {
         RequireLocal(subscriber);
@@ -148,13 +153,13 @@ public sealed partial class Flood
             (message, _, token) => AckingActorAdapter.AskAsync(
                 subscriber, _ => decode(message), options.AnswerWithin, nameof(options.AnswerWithin), token),
             subscriber);
-        var sink = new DurableHandlerSink(invoker, options) { MessageType = typeof(T) };
+        var sink = new DurableHandlerSink(invoker, options) { TypeFilter = types, MessageType = typeof(T) };
         return AddListener(sink, new(topic, options.Replay, CheckName(name)));
     }
 
     /// <summary>Enumerates a durable subscription whose handler passes each message to the caller's loop.</summary>
     internal IAsyncEnumerable<T> ReadDurably<T>(
-        string name, string? topic, Func<AckOnNextEnumerator<T>, FloodMessage, Task> deliver,
+        string name, string? topic, IMessageTypeFilter? types, Func<AckOnNextEnumerator<T>, FloodMessage, Task> deliver,
         SubscriberOptions options, CancellationToken cancellation) =>
         Enumerate<T>(new(topic, options is { Replay: true }, name), () =>
         {
@@ -162,6 +167,7 @@ public sealed partial class Flood
             CheckName(name);
             var loop = new AckOnNextEnumerator<T>();
             var invoker = new HandlerInvoker(this, (message, _, _) => deliver(loop, message), loop);
-            return (new DurableHandlerSink(invoker, options), loop.ReadAsync(Released, CancellationToken.None));
+            var sink = new DurableHandlerSink(invoker, options) { TypeFilter = types };
+            return (sink, loop.ReadAsync(Released, CancellationToken.None));
         }, cancellation);
 }

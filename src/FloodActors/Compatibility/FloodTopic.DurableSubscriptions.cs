@@ -39,7 +39,7 @@ public sealed partial class FloodTopic<T>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> ListenAsync(
         string name, Func<TopicMessage<T>, Task> onMessage, SubscriberOptions? options = null) =>
-        Flood.ListenDurably(name, Name, _reader.Read, onMessage, options);
+        Flood.ListenDurably(name, Name, _reader, _reader.Read, onMessage, options);
 
     /// <summary>
     /// Starts a durable subscription that sends the topic's messages to an actor as <see cref="TopicMessage{T}"/>.
@@ -62,7 +62,7 @@ public sealed partial class FloodTopic<T>
     /// <inheritdoc cref="Flood.SubscribeAsync(string, IActorRef, SubscriberOptions)"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<IAsyncDisposable> SubscribeAsync(string name, IActorRef subscriber, SubscriberOptions options) =>
-        Flood.AskDurably(name, Name, _reader.Read, subscriber, options);
+        Flood.AskDurably(name, Name, _reader, _reader.Read, subscriber, options);
 
     /// <summary>Enumerates the messages of a durable subscription to the topic.</summary>
     /// <inheritdoc cref="Flood.MessagesAsync(string, bool, CancellationToken)"/>
@@ -79,7 +79,7 @@ public sealed partial class FloodTopic<T>
         string name, bool replay = false, Action<FloodEvent>? onEvent = null,
         CancellationToken cancellation = default) =>
         Flood.ReadDurably<TopicMessage<T>>(
-            name, Name, (loop, message) => loop.DeliverAsync(_reader.Read(message)),
+            name, Name, _reader, (loop, message) => loop.DeliverAsync(_reader.Read(message)),
             new SubscriberOptions { OnEvent = onEvent, Replay = replay, SkipsUnreadableWhenFull = true }, cancellation);
 
     /// <summary>
@@ -90,6 +90,7 @@ public sealed partial class FloodTopic<T>
     public IAsyncEnumerable<FloodDelivery<TopicMessage<T>>> DeliveriesAsync(
         string name, SubscriberOptions options, CancellationToken cancellation = default) =>
         Flood.ReadDurably<FloodDelivery<TopicMessage<T>>>(
-            name, Name, (loop, message) => FloodDelivery<TopicMessage<T>>.DeliverAsync(loop, _reader.Read(message)),
+            name, Name, _reader,
+            (loop, message) => FloodDelivery<TopicMessage<T>>.DeliverAsync(loop, _reader.Read(message)),
             options, cancellation);
 }

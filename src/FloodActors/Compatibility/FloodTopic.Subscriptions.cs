@@ -78,7 +78,8 @@ public sealed partial class FloodTopic<T>
         Action<TopicMessage<T>> onMessage, Action<FloodEvent>? onEvent, TopicMessageDecoder<T> reader)
     {
         ArgumentNullException.ThrowIfNull(onMessage);
-        return new HandlerSink(new HandlerInvoker(Flood, Handle, onMessage), onEvent, isSynchronous: true);
+        var invoker = new HandlerInvoker(Flood, Handle, onMessage);
+        return new HandlerSink(invoker, onEvent, isSynchronous: true) { TypeFilter = reader };
 
         Task Handle(FloodMessage message, int attempt, CancellationToken cancellation)
         {
@@ -91,7 +92,7 @@ public sealed partial class FloodTopic<T>
         Func<TopicMessage<T>, Task> onMessage, Action<FloodEvent>? onEvent, TopicMessageDecoder<T> reader)
     {
         ArgumentNullException.ThrowIfNull(onMessage);
-        return new HandlerSink(
-            new HandlerInvoker(Flood, (message, _, _) => onMessage(reader.Read(message)), onMessage), onEvent);
+        var invoker = new HandlerInvoker(Flood, (message, _, _) => onMessage(reader.Read(message)), onMessage);
+        return new HandlerSink(invoker, onEvent) { TypeFilter = reader };
     }
 }

@@ -106,6 +106,10 @@ internal sealed record CheckpointDto(
     [property: JsonPropertyName("voters")] IReadOnlyList<string> Voters,
     [property: JsonPropertyName("problems")] IReadOnlyList<string> Problems)
 {
+    /// <summary>Identifies the author's message type. Null for a singleton task and for earlier releases.</summary>
+    [JsonPropertyName("type")]
+    public string? TypeName { get; init; }
+
     /// <summary>The member that wrote this checkpoint skips messages published before this time.</summary>
     [JsonPropertyName("startFrom")]
     public DateTimeOffset? StartFrom { get; init; }

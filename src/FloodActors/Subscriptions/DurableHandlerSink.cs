@@ -48,7 +48,8 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
 
     // A filtered message must not reach the retry logic, which would count it as a success and conclude that a failing
     // handler has recovered.
-    protected override void OnFilteredOut(SubscriberDeliveryItem notice) => _retry.Skip(notice, Batch);
+    protected override void OnFilteredOut(SubscriberDeliveryItem notice, bool isSibling) =>
+        _retry.Skip(notice, Batch, isSibling);
 
     protected override void Deliver(SubscriberDeliveryItem notice, FloodMessage message) => Await(HandleAsync(notice));
 

@@ -57,9 +57,9 @@ internal abstract partial class SubscriberDeliverySink
         {
             _hasWarned = true;
             _log.Warning(
-                "A subscriber cannot decode a message: {Reason} Further occurrences are counted and reported to the "
-                    + "subscriber, and not logged",
-                reason);
+                "The subscriber {Handler} cannot decode a message of the topic '{Topic}': {Reason} Further "
+                    + "occurrences are counted and reported to the subscriber, and not logged",
+                DisplayName, message.Topic ?? "none", reason);
         }
         OnEvent(new MessageUndecodable(message, reason));
     }

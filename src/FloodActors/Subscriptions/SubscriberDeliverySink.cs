@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Actors;
+using FloodActors.Topics;
 
 namespace FloodActors.Subscriptions;
 
@@ -48,6 +49,9 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
 
     /// <summary>Applies the subscription's <see cref="SubscriptionOptions"/>; null for a superseded member.</summary>
     public SubscriptionFilter? Filter { get; set; }
+
+    /// <summary>Recognises the messages of sibling types; null for a subscriber without a type.</summary>
+    public IMessageTypeFilter? TypeFilter { get; set; }
 
     /// <summary>The application's delegate, actor or callbacks, which name the subscriber in the log.</summary>
     public virtual object Handler => this;
@@ -145,7 +149,8 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
     }
 
     /// <summary>Continues the subscription with the options of a new <see cref="Owner"/> of the same type.</summary>
-    public virtual void TransferTo(SubscriberDeliverySink owner) => (Owner, Filter) = (owner, owner.Filter);
+    public virtual void TransferTo(SubscriberDeliverySink owner) =>
+        (Owner, Filter, TypeFilter) = (owner, owner.Filter, owner.TypeFilter);
 
     /// <summary>Called on the node's thread when the subscription or the node has ended.</summary>
     public virtual void OnEnded()
@@ -271,7 +276,8 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
             {
                 // Only a subscription to an exact topic receives the library's internal topics.
                 if (Topic is null && ReservedTopics.Has(message.Header)) return;
-                if (Filter?.Accepts(message) == false) OnFilteredOut(notice);
+                if (Filter?.Accepts(message) == false) OnFilteredOut(notice, isSibling: false);
+                else if (TypeFilter?.IsSibling(message) == true) OnFilteredOut(notice, isSibling: true);
                 else Deliver(notice, message);
             }
             else if (notice.Event is ReplayCompleted) _replayed.TrySetResult(true);
@@ -284,8 +290,8 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
         }
     }
 
-    /// <summary>Called instead of delivering a message that <see cref="Filter"/> excludes.</summary>
-    protected virtual void OnFilteredOut(SubscriberDeliveryItem notice)
+    /// <summary>Called instead of delivering a message that one of the filters excludes.</summary>
+    protected virtual void OnFilteredOut(SubscriberDeliveryItem notice, bool isSibling)
     {
     }
 

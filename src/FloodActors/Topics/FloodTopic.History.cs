@@ -25,6 +25,7 @@ public sealed partial class FloodTopic<T>
         onUndecodable ??= UndecodableValueLog.LogFirst(Flood);
         await foreach (var message in Flood.ReadAsync(range, cancellation).ConfigureAwait(false))
         {
+            if (_reader.IsSibling(message)) continue;
             if (_reader.TryRead(message, out var read, out var undecodable)) yield return read;
             else onUndecodable(undecodable);
         }

@@ -42,7 +42,7 @@ public sealed partial class FloodTopic<T>
     {
         ArgumentNullException.ThrowIfNull(key);
         var message = await Flood.Read(node => node.State.Keys.LatestOf(Name, key)).ConfigureAwait(false);
-        return message is null ? null : Read(message);
+        return message is null || _reader.IsSibling(message) ? null : Read(message);
     }
 
     /// <summary>
@@ -62,6 +62,7 @@ public sealed partial class FloodTopic<T>
         var values = new List<TopicMessage<T>>();
         foreach (var message in await Flood.Read(node => node.State.Keys.Latest(Name)).ConfigureAwait(false))
         {
+            if (_reader.IsSibling(message)) continue;
             if (_reader.TryRead(message, out var read, out var undecodable)) values.Add(read);
             else onUndecodable(undecodable);
         }

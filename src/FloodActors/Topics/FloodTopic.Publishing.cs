@@ -1,5 +1,6 @@
 using System.Runtime.CompilerServices;
 using FloodActors.Payloads;
+using FloodActors.Topics;
 
 namespace FloodActors;
 
@@ -35,7 +36,8 @@ public sealed partial class FloodTopic<T>
         if (value is null) throw new ArgumentNullException(nameof(value));
         cancellation.ThrowIfCancellationRequested();
         var append = Prepare(
-            value, _subject, new() { MayRepeat = true, Headers = options?.Headers, Until = options?.Durability });
+            value, _subject, new() { MayRepeat = true, Headers = options?.Headers, Until = options?.Durability },
+            _publishedHierarchy);
         var id = append.Request.ContentId;
         if (Flood.TrySubmit(append)) return id;
         var result = await Flood.SubmitAsync(append, mayAccept: true, cancellation).ConfigureAwait(false);
@@ -54,7 +56,8 @@ public sealed partial class FloodTopic<T>
         return appended.Id;
     }
 
-    private PreparedAppend Prepare(T value, TopicCodecAndKey subject, in AppendOptions options)
+    private PreparedAppend Prepare(
+        T value, TopicCodecAndKey subject, in AppendOptions options, JsonTypeHierarchy? hierarchy = null)
     {
         if (value is null) throw new ArgumentNullException(nameof(value));
         using var buffer = EncodeBuffer.Rent(Flood.Settings.MaxMessageSize);
@@ -63,6 +66,7 @@ public sealed partial class FloodTopic<T>
         {
             encoded = Codec is HyperionMarkerCodec<T>
                 ? Flood.EncodeObject(value) : new EncodedPayload(_kind, buffer.Encode(Codec, value));
+            if (hierarchy is not null) encoded = new(_kind, hierarchy.AddDiscriminator(encoded.Body, value.GetType()));
         }
         // A codec is application code and may throw any exception.
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -112,7 +112,7 @@ public sealed partial class FloodTopic<T>
         CancellationToken cancellation = default) =>
         Flood.ReadChannel(
             new(Name, replay) { Identity = SubscriberIdentity.Enumeration, Resumes = true, LogsLoss = onEvent is null },
-            _reader.Read, onEvent, drops: false, cancellation);
+            _reader.Read, _reader, onEvent, drops: false, cancellation);
 
     /// <summary>
     /// Enumerates the topic's messages from a start position. With <see cref="StartPosition.Live"/>, the enumeration
@@ -128,7 +128,8 @@ public sealed partial class FloodTopic<T>
         if (!Enum.IsDefined(start)) throw new ArgumentOutOfRangeException(nameof(start));
         if (start != StartPosition.Live) return MessagesAsync(start == StartPosition.Oldest, onEvent, cancellation);
         return Flood.ReadChannel(
-            new(Name) { IsLive = true, LogsLoss = onEvent is null }, _reader.Read, onEvent, drops: false, cancellation);
+            new(Name) { IsLive = true, LogsLoss = onEvent is null }, _reader.Read, _reader, onEvent, drops: false,
+            cancellation);
     }
 
     /// <summary>
@@ -168,21 +169,25 @@ public sealed partial class FloodTopic<T>
             new MessageContext<T>(_reader.Decode(message), message) { Attempt = attempt, Cancellation = token });
     }
 
-    private static SubscriberDeliverySink SinkOf(HandlerInvoker invoker, SubscriptionFilter filter)
+    private SubscriberDeliverySink SinkOf(HandlerInvoker invoker, SubscriptionFilter filter)
     {
         var options = filter.Options;
-        if (options.DurableName is null) return new HandlerSink(invoker, filter.OnEvent) { Filter = filter };
+        if (options.DurableName is null)
+            return new HandlerSink(invoker, filter.OnEvent) { Filter = filter, TypeFilter = _reader };
         var retries = new SubscriberOptions
         {
             Attempts = options.MaxAttempts, Backoff = options.Backoff,
             RetriesDeadLetters = options.RetryDeadLettersAfterSuccess, OnEvent = filter.OnEvent,
         };
-        return new DurableHandlerSink(invoker, retries) { Filter = filter, MessageType = typeof(MessageContext<T>) };
+        return new DurableHandlerSink(invoker, retries)
+        {
+            Filter = filter, TypeFilter = _reader, MessageType = typeof(MessageContext<T>),
+        };
     }
 
     private static ActorSink SinkOf(
         IActorRef actor, TopicMessageDecoder<T> reader, SubscriptionFilter? filter = null) =>
-        new(actor, reader.Read) { Filter = filter, MessageType = typeof(TopicMessage<T>) };
+        new(actor, reader.Read) { Filter = filter, TypeFilter = reader, MessageType = typeof(TopicMessage<T>) };
 
     private async Task<FloodSubscription> StartAsync(
         SubscriberDeliverySink sink, HandlerInvoker? invoker, CancellationToken cancellation)

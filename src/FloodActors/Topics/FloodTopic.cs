@@ -23,6 +23,9 @@ public sealed partial class FloodTopic<T>
     private readonly bool _mayRepeat;
     private readonly bool _isPattern;
 
+    // Supplies the discriminators that PublishAsync adds. AppendAsync adds none, because a value's bytes are its id.
+    private readonly JsonTypeHierarchy? _publishedHierarchy;
+
     // The two readers differ only for the removal of a key: reading Value returns the type's default with _reader, and
     // throws with _strictReader.
     private readonly TopicMessageDecoder<T> _reader;
@@ -40,6 +43,8 @@ public sealed partial class FloodTopic<T>
         _isPattern = TopicPattern.HasWildcard(name);
         _reader = new TopicMessageDecoder<T>(codec, flood: flood) { Fallback = fallback };
         _strictReader = new TopicMessageDecoder<T>(codec, removalsThrow: true, flood) { Fallback = fallback };
+        // A registered codec, which comes with a fallback of the node's, alone decides what is written.
+        if (codec is JsonCodec<T> json && Fallback == json.Fallback) _publishedHierarchy = json.Hierarchy;
         flood.WarnIfAmbiguous(codec);
     }
 

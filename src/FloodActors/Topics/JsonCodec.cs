@@ -32,6 +32,7 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
             ? type : (JsonTypeInfo<T>)LosslessJsonOptions.Complete(type.Options).GetTypeInfo(typeof(T));
         _isCaseSensitive = isCaseSensitive ?? HasContextWithCaseRule(type.Options);
         _risks = JsonRoundTripValidator.Check(_type, checksValues: !_isHandBuilt);
+        Hierarchy = JsonTypeHierarchy.Of(_type);
     }
 
     public string Name => "json";
@@ -42,8 +43,18 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     public JsonValueReader<T> Reader => field ??= new JsonValueReader<T>(
         _type, _isCaseSensitive || HasWebOptions, _isHandBuilt, _hasApplicationOptions)
     {
-        AllowsRenaming = !_isCaseSensitive,
+        AllowsRenaming = !_isCaseSensitive, Hierarchy = Hierarchy,
     };
+
+    /// <summary>The discriminators that the type inherits; null if there are none.</summary>
+    public JsonTypeHierarchy? Hierarchy { get; }
+
+    /// <inheritdoc cref="IMessageTypeFilter.RelatedTypes"/>
+    public IReadOnlyList<Type> RelatedTypes => !IsObject ? [] :
+    [
+        typeof(T), .. Hierarchy?.Types ?? _type.PolymorphismOptions?.DerivedTypes
+            .Where(derived => derived.TypeDiscriminator is not null).Select(derived => derived.DerivedType) ?? [],
+    ];
 
     /// <summary>True if the type is written as an object with named members.</summary>
     public bool IsObject => _type.Kind == JsonTypeInfoKind.Object;

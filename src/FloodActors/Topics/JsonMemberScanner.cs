@@ -15,6 +15,11 @@ internal record struct JsonMemberScan(bool HasExactName, string? Mismatch, byte[
     /// <summary>True if an object has an unknown name and no exact one, so it may use another naming policy.</summary>
     public bool MayNeedRenaming { get; set; }
 
+    /// <summary>
+    /// True if the top-level object has none of its type's members. An empty object fits a type with nothing to set.
+    /// </summary>
+    public bool BindsNoMember { get; set; }
+
     /// <summary>The names to replace, in the order of the message; null if the scan does not collect them.</summary>
     public List<(int Start, int Length, string Name)>? Renames { get; init; }
 }
@@ -43,15 +48,17 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
     /// <exception cref="JsonException">The message is not JSON.</exception>
     public JsonMemberScan Scan(ReadOnlySpan<byte> json) => ScanInto(json, default);
 
-    private JsonMemberScan ScanInto(ReadOnlySpan<byte> json, JsonMemberScan scan)
-    {
-        var options = contract.Options;
-        var reader = new Utf8JsonReader(json, new JsonReaderOptions
+    public static Utf8JsonReader ReaderOf(ReadOnlySpan<byte> json, JsonSerializerOptions options) =>
+        new(json, new JsonReaderOptions
         {
             AllowTrailingCommas = options.AllowTrailingCommas,
             CommentHandling = options.ReadCommentHandling,
             MaxDepth = options.MaxDepth,
         });
+
+    private JsonMemberScan ScanInto(ReadOnlySpan<byte> json, JsonMemberScan scan)
+    {
+        var reader = ReaderOf(json, contract.Options);
         reader.Read();
         ScanValue(json, ref reader, contract.Type, ref scan);
         return scan;
@@ -73,8 +80,8 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
 
     private void ScanObject(ReadOnlySpan<byte> json, ref Utf8JsonReader reader, Shape shape, ref JsonMemberScan scan)
     {
-        if (shape.Contract.PolymorphismOptions is { } polymorphism && DerivedTypeAt(reader, polymorphism) is { } type)
-            shape = ShapeOf(type);
+        var polymorphism = shape.Contract.PolymorphismOptions;
+        if (polymorphism is not null && DerivedTypeAt(reader, polymorphism) is { } type) shape = ShapeOf(type);
         var members = shape.Members;
         var found = members.Length <= MaxStackItems
             ? stackalloc FoundName[members.Length] : new FoundName[members.Length];
@@ -92,7 +99,8 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
             else if (!shape.Indexes.TryGetValue(name, out index))
             {
                 // Names such as $type and $id are the serializer's metadata.
-                if (name is not ['$', ..]) unknown = reader.ValueSpan;
+                if (name is not ['$', ..] && !name.SequenceEqual(polymorphism?.TypeDiscriminatorPropertyName))
+                    unknown = reader.ValueSpan;
                 reader.Skip();
                 continue;
             }
@@ -115,6 +123,8 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
                 scan.Mismatch = $"it has the member '{members[index].Name}' of {shape.Contract.Type.Name} only in "
                     + "another case, which is read only with PropertyNameCaseInsensitive";
         }
+        if (reader.CurrentDepth == 0 && !shape.HasExtensionData && !found.ContainsAnyExcept(default(FoundName)))
+            scan.BindsNoMember = !unknown.IsEmpty || members.Any(JsonRoundTripValidator.IsDeserialized);
         if (unknown.IsEmpty || shape.HasExtensionData) return;
         scan.Mismatch ??= FindMismatch(shape, found, unknown);
         scan.MayNeedRenaming |= !hasExactName && found.Contains(default(FoundName));

@@ -304,7 +304,7 @@ internal static class JsonRoundTripValidator
             NonPublicSetterResolver.FieldOf(property)?.DeclaringType == property.DeclaringType;
     }
 
-    private static bool IsOfSystem(Type type) =>
+    public static bool IsOfSystem(Type type) =>
         type.Namespace is { } name && (name == "System" || name.StartsWith("System.", StringComparison.Ordinal));
 
     /// <summary>Lists the instance fields of a type and of its base types.</summary>

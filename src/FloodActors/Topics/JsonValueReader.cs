@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
@@ -15,7 +16,7 @@ internal sealed class JsonValueReader<T>
     /// <summary>The number of reads after which the skipped fast paths are tried again.</summary>
     private const int RetryIntervalReads = 1024;
 
-    private readonly JsonTypeInfo<T> _type;
+    private readonly JsonTypeInfo _type; // of T, or of a type that is derived from T
     private readonly bool _keepsCaseRule;
     private readonly bool _keepsDeclaredCase;
 
@@ -26,21 +27,30 @@ internal sealed class JsonValueReader<T>
     private int _skippedPaths;
     private int _readsSinceRetry;
 
-    public JsonValueReader(JsonTypeInfo<T> type, bool isCaseSensitive, bool isHandBuilt, bool hasApplicationOptions)
+    public JsonValueReader(JsonTypeInfo type, bool isCaseSensitive, bool isHandBuilt, bool hasApplicationOptions)
     {
         _type = type;
         _keepsCaseRule = isCaseSensitive || isHandBuilt || type.Options.PropertyNameCaseInsensitive;
         _keepsDeclaredCase = hasApplicationOptions && !_keepsCaseRule;
         if (isHandBuilt || Derive(type, ignoreCase: false, isStrict: true) is not { } exact) return;
-        _exactPaths = FlatRecordReader.TryCreate(exact) is { } flat ? [flat, ReaderOf(exact)] : [ReaderOf(exact)];
+        _exactPaths = exact is JsonTypeInfo<T> own && FlatRecordReader.TryCreate(own) is { } flat
+            ? [flat, ReaderOf(exact)] : [ReaderOf(exact)];
     }
 
     /// <summary>False if the application has asked for exact names.</summary>
     public bool AllowsRenaming { get; init; }
 
+    /// <inheritdoc cref="JsonCodec{T}.Hierarchy"/>
+    public JsonTypeHierarchy? Hierarchy { get; init; }
+
+    private ConcurrentDictionary<Type, JsonValueReader<T>> DerivedReaders => field ??= [];
+
     /// <summary>Created on first use, because a contract is expensive and most messages need no scan.</summary>
     private JsonMemberScanner Scanner => field ??= new JsonMemberScanner(
         _keepsCaseRule ? _type : Derive(_type, ignoreCase: true, isStrict: false) ?? _type, _keepsDeclaredCase);
+
+    /// <summary>Reads a message that has been scanned.</summary>
+    private JsonBodyReader<T> Deserialize => field ??= ReaderOf(Scanner.Contract);
 
     /// <summary>
     /// The fast paths, cheapest first: readers that throw for unknown or competing names, so a message that they
@@ -57,7 +67,31 @@ internal sealed class JsonValueReader<T>
     /// <summary>Deserializes a value.</summary>
     /// <param name="json">The message's body.</param>
     /// <param name="scan">How the message differs from the type; the default if it needed no scan.</param>
-    public T Read(ReadOnlySpan<byte> json, out JsonMemberScan scan)
+    public T Read(ReadOnlySpan<byte> json, out JsonMemberScan scan) =>
+        ReaderFor(ref json).ReadMembers(json, out scan);
+
+    /// <summary>Deserializes text, which counts as a value of the type only if it sets one of its members.</summary>
+    /// <inheritdoc cref="Read"/>
+    public T ReadText(ReadOnlySpan<byte> json, out JsonMemberScan scan)
+    {
+        var reader = ReaderFor(ref json);
+        scan = reader.Scan(json);
+        var value = reader.Deserialize(scan.Rewritten ?? json);
+        reader.ReadRenamed(json, ref value, ref scan);
+        return scan.BindsNoMember ? throw new JsonException("it has none of the type's members.") : value;
+    }
+
+    /// <summary>Removes an inherited discriminator, and returns the reader of the type that it names.</summary>
+    private JsonValueReader<T> ReaderFor(ref ReadOnlySpan<byte> json) =>
+        Hierarchy?.Resolve(ref json) is { } type && type != typeof(T)
+            ? DerivedReaders.GetOrAdd(type, CreateDerivedReader) : this;
+
+    /// <summary>A derived type that the options' context does not list is read as <typeparamref name="T"/>.</summary>
+    private JsonValueReader<T> CreateDerivedReader(Type type) => _type.Options.TryGetTypeInfo(type, out var derived)
+        ? new(derived, _keepsCaseRule, isHandBuilt: false, _keepsDeclaredCase) { AllowsRenaming = AllowsRenaming }
+        : this;
+
+    private T ReadMembers(ReadOnlySpan<byte> json, out JsonMemberScan scan)
     {
         scan = default;
         if (_skippedPaths > 0 && ++_readsSinceRetry >= RetryIntervalReads) (_skippedPaths, _readsSinceRetry) = (0, 0);
@@ -73,7 +107,7 @@ internal sealed class JsonValueReader<T>
             _skippedPaths = path + 1;
         }
         scan = Scan(json);
-        return JsonSerializer.Deserialize(scan.Rewritten ?? json, (JsonTypeInfo<T>)Scanner.Contract)!;
+        return Deserialize(scan.Rewritten ?? json);
     }
 
     /// <summary>
@@ -85,9 +119,10 @@ internal sealed class JsonValueReader<T>
         if (!scan.MayNeedRenaming || !AllowsRenaming) return;
         try
         {
-            if (Scanner.Rename(json, out var mismatch) is not { } renamed) return;
-            value = JsonSerializer.Deserialize(renamed, (JsonTypeInfo<T>)Scanner.Contract)!;
-            scan.Mismatch = mismatch;
+            var reader = ReaderFor(ref json);
+            if (reader.Scanner.Rename(json, out var mismatch) is not { } renamed) return;
+            value = reader.Deserialize(renamed);
+            (scan.Mismatch, scan.BindsNoMember) = (mismatch, false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -95,15 +130,15 @@ internal sealed class JsonValueReader<T>
         }
     }
 
-    private static JsonBodyReader<T> ReaderOf(JsonTypeInfo<T> contract) =>
-        json => JsonSerializer.Deserialize(json, contract)!;
+    private static JsonBodyReader<T> ReaderOf(JsonTypeInfo contract) => contract is JsonTypeInfo<T> own
+        ? json => JsonSerializer.Deserialize(json, own)! : json => (T)JsonSerializer.Deserialize(json, contract)!;
 
     /// <summary>
     /// Recreates a contract for reading. Returns null if a modifier refuses one of its types, or if case cannot be
     /// ignored because two members' names differ only in case.
     /// </summary>
-    private static JsonTypeInfo<T>? Derive(
-        JsonTypeInfo<T> type, bool ignoreCase, bool isStrict, bool refusesDeclaredNames = false)
+    private static JsonTypeInfo? Derive(
+        JsonTypeInfo type, bool ignoreCase, bool isStrict, bool refusesDeclaredNames = false)
     {
         var options = new JsonSerializerOptions(type.Options)
         {
@@ -123,7 +158,7 @@ internal sealed class JsonValueReader<T>
         options.MakeReadOnly();
         try
         {
-            return (JsonTypeInfo<T>)options.GetTypeInfo(typeof(T));
+            return options.GetTypeInfo(type.Type);
         }
         catch (InvalidOperationException)
         {

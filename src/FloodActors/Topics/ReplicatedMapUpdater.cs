@@ -91,7 +91,8 @@ internal sealed class ReplicatedMapUpdater<T>(
 
     private void Set(string key, FloodMessage message)
     {
-        if (reader.TryRead(message, out var read, out var undecodable)) Set(key, read.Value);
+        if (reader.IsSibling(message)) Remove(key);
+        else if (reader.TryRead(message, out var read, out var undecodable)) Set(key, read.Value);
         else if (TryConvert(message, out var converted)) Set(key, converted);
         else OnUndecodable(key, undecodable);
     }
@@ -124,6 +125,8 @@ internal sealed class ReplicatedMapUpdater<T>(
         value = default;
         return (message.Codec, reader.Codec.Name) switch
         {
+            // The decoder has already tried to read the text as such an object.
+            ("text", "json") when reader.Codec is JsonCodec<T> { IsObject: true } => false,
             ("text", "json") => TryDecode(() => body, out value)
                 || TryDecode(() => Encoding.UTF8.GetBytes($"\"{JsonEncodedText.Encode(body.Span)}\""), out value),
             ("json", "text") =>

@@ -14,7 +14,10 @@ namespace FloodActors.Actors;
 /// </param>
 /// <param name="flood">The node that reports JSON which seems to be written for another type, or null.</param>
 internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removalsThrow = false, Flood? flood = null)
+    : IMessageTypeFilter
 {
+    private readonly JsonTypeHierarchy? _hierarchy = (codec as JsonCodec<T>)?.Hierarchy;
+
     // A header that names this codec and is no tombstone's. Consecutive messages share their header.
     private byte[] _checkedHeader = [];
 
@@ -25,6 +28,11 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
 
     /// <summary>The fallback of a registered codec, or else that of the codec's own options; or null.</summary>
     public CodecFallback<T>? Fallback { get; init => field = value ?? field; } = (codec as JsonCodec<T>)?.Fallback;
+
+    public IReadOnlyList<Type> RelatedTypes => (codec as JsonCodec<T>)?.RelatedTypes ?? [];
+
+    public bool IsSibling(FloodMessage message) => _hierarchy is not null && !message.IsRemoval
+        && (HasCodec(message) || message.Codec == FloodCodec.Text.Name) && _hierarchy.IsSibling(message.Body.Span);
 
     /// <summary>Decodes a message, or reports why it is undecodable.</summary>
     public bool TryRead(
@@ -94,7 +102,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         {
             refusal = e;
         }
-        if (Fallback is { } fallback)
+        if (Fallback is { } fallback && refusal is not JsonDiscriminatorException)
         {
             var (reporter, isRefused) = (flood?.NodeDiagnostics?.CodecFallbacks, refusal is not null || value is null);
             if (writer != codec && !isRefused) value = fallback.WithoutRemovedMembers(message, value, reporter);
@@ -114,8 +122,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     {
         try
         {
-            var value = reader.Read(message.Body.Span, out var scan);
-            reader.ReadRenamed(message.Body.Span, ref value, ref scan);
+            var value = reader.ReadText(message.Body.Span, out var scan);
             if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
             return value ?? throw new JsonException("it is null");
         }

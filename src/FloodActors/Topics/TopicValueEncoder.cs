@@ -1,4 +1,5 @@
 using FloodActors.Payloads;
+using FloodActors.Topics;
 
 namespace FloodActors.Actors;
 
@@ -6,11 +7,15 @@ namespace FloodActors.Actors;
 internal static class TopicValueEncoder
 {
     /// <summary>Encodes a value for the test kit's probe. The codec's exceptions propagate.</summary>
-    public static FloodPayload Write<T>(IFloodCodec<T> codec, T value, TopicCodecAndKey subject)
+    public static FloodPayload Write<T>(
+        IFloodCodec<T> codec, T value, TopicCodecAndKey subject, bool addsDiscriminator = false)
     {
         if (codec is HyperionMarkerCodec<T>) return FloodPayload.Object(value!).WithSubject(subject);
         using var buffer = EncodeBuffer.Rent(int.MaxValue);
-        return FloodPayload.Encoded(KindOf(codec.Name), buffer.Encode(codec, value).ToArray(), subject);
+        var body = buffer.Encode(codec, value);
+        if (addsDiscriminator && value is not null && codec is JsonCodec<T> { Hierarchy: { } hierarchy })
+            body = hierarchy.AddDiscriminator(body, value.GetType());
+        return FloodPayload.Encoded(KindOf(codec.Name), body.ToArray(), subject);
     }
 
     /// <summary>Creates a tombstone for a key.</summary>

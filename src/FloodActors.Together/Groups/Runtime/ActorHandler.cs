@@ -21,6 +21,8 @@ internal sealed class ActorHandler<T>(
 
     public override bool IsCurrent => InternalCurrentActorCellKeeper.Current?.Self is { } self && IsHandler(self.Path);
 
+    protected override string Name => actor.Path.ToStringWithoutAddress();
+
     /// <summary>
     /// The limit for a reply. It only frees the resources of a request that never gets a reply, because the state
     /// machine enforces the handler timeout. It is long enough for the message to pass through a full mailbox.

@@ -54,6 +54,10 @@ internal sealed partial class GroupRunner : IGroupDriver
         }
     }
 
+    string? IGroupDriver.TypeName => _handler.TypeName;
+
+    bool IGroupDriver.IsSibling(object payload) => _handler.IsSibling((FloodMessage)payload);
+
     ulong? IGroupDriver.KeyHashOf(object payload) => _handler.KeyHashOf((FloodMessage)payload);
 
     void IGroupDriver.Append(GroupMessage record) =>
@@ -80,6 +84,7 @@ internal sealed partial class GroupRunner : IGroupDriver
             _definition.Voters, status.Problems)
         {
             StartFrom = _handler.StartFrom == default ? null : _handler.StartFrom, DueUnixMs = status.DueUnixMs,
+            TypeName = _handler.TypeName,
         };
         var key = ConsumerGroupKeyFormat.Checkpoint(_definition.KeyHash, _self.Id);
         // A singleton task removes its checkpoint when it stops, because it has no progress to preserve.
@@ -118,7 +123,8 @@ internal sealed partial class GroupRunner : IGroupDriver
     void IGroupDriver.Report(GroupDiagnosticEvent report)
     {
         if (report.Kind == GroupDiagnosticEventKind.DeadLettered) Telemetry.OnDeadLettered();
-        if (report.Kind is GroupDiagnosticEventKind.ProblemStarted or GroupDiagnosticEventKind.RelocationRefused)
+        if (report.Kind is GroupDiagnosticEventKind.ProblemStarted or GroupDiagnosticEventKind.RelocationRefused
+            or GroupDiagnosticEventKind.TypesDiffer)
             _log.Warning("{Text}", report.Text);
         else if (report.Kind == GroupDiagnosticEventKind.ProblemEnded) _log.Info("Resolved: {Text}", report.Text);
         else _log.Error(report.Error, "{Text}", report.Text);
@@ -328,6 +334,7 @@ internal sealed partial class GroupRunner : IGroupDriver
     {
         try
         {
+            if (message is not null && _handler.IsSibling(message)) return new(HandlerCallOutcome.Sibling);
             var isConfirmed = Environment.TickCount64 - call.StartedAt < DelayedStartMs;
             if (!isConfirmed) Enter(member => isConfirmed = member.ConfirmStart(call));
             if (!isConfirmed) return new HandlerCallResult(HandlerCallOutcome.Failed);

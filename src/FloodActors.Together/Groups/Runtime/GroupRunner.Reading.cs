@@ -313,8 +313,12 @@ internal sealed partial class GroupRunner
         if (value.Checkpoint is { } checkpoint)
         {
             var finished = MessageIdRangeSet.Decode(checkpoint.Finished);
-            Enter(member => member.OnCheckpoint(
-                checkpoint.Member, message.Id, finished, checkpoint.Generation, checkpoint.InFlight));
+            var author = new Member(checkpoint.Member, checkpoint.Node);
+            Enter(member =>
+            {
+                member.OnMemberType(author, checkpoint.TypeName, checkpoint.State == (int)GroupState.Stopped);
+                member.OnCheckpoint(author.Id, message.Id, finished, checkpoint.Generation, checkpoint.InFlight);
+            });
         }
         else if (value.Deleted is { } progress && !_definition.IsSingleton)
         {

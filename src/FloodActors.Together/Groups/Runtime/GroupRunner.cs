@@ -66,6 +66,7 @@ internal sealed partial class GroupRunner
         // Ignore a dispatcher that the application has chosen for its callbacks, which could block the member.
         _readSignal = new ReadLoopSignal(system.Dispatchers.Lookup(new FloodSettings().ListenerDispatcher));
         Telemetry = new GroupTelemetry(flood, definition);
+        handler.OnStarting(definition.Name, _log);
     }
 
     public static IEnumerable<GroupRunner> All => Running.Values.Select(IfCreated).OfType<GroupRunner>();

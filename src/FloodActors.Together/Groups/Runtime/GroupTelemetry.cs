@@ -60,6 +60,7 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
 
     public void OnCallEnded(HandlerCallOutcome outcome, bool isCancelled, TimeSpan duration)
     {
+        if (outcome == HandlerCallOutcome.Sibling) return;
         try
         {
             Duration.Record(duration.TotalSeconds, _tags);
@@ -80,7 +81,8 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
     /// </summary>
     public void CountIfFailed(MessageHandlerInvocation call, HandlerCallOutcome outcome)
     {
-        if (outcome is HandlerCallOutcome.Succeeded or HandlerCallOutcome.Postponed) return;
+        if (outcome is HandlerCallOutcome.Succeeded or HandlerCallOutcome.Postponed or HandlerCallOutcome.Sibling)
+            return;
         if (!call.IsCancelled || call.TimedOutAt is not null) Interlocked.Increment(ref _failedAttempts);
     }
 

@@ -8,6 +8,7 @@ internal sealed class GroupContext
     {
         (Self, Definition, Policy, Timeouts, Driver) = (self, definition, policy, timeouts, driver);
         Outbox = new GroupRecordBatcher(this);
+        Siblings = new SiblingMessagePolicy(this);
     }
 
     public Member Self { get; }
@@ -21,6 +22,8 @@ internal sealed class GroupContext
     public IGroupDriver Driver { get; }
 
     public GroupRecordBatcher Outbox { get; }
+
+    public SiblingMessagePolicy Siblings { get; }
 
     public PendingWorkQueues Queues { get; } = new();
 

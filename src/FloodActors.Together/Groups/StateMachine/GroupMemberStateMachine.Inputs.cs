@@ -145,6 +145,10 @@ internal sealed partial class GroupMemberStateMachine
         _status.OnMemberStatus(member, inFlight);
     }
 
+    /// <inheritdoc cref="SiblingMessagePolicy.OnMember"/>
+    public void OnMemberType(Member member, string? type, bool isStopped) =>
+        _context.Siblings.OnMember(member, type, isStopped);
+
     /// <summary>Receives the progress that the group had when it was deleted.</summary>
     public void OnDeletedProgress(MessageIdRangeSet finished) => _progress.OnCheckpoint(finished);
 
@@ -152,6 +156,7 @@ internal sealed partial class GroupMemberStateMachine
     {
         _checkpoints.OnRemoved(member);
         _status.OnMemberStatus(member, null);
+        _context.Siblings.OnMemberRemoved(member);
     }
 
     public void OnCheckpointWritten(bool isAccepted) => _checkpoints.OnWritten(isAccepted);
@@ -179,7 +184,8 @@ internal sealed partial class GroupMemberStateMachine
         {
             case WorkCompleted completed when hasMessages:
                 _progress.OnCompleted(completed);
-                _failures.OnSuccessElsewhere();
+                // Members also complete siblings, and those records do not show that a handler has succeeded.
+                if (!_context.Siblings.HasPassedOver) _failures.OnSuccessElsewhere();
                 break;
             case WorkDeadLettered deadLettered when hasMessages:
                 _progress.OnDeadLettered(deadLettered, isOwn: false);
@@ -217,7 +223,23 @@ internal sealed partial class GroupMemberStateMachine
         if (_deadLetters.Contains(entry.Id) || (isAdopted && _deadLetters.HasCopyOf(entry.Id)))
             _deadLetters.OnMessageFound(entry);
         else if (isAdopted) _progress.Adopt(entry.Id);
-        else return false;
+        else return TryPassOver(entry);
+        return true;
+    }
+
+    /// <summary>
+    /// Finishes a sibling without queueing it, so that it never waits for a busy or paused handler. A sibling is queued
+    /// for its owner if a checkpoint cannot list it, or if this member does not know the other members yet.
+    /// </summary>
+    private bool TryPassOver(LogEntry entry)
+    {
+        if (!HasJoined || entry.SequenceId.Low == 0 || entry.Payload is not { } payload
+            || !_context.Driver.IsSibling(payload) || !_context.Siblings.TryPassOver())
+            return false;
+        // The owner writes a completion record, because another node's copy of the message may have another number.
+        if (_coordinator.Owned.Contains(PartitionSet.PartitionOf(PartitionSet.KeyHashOf(entry.Id))))
+            _progress.Complete(entry.Id, entry.SequenceId);
+        else _progress.Adopt(entry.SequenceId);
         return true;
     }
 

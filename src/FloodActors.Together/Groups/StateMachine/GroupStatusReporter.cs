@@ -155,6 +155,7 @@ internal sealed class GroupStatusReporter(
         new(() => queues.UnreadableCount > 0, stallMs / 3,
             () => $"This member cannot decode {Plural.Count(queues.UnreadableCount, "message")}. Check the topic's "
                 + "codec and type."),
+        new(() => context.Siblings.Conflict is not null, 0, () => context.Siblings.Conflict!),
         new(() => intake.IsWindowExhausted, 0,
             () => $"No further messages are read, because {queues.Count} messages wait behind blocked ordering "
                 + "keys or members."),

@@ -15,6 +15,12 @@ internal interface IGroupDriver
     /// <summary>Null if the driver keeps postponed messages only in the log.</summary>
     IPostponedMessageStore? PostponedStore => null;
 
+    /// <summary>Identifies the type of messages that the handler expects; null for a singleton task.</summary>
+    string? TypeName => null;
+
+    /// <summary>Whether a message has another known type of the hierarchy than the handler's.</summary>
+    bool IsSibling(object payload) => false;
+
     /// <summary>The hash of a message's ordering key; null if this program cannot decode the message.</summary>
     ulong? KeyHashOf(object payload);
 
@@ -104,4 +110,5 @@ internal enum GroupDiagnosticEventKind
     ProblemStarted,
     ProblemEnded,
     RelocationRefused,
+    TypesDiffer,
 }

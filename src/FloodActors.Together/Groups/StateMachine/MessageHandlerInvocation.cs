@@ -97,4 +97,7 @@ internal enum HandlerCallOutcome
 
     /// <summary>The store cannot be read at present. This does not count as a failure of the message.</summary>
     StoreFailed,
+
+    /// <summary>The handler was not called, because the message has a sibling type.</summary>
+    Sibling,
 }

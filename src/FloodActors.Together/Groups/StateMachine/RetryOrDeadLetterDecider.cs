@@ -69,6 +69,7 @@ internal sealed class RetryOrDeadLetterDecider(
         if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
         if (item.IsClosed) return null;
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
+        if (result.Outcome == HandlerCallOutcome.Sibling) return OnSibling(item);
         if (result.Outcome == HandlerCallOutcome.StoreFailed || (call.IsCancelled && call.TimedOutAt is null))
             return OnInconclusive(call, result);
         if (!result.CountsAsAttempt) return OnPostponed(call, result.RetryAfterMs);
@@ -145,6 +146,15 @@ internal sealed class RetryOrDeadLetterDecider(
         (history.Count, history.State) = (call.Attempt - 1, AttemptState.Ended);
         if (!context.Definition.IsSingleton) attempts.Publish(call.Item.Id, history, delayMs);
         return context.Now + Math.Max(delayMs, 1);
+    }
+
+    /// <summary>A sibling is neither a success nor a failure, because it says nothing about an outage.</summary>
+    private long? OnSibling(WorkItem item)
+    {
+        if (context.Siblings.TryPassOver()) progress.Complete(item.Id, item.SequenceId);
+        else if (!TryDeadLetter(item, context.Siblings.Conflict!, count: 1, error: null, mayBeOutage: false))
+            return context.Now + StoreRetryMs;
+        return null;
     }
 
     private long? OnMissing(WorkItem item)
