@@ -69,6 +69,7 @@ public static class FloodHandlerHosting
         where THandler : class, IFloodHandler<T>
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(group);
+        options = (options ?? new ConsumerOptions<T>()) with { HandlerClass = typeof(THandler) };
         return services.AddHandler<THandler, T>(
             topic, flood, durableName: group,
             (provider, source, handler, _) => ConsumerGroupStarter.StartAsync(
