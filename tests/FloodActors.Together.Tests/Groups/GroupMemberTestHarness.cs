@@ -68,6 +68,11 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
 
     public ReachableMember? Advertisement { get; private set; }
 
+    /// <summary>The member's message type. If it is set, every message has a sibling type.</summary>
+    public string? TypeName { get; init; }
+
+    public bool IsSibling(object payload) => TypeName is not null;
+
     public MessageId Publish(ulong keyHash = 0, long ageMs = 0)
     {
         var id = new MessageId(7, ++_lastNumber);

@@ -1,0 +1,43 @@
+using FloodActors.Together.Groups;
+
+namespace FloodActors.Together.Tests;
+
+/// <summary>Tests when a member finishes messages of a sibling type, given the types of the other members.</summary>
+public sealed class SiblingMessagePolicyTests
+{
+    private static readonly Member Other = new(2, "node2");
+
+    private readonly GroupMemberTestHarness _group = new GroupMemberTestHarness
+    {
+        TypeName = "refunded", Handler = _ => new HandlerCallResult(HandlerCallOutcome.Sibling),
+    }.Run(5_000);
+
+    [Theory]
+    [InlineData("refunded", false, 0), InlineData("paid", true, 1)]
+    [InlineData(null, false, 1), InlineData(null, true, 0)]
+    public void Siblings_are_passed_over_with_a_warning_if_another_member_may_want_them(
+        string? type, bool isStopped, int warnings)
+    {
+        _group.Member.OnMemberType(Other, type, isStopped);
+        _group.Publish();
+        _group.Publish();
+        _group.Run(2_000);
+
+        Assert.Empty(_group.Calls);
+        Assert.Equal((0, warnings), (_group.Member.Status.Lag, _group.Events.Count));
+    }
+
+    [Theory, InlineData("paid"), InlineData(SiblingMessagePolicy.AnyType)]
+    public void Siblings_are_dead_lettered_until_the_checkpoint_of_a_crashed_member_is_removed(string type)
+    {
+        _group.Member.OnMemberType(Other, type, isStopped: false);
+        var first = _group.Publish();
+        Assert.Contains("node2", Assert.Single(_group.Run(2_000).Problems));
+
+        _group.Member.OnCheckpointRemoved(Other.Id);
+        _group.Publish();
+        _group.Run(2_000);
+        Assert.Equal(first, Assert.Single(_group.Records.OfType<WorkDeadLettered>()).Id);
+        Assert.True(_group.Member.Status is { Lag: 0, Problems: [] });
+    }
+}
