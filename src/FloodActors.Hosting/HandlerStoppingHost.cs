@@ -19,7 +19,12 @@ internal sealed class HandlerStoppingHost(IHost host, RunningHandlers handlers) 
         var original = services.LastOrDefault(item => item.ServiceType == typeof(IHost) && !item.IsKeyedService);
         if (original?.ImplementationFactory is not { } create) return;
         services[services.IndexOf(original)] = ServiceDescriptor.Singleton<IHost>(provider =>
-            new HandlerStoppingHost((IHost)create(provider), provider.GetRequiredService<RunningHandlers>()));
+        {
+            var inner = (IHost)create(provider);
+            var running = provider.GetRequiredService<RunningHandlers>();
+            running.Host = inner;
+            return new HandlerStoppingHost(inner, running);
+        });
     }
 
     public Task StartAsync(CancellationToken cancellationToken = default) => host.StartAsync(cancellationToken);

@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using Akka.Event;
 using Microsoft.Extensions.Hosting;
 
@@ -9,19 +8,17 @@ namespace FloodActors.Hosting;
 /// </summary>
 /// <remarks>
 /// This service stops the server itself, because no service can be registered between the server and the application's
-/// services. It does so only if stopping the server is the host's next step. Otherwise the application may still need
-/// the server, for example while it waits for a load balancer, or may have yet to end its long-running requests.
-/// If only a <c>StoppingAsync</c> call may be outstanding, the requests that have already begun still finish first.
+/// services. It does so after every <c>StoppingAsync</c> of the application, which may wait for a load balancer. The
+/// host normally calls this service last; otherwise a <see cref="StoppingBarrier"/> finds that moment.
 /// </remarks>
-internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticListener? listener = null)
-    : IHostedLifecycleService
+internal sealed class RequestDrainService(RunningHandlers handlers) : IHostedLifecycleService
 {
-    private RunningRequests? _requests;
+    private bool _hasBarrier;
 
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        if (listener is not null && handlers is { ServiceAfterWebServer: null, ServiceStillStopping: not null })
-            _requests = new RunningRequests(listener);
+        _hasBarrier = handlers is { WebServer: not null, ServiceStillStopping: not null }
+            && StoppingBarrier.TryAdd(handlers.Host, DrainAsync);
         return Task.CompletedTask;
     }
 
@@ -32,22 +29,33 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         await handlers.BeginStopAsync(cancellationToken).ConfigureAwait(false);
+        if (!_hasBarrier) await DrainAsync(cancellationToken).ConfigureAwait(false);
+    }
+
+    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+    private async Task DrainAsync(CancellationToken deadline)
+    {
         if (handlers.WebServer is not { } server || handlers.Floods.All(flood => flood.DurableSubscriptions.IsEmpty))
             return;
-        if ((handlers.ServiceAfterWebServer ?? handlers.ServiceStillStopping) is { } service)
+        if ((handlers.ServiceAfterWebServer ?? (_hasBarrier ? null : handlers.ServiceStillStopping)) is { } service)
             handlers.Floods.First().Log.Warning(
                 "The service {Service} is registered after the web server, or its StoppingAsync may still need the "
                     + "server, so durable subscriptions stop while requests still run. A request that awaits a durable "
                     + "handler can fail. Add the service with AddHostedService before the web server, and turn off "
                     + "ServicesStopConcurrently",
                 service.GetType());
-        else await server.StopAsync(cancellationToken).ConfigureAwait(false);
-        if (_requests is not null)
-            await handlers.DrainAsync(this, _requests.WaitAsync, cancellationToken).ConfigureAwait(false);
-        await handlers.StopDurableAsync(cancellationToken).ConfigureAwait(false);
+        else if (_hasBarrier) await StopWithinDrainTimeAsync(server, deadline).ConfigureAwait(false);
+        else await server.StopAsync(deadline).ConfigureAwait(false);
+        await handlers.StopDurableAsync(deadline).ConfigureAwait(false);
     }
 
-    public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
-
-    public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    /// <summary>
+    /// Leaves time for the services that stop together with the server, because one of them may have to end a
+    /// long-running request. The host then stops the server again, and awaits the outcome.
+    /// </summary>
+    private Task StopWithinDrainTimeAsync(IHostedService server, CancellationToken deadline) =>
+        handlers.DrainAsync(this, limit => Task.WhenAny(server.StopAsync(deadline).WaitAsync(limit)), deadline);
 }

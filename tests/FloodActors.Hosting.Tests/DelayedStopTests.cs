@@ -7,66 +7,110 @@ using Recorder = FloodActors.Hosting.Tests.RestartTests.Recorder;
 
 namespace FloodActors.Hosting.Tests;
 
-/// <summary>Tests a service whose <c>StoppingAsync</c> outlasts that of the library's services.</summary>
+/// <summary>
+/// Tests a service whose <c>StoppingAsync</c> outlasts that of the library's services. These tests also fail if .NET
+/// changes the field that <c>StoppingBarrier</c> needs.
+/// </summary>
 public sealed class DelayedStopTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-delay-");
+    private readonly LogCollector _log = new();
+    private readonly StopDelay _delay = new();
+    private readonly HttpClient _http = new();
+    private bool? _wasSubscribedWhenServicesStopped;
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose()
+    {
+        _http.Dispose();
+        _delay.Dispose();
+        _folder.Delete(recursive: true);
+    }
 
     [Theory]
     [InlineData(true), InlineData(false)]
     public async Task Web_server_answers_during_the_delay_of_a_concurrent_or_first_service(bool isConcurrent)
     {
-        var log = new LogCollector();
-        using var delay = new StopDelay();
+        await using var app = Build(isConcurrent);
+        var begun = new TaskCompletionSource();
+        app.MapGet("/{number}", HandleAsync);
+        app.MapGet("/running", async (Flood flood, Recorder recorder) =>
+        {
+            begun.SetResult();
+            await Eventually.HoldsAsync(
+                async () => !await RequestShutdownTests.IsListeningAsync(app.Urls.Single()), "the server is stopping");
+            return await HandleAsync(2, flood, recorder);
+        });
+        await app.StartAsync();
+
+        var stopped = app.StopAsync();
+        await _delay.Begun.Task;
+        var duringDelay = await _http.GetStringAsync($"{app.Urls.Single()}/1");
+        var afterDelay = _http.GetStringAsync($"{app.Urls.Single()}/running");
+        await begun.Task;
+        _delay.End.SetResult();
+        await stopped;
+
+        Assert.Equal(("handled", "handled"), (duringDelay, await afterDelay));
+        Assert.False(_wasSubscribedWhenServicesStopped);
+        Assert.Equal(["starting", "started", "stopping", "stopped"], _delay.Calls);
+        Assert.DoesNotContain(_log.Warnings, line => line.Contains(nameof(StopDelay), StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task Failed_delay_is_reported_and_durable_handlers_still_stop_before_services()
+    {
+        await using var app = Build(isConcurrent: true);
+        await app.StartAsync();
+        _delay.End.SetException(new TimeoutException());
+
+        await Assert.ThrowsAsync<TimeoutException>(() => app.StopAsync());
+
+        Assert.False(_wasSubscribedWhenServicesStopped);
+    }
+
+    private static async Task<string> HandleAsync(int number, Flood flood, Recorder recorder)
+    {
+        await flood.Topic<int>("numbers").PublishAsync(number);
+        await Eventually.Holds(
+            () => recorder.Handled.Contains(number) || flood.DurableSubscriptions.IsEmpty, "the message is handled");
+        return recorder.Handled.Contains(number) ? "handled" : "stopped";
+    }
+
+    private WebApplication Build(bool isConcurrent)
+    {
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
-        builder.Logging.AddProvider(log);
+        builder.Logging.AddProvider(_log);
         builder.Services.AddRouting().AddSingleton<Recorder>()
             .Configure<HostOptions>(options => options.ServicesStopConcurrently = isConcurrent)
             .AddFloodNode(TestHostHelpers.Configuration(("Store:Path", Path.Combine(_folder.FullName, "flood.db"))))
             .AddFloodSubscriber<Recorder, int>("numbers", new() { DurableName = "audit" })
-            .Insert(isConcurrent ? builder.Services.Count : 0, ServiceDescriptor.Singleton<IHostedService>(delay));
-        await using var app = builder.Build();
-        app.MapGet("/", () => "ok");
-        TaskCompletionSource begun = new(), released = new();
-        app.MapGet("/running", async (Flood node) =>
-        {
-            begun.SetResult();
-            await released.Task;
-            return node.DurableSubscriptions.IsEmpty ? "stopped" : "subscribed";
-        });
-        await app.StartAsync();
-        var (flood, address) = (app.Services.GetRequiredService<Flood>(), app.Urls.Single());
-        using var http = new HttpClient();
-        var running = http.GetStringAsync($"{address}/running");
-        await begun.Task;
-
-        var stopped = app.StopAsync();
-        await log.ExpectAsync(nameof(StopDelay));
-        await Task.Delay(200); // lets a subscription stop if it does not wait for the request
-        released.SetResult();
-        await Eventually.Holds(() => flood.DurableSubscriptions.IsEmpty, "the durable subscription has stopped");
-        var failure = await Record.ExceptionAsync(() => http.GetStringAsync(address));
-        delay.End.SetResult();
-        await stopped;
-
-        Assert.Null(failure);
-        Assert.Equal("subscribed", await running);
+            .AddStep(stop: flood =>
+                Task.FromResult(_wasSubscribedWhenServicesStopped = !flood.DurableSubscriptions.IsEmpty))
+            .Insert(isConcurrent ? builder.Services.Count : 0, ServiceDescriptor.Singleton<IHostedService>(_delay));
+        return builder.Build();
     }
 
     private sealed class StopDelay : BackgroundService, IHostedLifecycleService
     {
+        public TaskCompletionSource Begun { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
         public TaskCompletionSource End { get; } = new();
 
-        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+        public List<string> Calls { get; } = [];
 
-        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+        public async Task StartingAsync(CancellationToken cancellationToken) => Calls.Add("starting");
 
-        public Task StoppingAsync(CancellationToken cancellationToken) => End.Task;
+        public async Task StartedAsync(CancellationToken cancellationToken) => Calls.Add("started");
 
-        public Task StoppedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+        public Task StoppingAsync(CancellationToken cancellationToken)
+        {
+            Calls.Add("stopping");
+            Begun.SetResult();
+            return End.Task;
+        }
+
+        public async Task StoppedAsync(CancellationToken cancellationToken) => Calls.Add("stopped");
 
         protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.CompletedTask;
     }

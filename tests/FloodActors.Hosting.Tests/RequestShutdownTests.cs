@@ -121,7 +121,7 @@ public sealed class RequestShutdownTests : IDisposable
         Assert.True(await handler.Call!);
     }
 
-    private static async Task<bool> IsListeningAsync(string address)
+    internal static async Task<bool> IsListeningAsync(string address)
     {
         using var client = new TcpClient();
         var port = new Uri(address).Port;

@@ -52,6 +52,9 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     /// <summary>Completes when the host begins to start. Continuations run before any service starts.</summary>
     public TaskCompletionSource HostStarting { get; } = new();
 
+    /// <summary>The host that <see cref="HandlerStoppingHost"/> decorates, or null.</summary>
+    public IHost? Host { get; set; }
+
     public IHostedService? WebServer =>
         HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);
 
