@@ -57,6 +57,28 @@ public sealed class ApiSurfaceTests
         Assert.All(members, member => Assert.Null(member!.GetCustomAttribute<EditorBrowsableAttribute>()));
     }
 
+    [Fact]
+    public void Types_that_only_hidden_methods_use_are_hidden()
+    {
+        var types = Assemblies.SelectMany(assembly => assembly.GetExportedTypes()).ToList();
+        var users = (
+            from owner in types
+            from method in owner.GetMethods()
+            from used in method.GetParameters().Append(method.ReturnParameter)
+                .SelectMany(parameter => PartsOf(parameter.ParameterType))
+            where used != owner && method.DeclaringType == owner
+            select (Type: used, IsHidden: IsHidden(method))).ToLookup(use => use.Type);
+
+        // Applications also meet events through their base type.
+        Assert.DoesNotContain(types, type => !IsHidden(type) && !type.IsAssignableTo(typeof(FloodEvent))
+            && users.Contains(type) && users[type].All(use => use.IsHidden));
+
+        static bool IsHidden(MemberInfo member) => member.IsDefined(typeof(EditorBrowsableAttribute), inherit: false);
+
+        static IEnumerable<Type> PartsOf(Type type) => type.IsGenericType
+            ? type.GetGenericArguments().SelectMany(PartsOf).Append(type.GetGenericTypeDefinition()) : [type];
+    }
+
     /// <summary>
     /// Returns the instance members and extension methods that IntelliSense lists for a type, except those of
     /// <see cref="object"/>.

@@ -19,16 +19,20 @@ namespace FloodActors.Hosting;
 /// <example><code>
 /// builder.Services.AddFloodSubscriber&lt;CacheInvalidator, string&gt;("invalidations");
 /// builder.Services.AddFloodConsumer&lt;InvoiceHandler, Order&gt;("orders", group: "billing");
+/// builder.Services.AddFloodSingleton&lt;ReminderTask&gt;("reminders");
 /// </code></example>
 public static class FloodHandlerHosting
 {
-    private const string Reflects = "The default codec uses the reflection of System.Text.Json.";
+    internal const string Reflects = "The default codec uses the reflection of System.Text.Json.";
 
     private delegate Task<StopHandler> StartHandler<T>(
         IServiceProvider provider, FloodTopic<T> source, Func<MessageContext<T>, Task> handler,
         CancellationToken cancellation);
 
-    /// <summary>Adds a handler that receives every message of a topic on every instance.</summary>
+    /// <summary>
+    /// Adds a handler that receives every message of a topic on every instance. A handler that implements
+    /// <see cref="IFloodLossHandler"/> also receives the loss notices.
+    /// </summary>
     /// <param name="services">The services. They must include a flood.</param>
     /// <param name="topic">A topic, or a pattern such as <c>prices.*</c>.</param>
     /// <param name="options">The subscription options; null for the defaults.</param>
@@ -43,9 +47,14 @@ public static class FloodHandlerHosting
         where THandler : class, IFloodHandler<T> =>
         services.AddHandler<THandler, T>(
             topic, flood, options?.DurableName,
-            async (_, source, handler, cancellation) =>
+            async (provider, source, handler, cancellation) =>
             {
                 var registered = (options ?? new SubscriptionOptions()) with { HandlerClass = typeof(THandler) };
+                if (typeof(THandler).IsAssignableTo(typeof(IFloodLossHandler)))
+                {
+                    Action<FloodEvent> notify = loss => NotifyInScope(provider, typeof(THandler), loss);
+                    registered = registered with { OnMessagesLost = notify + registered.OnMessagesLost };
+                }
                 var subscription = await source.SubscribeAsync(handler, registered, cancellation).ConfigureAwait(false);
                 return subscription.DrainAsync;
             });
@@ -78,6 +87,33 @@ public static class FloodHandlerHosting
             group);
     }
 
+    /// <summary>
+    /// Adds a task that runs on one instance at a time; see <see cref="FloodTogether.RunSingletonAsync"/>. The host
+    /// starts without waiting for peers. When it begins to stop, the task is cancelled and moves to another instance.
+    /// </summary>
+    /// <param name="services">The services. They must include a flood with a store.</param>
+    /// <param name="name">The name of the task: 1 to 100 characters.</param>
+    /// <param name="options">The options; null for the defaults.</param>
+    /// <param name="flood">The name of the flood.</param>
+    /// <typeparam name="TTask">The task's class. Handler filters do not apply to it.</typeparam>
+    public static IServiceCollection AddFloodSingleton<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TTask>(
+        this IServiceCollection services, string name, SingletonOptions? options = null,
+        string flood = Flood.DefaultName)
+        where TTask : class, IFloodSingleton
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        services.TryAddScoped<TTask>();
+        return services.AddRegistration(new(typeof(TTask), Topic: "", flood, name, StartAsync) { IsConsumer = true });
+
+        Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken _) =>
+            ConsumerGroupStarter.StartSingletonAsync(
+                cancellation => node.RunSingletonAsync(
+                    name, context => RunInScopeAsync<TTask>(provider, context), options, cancellation),
+                name, provider.GetRequiredService<ILogger<SingletonTask>>());
+    }
+
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     private static IServiceCollection AddHandler<THandler, T>(
@@ -88,7 +124,6 @@ public static class FloodHandlerHosting
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrEmpty(topic);
         services.TryAddScoped<THandler>();
-        RunningHandlers.AddTo(services);
         var registration = new HandlerRegistration(
             typeof(THandler), topic, flood, durableName, (provider, node, cancellation) =>
             {
@@ -99,9 +134,38 @@ public static class FloodHandlerHosting
                     provider, source, context => HandleInScopeAsync<THandler, T>(provider, context, group),
                     cancellation);
             }) { IsConsumer = group is not null };
+        return services.AddRegistration(registration);
+    }
+
+    private static IServiceCollection AddRegistration(
+        this IServiceCollection services, HandlerRegistration registration)
+    {
+        RunningHandlers.AddTo(services);
         var stopsLast = services.Any(OrderedHostedService.IsWebServer);
         return services.AddSingleton(registration)
             .AddSingleton<IHostedService>(provider => new FloodHandlerService(provider, registration, stopsLast));
+    }
+
+    private static async Task RunInScopeAsync<TTask>(IServiceProvider provider, SingletonContext context)
+        where TTask : IFloodSingleton
+    {
+        var scope = provider.CreateAsyncScope();
+        await using (scope.ConfigureAwait(false))
+            await scope.ServiceProvider.GetRequiredService<TTask>().RunAsync(context).ConfigureAwait(false);
+    }
+
+    private static void NotifyInScope(IServiceProvider provider, Type handler, FloodEvent loss)
+    {
+        var scope = provider.CreateAsyncScope();
+        try
+        {
+            ((IFloodLossHandler)scope.ServiceProvider.GetRequiredService(handler)).OnMessagesLost(loss);
+        }
+        finally
+        {
+            // Loss notices are synchronous, but Dispose would throw for a service that has only DisposeAsync.
+            scope.DisposeAsync().AsTask().GetAwaiter().GetResult();
+        }
     }
 
     private static async Task HandleInScopeAsync<THandler, T>(

@@ -16,6 +16,7 @@ internal delegate Task StopHandler(CancellationToken deadline);
 
 /// <summary>
 /// A handler class that <see cref="FloodHandlerService"/> starts. A consumer's durable name is that of its group.
+/// A singleton task is a consumer with an empty topic.
 /// </summary>
 internal sealed record HandlerRegistration(
     Type Handler, string Topic, string FloodName, string? DurableName,
@@ -24,6 +25,8 @@ internal sealed record HandlerRegistration(
     public bool IsConsumer { get; init; }
 
     public bool IsDurable => DurableName is not null;
+
+    public bool IsSingleton => Topic.Length == 0;
 }
 
 /// <summary>
@@ -79,6 +82,17 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         services.Insert(0, ServiceDescriptor.Singleton<IHostedService, RequestDrainService>());
     }
 
+    /// <summary>Returns a flood, however the application has registered it.</summary>
+    /// <param name="name">The name of the flood.</param>
+    /// <param name="user">The subject of the error message, as in <c>The map 'prices'</c>.</param>
+    public Flood FloodOf(string name, string user) =>
+        (name == Flood.DefaultName ? services.GetService<Flood>() : services.GetKeyedService<Flood>(name))
+        ?? HostedFloodRegistry.GetOrStart(
+            services.GetService<ActorSystem>() ?? throw new FloodConfigurationException(
+                $"{user} needs a flood, and the application has none. Add this line:\n"
+                + "builder.Services.AddFloodNode(builder.Configuration.GetSection(\"Flood\"));"),
+            name);
+
     public async Task StartAsync(HandlerRegistration registration, CancellationToken cancellation)
     {
         try
@@ -89,7 +103,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
             await using (scope.ConfigureAwait(false))
             {
                 // Report a missing dependency now, unless the handler may need a filter to prepare its scope.
-                if (!scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Any())
+                if (registration.IsSingleton || !scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Any())
                     scope.ServiceProvider.GetRequiredService(registration.Handler);
             }
             var stop = await registration.StartAsync(services, flood, cancellation).ConfigureAwait(false);
@@ -198,6 +212,10 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
             .GroupBy(each => (each.FloodName, each.Topic, each.DurableName, each.IsConsumer), each => each.Handler)
             .FirstOrDefault(classes => classes.Count() > 1);
         if (shared is null) return;
+        if (shared.Key.Topic.Length == 0)
+            throw new InvalidOperationException(
+                $"The singleton tasks {string.Join(" and ", shared)} share the name '{shared.Key.DurableName}'. Give "
+                + "each task its own name.");
         var kind = shared.Key.IsConsumer ? "group" : nameof(SubscriptionOptions.DurableName);
         throw new InvalidOperationException(
             $"The handlers {string.Join(" and ", shared)} share the {kind} '{shared.Key.DurableName}' of the topic "
@@ -206,16 +224,14 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
 
     private Flood FloodOf(HandlerRegistration registration)
     {
-        var (name, handler) = (registration.FloodName, $"{registration.Handler.Name} of '{registration.Topic}'");
-        var flood = (name == Flood.DefaultName ? services.GetService<Flood>() : services.GetKeyedService<Flood>(name))
-            ?? HostedFloodRegistry.GetOrStart(
-                services.GetService<ActorSystem>() ?? throw new FloodConfigurationException(
-                    $"The handler {handler} needs a flood, and the application has none. Add this line:\n"
-                    + "builder.Services.AddFloodNode(builder.Configuration.GetSection(\"Flood\"));"),
-                name);
+        var name = registration.FloodName;
+        var user = registration.IsSingleton
+            ? $"The singleton task {registration.Handler.Name}"
+            : $"The handler {registration.Handler.Name} of '{registration.Topic}'";
+        var flood = FloodOf(name, user);
         if (!registration.IsDurable || flood.Settings.StorePath.Length > 0) return flood;
         throw new FloodConfigurationException(
-            $"The handler {handler} needs a store, and the flood '{name}' has none. Add this line to the flood's "
+            $"{user} needs a store, and the flood '{name}' has none. Add this line to the flood's "
             + "section of appsettings.json on every instance:\n\"Store\": { \"Path\": \"data/flood.db\" },\n"
             + "Each instance needs its own store file. The store also needs a package:\n"
             + "dotnet add package FloodActors.Store");

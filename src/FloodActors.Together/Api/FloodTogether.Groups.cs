@@ -92,7 +92,7 @@ public static partial class FloodTogether
     /// <param name="cancellation">Cancels the wait to join. It has no effect afterwards.</param>
     /// <returns>
     /// A handle to this node's participation in the task, once the node has caught up with its peers, or has reached
-    /// none of them for 30 seconds.
+    /// none of them for 30 seconds. Keep the handle until the application stops, because its disposal stops the task.
     /// </returns>
     /// <exception cref="InvalidOperationException">
     /// The flood has no store, or this node already runs the task.
@@ -102,8 +102,8 @@ public static partial class FloodTogether
         CancellationToken cancellation = default)
     {
         options ??= new SingletonOptions();
-        return new SingletonTask(
-            await StartSingletonAsync(flood, name, run, options, cancellation).ConfigureAwait(false));
+        return await StartSingletonAsync(flood, name, run, options, abandonsOnDispose: true, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -160,15 +160,23 @@ public static partial class FloodTogether
                 + "wildcards apply only to SubscribeAsync.");
     }
 
-    private static Task<GroupRunner> StartSingletonAsync(
-        Flood flood, string name, Func<SingletonContext, Task> run, SingletonOptions options,
+    private static async Task<SingletonTask> StartSingletonAsync(
+        Flood flood, string name, Func<SingletonContext, Task> run, SingletonOptions options, bool abandonsOnDispose,
         CancellationToken cancellation)
     {
         ArgumentNullException.ThrowIfNull(flood);
         ArgumentNullException.ThrowIfNull(run);
-        return GroupRunner.StartAsync(
+        SingletonTask? task = null;
+        var runner = await GroupRunner.StartAsync(
             flood, Define(flood, null, name, "", options.Quorum), new DeliveryPolicy { Backoff = options.Backoff },
-            new SingletonHandler(run), cancellation);
+            new SingletonHandler(RunRoundAsync), cancellation).ConfigureAwait(false);
+        return task = new SingletonTask(runner, abandonsOnDispose);
+
+        Task RunRoundAsync(SingletonContext context)
+        {
+            task?.OnRoundStarted();
+            return run(context);
+        }
     }
 
     private static async Task<GroupRunner> StartActorAsync<T>(

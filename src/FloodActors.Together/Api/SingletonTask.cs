@@ -1,3 +1,4 @@
+using Akka.Event;
 using FloodActors.Together.Groups;
 
 namespace FloodActors;
@@ -8,8 +9,13 @@ namespace FloodActors;
 /// </summary>
 public sealed class SingletonTask : IAsyncDisposable
 {
+    /// <summary>A later disposal without a round is normal, because another node may have run the task.</summary>
+    private const int ImmediateDisposalMs = 1000;
+
+    private readonly long _joinedAtMs = Environment.TickCount64;
     private readonly GroupRunner _runner;
     private readonly bool _abandonsOnDispose;
+    private volatile bool _hasRunOrStopped;
 
     internal SingletonTask(GroupRunner runner, bool abandonsOnDispose = true) =>
         (_runner, _abandonsOnDispose) = (runner, abandonsOnDispose);
@@ -24,10 +30,27 @@ public sealed class SingletonTask : IAsyncDisposable
     /// <param name="deadline">
     /// When it fires, another node takes over even if the round ignores its cancellation.
     /// </param>
-    public Task StopAsync(CancellationToken deadline) => _runner.StopAsync(abandons: true, deadline);
+    public Task StopAsync(CancellationToken deadline)
+    {
+        _hasRunOrStopped = true;
+        return _runner.StopAsync(abandons: true, deadline);
+    }
 
     /// <summary>Calls <see cref="StopAsync"/> with a deadline of 30 seconds.</summary>
-    public ValueTask DisposeAsync() => _runner.StopForDisposalAsync(_abandonsOnDispose);
+    public ValueTask DisposeAsync()
+    {
+        if (!_hasRunOrStopped && Environment.TickCount64 - _joinedAtMs < ImmediateDisposalMs
+            && _runner.Flood is { HostStopping.IsCancellationRequested: false, Completion.IsCompleted: false } flood)
+            flood.Log.Warning(
+                "The singleton task '{Name}' was disposed of right after this node had joined it, so this node will "
+                    + "not run it. RunSingletonAsync returns without waiting for the task. Keep its result until the "
+                    + "application stops, or register a class with AddFloodSingleton",
+                _runner.Definition.Name);
+        _hasRunOrStopped = true;
+        return _runner.StopForDisposalAsync(_abandonsOnDispose);
+    }
+
+    internal void OnRoundStarted() => _hasRunOrStopped = true;
 }
 
 /// <summary>The context of one invocation (round) of a singleton task's function.</summary>

@@ -99,9 +99,9 @@ public static partial class FloodTogether
         this Flood flood, string name, Func<OneRun, Task> run, IReadOnlyCollection<string>? quorum = null)
     {
         ArgumentNullException.ThrowIfNull(run);
-        var runner = await StartSingletonAsync(
+        return await StartSingletonAsync(
             flood, name, context => run(new OneRun(context.FencingToken, context.Cancellation)),
-            new SingletonOptions { Quorum = quorum ?? [] }, CancellationToken.None).ConfigureAwait(false);
-        return new SingletonTask(runner, abandonsOnDispose: false);
+            new SingletonOptions { Quorum = quorum ?? [] }, abandonsOnDispose: false, CancellationToken.None)
+            .ConfigureAwait(false);
     }
 }

@@ -22,6 +22,8 @@ public sealed partial class Flood
     /// <summary>The node's metrics and warnings; null until its actor has started.</summary>
     internal NodeDiagnostics? NodeDiagnostics => _shared.Diagnostics;
 
+    internal OpenMapWarning OpenMaps { get; } = new();
+
     /// <summary>
     /// Subscribes a handler to a topic, or to all topics that match a pattern such as <c>prices.*</c>. Values are
     /// decoded with the default codec; for another codec, call <c>Topic(pattern, codec).SubscribeAsync</c>.
@@ -47,7 +49,7 @@ public sealed partial class Flood
     /// </summary>
     /// <param name="name">The name of the topic that holds the map's values.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <returns>The map. Dispose it to stop the updates.</returns>
+    /// <returns>A new copy of the map. Keep it for all readers, and dispose it to stop the updates.</returns>
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
     [RequiresDynamicCode(FloodCodec.Reflects)]
     public Task<FloodMap<T>> MapAsync<T>(string name, CancellationToken cancellation = default) =>

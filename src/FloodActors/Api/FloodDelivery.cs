@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using FloodActors.Subscriptions;
 
 namespace FloodActors;
@@ -6,6 +7,7 @@ namespace FloodActors;
 /// A delivered message that the consuming loop can mark as failed. See <see cref="Flood.DeliveriesAsync"/>.
 /// </summary>
 /// <typeparam name="T">The type of the message.</typeparam>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed class FloodDelivery<T>
 {
     private Exception? _failure;

@@ -1,9 +1,12 @@
+using System.ComponentModel;
+
 namespace FloodActors;
 
-/// <summary>Options for a durable subscription. See docs/guides/durable-subscriptions.md.</summary>
+/// <summary>Options for a durable subscription. Superseded by <see cref="SubscriptionOptions"/>.</summary>
 /// <example><code>
 /// await orders.ListenAsync("billing", order => Invoice(order.Value), new() { Attempts = 5 });
 /// </code></example>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SubscriberOptions
 {
     /// <summary>

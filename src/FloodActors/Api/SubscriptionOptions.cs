@@ -68,7 +68,8 @@ public sealed record SubscriptionOptions
     /// <summary>
     /// Called when the subscription has missed messages or may have, so that the application can reload its state. The
     /// event is <see cref="SubscriberLagged"/>, or <see cref="MessagesMissed"/>, which may concern other topics.
-    /// Calls are made between messages and must not block. With null, the first loss is logged.
+    /// Calls are made between messages and must not block. With null, the first loss is logged. A handler class can
+    /// implement <c>IFloodLossHandler</c> instead.
     /// </summary>
     public Action<FloodEvent>? OnMessagesLost { get; init; }
 

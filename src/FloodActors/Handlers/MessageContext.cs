@@ -20,6 +20,12 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
         if (Recipients.TryGetValue(original, out var recipient)) Recipients.Add(this, recipient);
     }
 
+    /// <summary>The topic to which the message was published, also in a subscription to a pattern.</summary>
+    public string Topic => Message.Topic ?? "";
+
+    /// <summary>The key of a map's value; null for other messages. It is not a consumer group's ordering key.</summary>
+    public string? Key => Message.Key;
+
     /// <inheritdoc cref="FloodMessage.Headers"/>
     public IReadOnlyDictionary<string, string> Headers => Message.Headers;
 

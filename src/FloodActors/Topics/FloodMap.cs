@@ -25,9 +25,13 @@ public sealed partial class FloodMap<T> : IReadOnlyDictionary<string, T>, IAsync
 {
     private readonly ReplicatedMapUpdater<T> _sink;
     private readonly IAsyncDisposable _subscription;
+    private int _isDisposed;
 
-    internal FloodMap(FloodTopic<T> topic, ReplicatedMapUpdater<T> sink, IAsyncDisposable subscription) =>
+    internal FloodMap(FloodTopic<T> topic, ReplicatedMapUpdater<T> sink, IAsyncDisposable subscription)
+    {
         (Topic, _sink, _subscription) = (topic, sink, subscription);
+        topic.Flood.OpenMaps.OnOpened(topic.Name, topic.Flood.Log);
+    }
 
     /// <summary>
     /// Raised after each change is applied, one at a time and in order. A slow handler may see only the latest of
@@ -71,6 +75,7 @@ public sealed partial class FloodMap<T> : IReadOnlyDictionary<string, T>, IAsync
     /// </summary>
     public ValueTask DisposeAsync()
     {
+        if (Interlocked.Exchange(ref _isDisposed, 1) == 0) Topic.Flood.OpenMaps.OnClosed(Topic.Name);
         _sink.Writes.Close();
         return _subscription.DisposeAsync();
     }
