@@ -52,6 +52,25 @@ public sealed class AgedFloodTests
         Assert.InRange(Stored(world, 1)[0].AgeOnArrival.Seconds, 50, 62);
     }
 
+    [Theory, InlineData(0, 0), InlineData(0, -20), InlineData(1, -20), InlineData(1, 20)]
+    public void Copy_from_a_returned_node_includes_no_more_than_its_downtime(int skewedNode, int skewDays)
+    {
+        // The clock of node 0 is wrong before its absence, and that of node 1 from the middle of it.
+        var world = Run(Aged(Topology.Line(2), 0, 1) with
+        {
+            Faults =
+            [
+                new ClockFault((0.5 + (50 * skewedNode)) * Second, skewedNode, TimeSpan.FromDays(skewDays)),
+                new LeaveFault(20 * Second, 200 * Second, Node: 0, Restarts: true),
+                .. Replace(1, 240 * Second),
+            ],
+        });
+
+        // A peer whose clock is behind does not confirm the downtime.
+        var expected = (skewedNode, skewDays) is (1, < 0) ? 40 : 240;
+        Assert.InRange(Stored(world, 1)[0].AgeOnArrival.Seconds, expected - 10, expected + 2);
+    }
+
     [Fact]
     public void Copies_do_not_count_towards_the_hop_limit()
     {

@@ -18,9 +18,7 @@ namespace FloodActors.Durability;
 internal sealed class DurabilityCoordinator
 {
     private readonly FloodState _state;
-
-    // The syncs that bring cold messages, by the peer's log id. An interrupted one stays until any of them completes.
-    private readonly Dictionary<ulong, InitialSyncState> _longCopies = [];
+    private readonly ColdHistoryPolicy _coldHistory;
 
     /// <summary>
     /// Creates the components and restores them from <c>stored</c>, which is null if the node has no store.
@@ -28,6 +26,7 @@ internal sealed class DurabilityCoordinator
     public DurabilityCoordinator(FloodSettings settings, FloodState state, SeenSet seen, RecoveredState? stored)
     {
         _state = state;
+        _coldHistory = new ColdHistoryPolicy(settings, state);
         var (log, storedLog, call) = (state.Log, state.StoredLog, state.Call);
         var refused = new RecentMessageIdSet();
         Checkpoints = new ReplicationCheckpoints(settings, storedLog, log, call, state.Retention);
@@ -65,10 +64,7 @@ internal sealed class DurabilityCoordinator
         if (_state.StoredLog.HasStore && peerLog != 0 && peer.Capabilities.Has(LinkFeatures.Disks))
             peer.Outbox.Durability = new LinkDurabilityRecordHandler(peer, Checkpoints, Local, PeerCopies);
         Checkpoints.Begin(peer, peer.Outbox.Durability is null ? 0 : peerLog, reportedDeleted);
-        if (_longCopies.Values.Any(copy => copy.IsDone)) _longCopies.Clear();
-        peer.History.OffersColdHistory = _longCopies.Count == 0 && peer.Link?.Node?.Dropped < peer.DeduplicationDepth;
-        if (peer.History.StoredBacklog > peer.DeduplicationDepth || _longCopies.ContainsKey(peerLog))
-            _longCopies[peerLog] = peer.InitialSync;
+        _coldHistory.OnConnected(peer);
     }
 
     /// <summary>
@@ -79,7 +75,7 @@ internal sealed class DurabilityCoordinator
     {
         foreach (var peer in _state.Peers) Checkpoints.SendIfDue(peer);
         PeerCopies.Tick();
-        if (_state.StoredLog.HasStore) _state.StoredLog.Ages.Tick(_state.Now, _state.Log.Next);
+        if (_state.StoredLog.HasStore) _coldHistory.Tick();
     }
 
     /// <summary>Returns store statistics, or null if the node has no store.</summary>

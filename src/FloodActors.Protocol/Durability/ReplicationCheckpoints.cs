@@ -161,6 +161,8 @@ internal sealed class ReplicationCheckpoints(
         var depth = liftsLimit ? long.MaxValue : AnnounceLimit;
         var wire = new WireReplicationCheckpoint(checkpoint.Position, checkpoint.Epoch, depth)
             .ToBytes(WireReplicationCheckpoint.Size);
+        if (peer.CopiesWholeLog)
+            wire = [.. wire, .. new ClockReading(storedLog.Ages.WallTicks, call.UptimeMs).ToBytes()];
         peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Place, null, wire));
     }
 

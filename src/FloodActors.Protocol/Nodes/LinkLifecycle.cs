@@ -274,7 +274,10 @@ internal sealed class LinkLifecycle(
         state.CatchUpRequests.Begin(peer);
         gracefulLeave.OnConnected(peer);
         if (state.StoredLog.HasStore)
+        {
+            state.StoredLog.Ages.Tick(at, state.Log.Next); // the resume request states the time
             node.Durability.Begin(peer, info.Log, link.IsDialled ? info.DeletedEcho : link.DeletedAnnounced);
+        }
         if (settings.Validator is not null)
             (peer.ValidationFailures ??= new ValidationFailureCounts()).BeginLink(at.WallTicks);
         if (!link.IsDialled && link.Address is { Host.Length: > 0 } where)

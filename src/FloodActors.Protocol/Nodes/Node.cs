@@ -148,6 +148,7 @@ internal sealed partial class Node
         GracefulLeave.TogglePauseIfDue();
         State.Tick(at);
         Durability.Tick();
+        if (State.StoredLog.HasStore) State.StoredLog.Ages.Tick(at, State.Log.Next);
         _context.ReportReceivedFrom(before);
         AppendProcessor.ReportRejections();
         LinkLifecycle.EndLagging();

@@ -84,6 +84,13 @@ internal sealed class PeerCursor
         InFlight.Rewind(position);
     }
 
+    /// <summary>Moves the cursor back while no log entry is in flight. The passed entries are offered by id.</summary>
+    public void OfferAgain(long position)
+    {
+        OfferEnd = Math.Max(OfferEnd, Sent);
+        Rewind(position);
+    }
+
     /// <summary>Records that every log entry before the position has been examined for sending to this peer.</summary>
     public void ScanTo(long position)
     {

@@ -22,12 +22,14 @@ internal sealed class PeerHistoryState
     /// </summary>
     public long StoredBacklog { get; set; }
 
-    /// <summary>
-    /// True if the history that this link offers may include cold messages. The cold marks on a copy from an earlier
-    /// release are estimates, and can cover the newest messages. They are therefore ignored if the peer's log is too
-    /// short for it to have forgotten an id, and this node was not in the middle of a copy.
-    /// </summary>
-    public bool OffersColdHistory { get; set; }
+    /// <summary>Messages before this position are offered even if they are cold.</summary>
+    public long ColdOfferEnd { get; set; }
+
+    /// <summary>The range of the cold messages that have been withheld from the peer, if any.</summary>
+    public (long First, long End)? Withheld { get; set; }
+
+    /// <summary>The position to which the cursor must return, because withheld messages have proved recent.</summary>
+    public long? OfferAgainFrom { get; set; }
 
     /// <summary>The end of the local log when the link came up.</summary>
     public long LogEndAtStart { get; set; }

@@ -30,6 +30,7 @@ internal sealed class LogSender(
     {
         var peer = builder.Peer;
         if (peer.AwaitsStart || !OfferData(builder)) return;
+        if (peer.History.OfferAgainFrom is { } from && !TryRewind(peer, from)) return;
         var cursor = peer.Cursor;
         if (cursor.Scanned < log.First && !(OfferStored(builder) && OfferBuffered(builder))) return;
         var position = Math.Max(cursor.Scanned, log.First);
@@ -110,9 +111,24 @@ internal sealed class LogSender(
         var isHistory = message.PublishedBeforeStart || message.AgeOnArrival != default;
         if (isHistory && peer.History.Request?.Has(message) == true) return true;
         if (!message.AgeOnArrival.IsCold || peer.CopiesWholeLog || peer.IsStream) return false;
-        if (message.Position < peer.Cursor.OfferEnd && peer.History.OffersColdHistory) return false;
+        if (message.Position < peer.History.ColdOfferEnd) return false;
+        peer.History.Withheld = (peer.History.Withheld?.First ?? message.Position, message.Position + 1);
         peer.Gaps.OnHistoryWithheld(message.Position);
         peer.Gaps.UnsentUpToMs = Math.Max(peer.Gaps.UnsentUpToMs, message.PublishedAtMs);
+        return true;
+    }
+
+    /// <summary>
+    /// Moves the cursor back to withheld history. Returns false while batches are in flight, because requests for their
+    /// messages are looked up relative to the cursor.
+    /// </summary>
+    private static bool TryRewind(Peer peer, long from)
+    {
+        if (peer.Cursor.Acked < peer.Cursor.LastBatchEnd) return false;
+        from = Math.Min(from, peer.Cursor.Sent);
+        peer.Cursor.OfferAgain(from);
+        (peer.History.OfferAgainFrom, peer.Outbox.StoreReader) = (null, null);
+        peer.Outbox.CheckpointPosition = Math.Min(peer.Outbox.CheckpointPosition, from);
         return true;
     }
 

@@ -1,12 +1,16 @@
 using System.Buffers.Binary;
 using FloodActors.Log;
 using FloodActors.Peers;
+using FloodActors.Storage;
 using FloodActors.Wire;
 
 namespace FloodActors.Replication;
 
-/// <summary>Sets the <see cref="ReceivedRecord.Age"/> of the messages that a node with a store receives.</summary>
-internal sealed class MessageAgeReader(FloodLog log, SharedNodeContext call)
+/// <summary>
+/// Sets the <see cref="ReceivedRecord.Age"/> of the messages that a node with a store receives, and passes its peers'
+/// clock readings to the <see cref="MessageAgeClock"/>.
+/// </summary>
+internal sealed class MessageAgeReader(FloodLog log, MessageAgeClock clock, SharedNodeContext call)
 {
     public void Apply(Peer from, ReceivedBatch batch, MonotonicAndWallTime at)
     {
@@ -16,6 +20,8 @@ internal sealed class MessageAgeReader(FloodLog log, SharedNodeContext call)
         {
             if (entry.Type == RecordType.Age && BinaryPrimitives.TryReadUInt32BigEndian(entry.Body.Span, out var age))
                 history.ReceivedAge = new MessageAge(age);
+            else if (entry.Type == RecordType.Place && ClockReading.Read(entry.Body.Span) is { } reading)
+                clock.OnPeerClock(reading, call.UptimeMs);
             else if (entry.IsMessage)
                 entry.Age = from.CopiesWholeLog ? history.ReceivedAge : new(EstimateSeconds(entry, from, at), isCold);
         }

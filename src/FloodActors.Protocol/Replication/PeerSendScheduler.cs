@@ -69,7 +69,7 @@ internal sealed class PeerSendScheduler(
         if (cursor.Scanned != log.Next || cursor.Sent != log.Next || (peer.LogId != 0 && HasSyncRequests)
             || (cursor.Acked != log.Next && cursor.Acked >= cursor.LastBatchEnd)) return false;
         return !keys.HasValuesFor(peer) && !keys.HasControlRecordsFor(peer) && !peer.Outbox.HasAny && !MayGetEarly(peer)
-            && peer.Routes.GraftsDue.Count == 0 && !gaps.HasRecordsFor(peer);
+            && peer.Routes.GraftsDue.Count == 0 && !gaps.HasRecordsFor(peer) && peer.History.OfferAgainFrom is null;
     }
 
     /// <summary>

@@ -1,27 +1,62 @@
+using FloodActors.Wire;
+
 namespace FloodActors.Storage;
 
 /// <summary>
 /// Measures the ages that a node states when other stores copy its messages. Unlike the store's own
-/// <see cref="RetentionClock"/>, this clock never counts downtime, so a wrong date deletes nothing on another node.
+/// <see cref="RetentionClock"/>, it counts only the downtime that peers confirm, so one wrong clock deletes nothing on
+/// another node.
 /// </summary>
-/// <param name="snapshot">The last stored result of <see cref="TakeSnapshot"/>, if any.</param>
-/// <param name="end">The end of the stored log.</param>
-internal sealed class MessageAgeClock(byte[]? snapshot, long end)
+/// <remarks>
+/// Both ends of the downtime are read from two wall clocks: this node's and a peer's. The stop takes the later reading
+/// and the start the earlier one, so the result is a lower bound if either clock is right. Nodes on one machine share a
+/// clock, so any downtime beyond the peer's uptime is added as gradually as the store adds it.
+/// </remarks>
+internal sealed class MessageAgeClock
 {
-    /// <summary>The most uptime that the ages can lose when the process is killed.</summary>
+    /// <summary>The longest time by which a stored message can follow the last snapshot.</summary>
     private const long SnapshotIntervalMs = 600_000;
+
+    private const long TicksPerMs = TimeSpan.TicksPerMillisecond;
 
     /// <summary>The retention period for which a <see cref="RetentionClock"/> takes one sample a second.</summary>
     private static readonly TimeSpan s_samplingPeriod = TimeSpan.FromSeconds(100);
 
-    private readonly RetentionClock _clock = RetentionClock.Read(snapshot, end);
+    private readonly RetentionClock _clock;
+    private readonly long? _stoppedTicks; // the end of the previous run, if a peer's clock confirmed it
+    private long? _startedTicks; // the start of this run by the local clock
+    private long? _startedTicksByPeer;
     private long _nextSnapshotUptimeMs;
 
-    /// <summary>Records the end of the log at a time of the monotonic clock.</summary>
-    public void Tick(long now, long logEnd)
+    public MessageAgeClock(RecoveredState? stored)
     {
-        _clock.Advance(new MonotonicAndWallTime(now, WallTicks: 0));
+        _clock = RetentionClock.Read(stored?.AgeClock ?? stored?.RetentionClockSnapshot, stored?.Next ?? 0);
+        if (stored?.AgeClock is not null && _clock.WallTicks > 0)
+            _stoppedTicks = Math.Max(_clock.WallTicks, stored.LastTicks);
+        _clock.IgnoreDowntime();
+    }
+
+    /// <summary>The wall-clock time of the last <see cref="Tick"/>.</summary>
+    public long WallTicks => _clock.WallTicks;
+
+    /// <summary>Records the end of the log at the current time.</summary>
+    public void Tick(MonotonicAndWallTime at, long logEnd)
+    {
+        _startedTicks ??= at.WallTicks;
+        _clock.Advance(at);
         _clock.Record(logEnd, s_samplingPeriod);
+    }
+
+    /// <summary>Adds the downtime that a peer's clock confirms.</summary>
+    /// <param name="peer">The peer's clocks, as of now.</param>
+    /// <param name="uptimeMs">How long this node has been running.</param>
+    public void OnPeerClock(ClockReading peer, long uptimeMs)
+    {
+        if (_startedTicksByPeer is null) _nextSnapshotUptimeMs = 0;
+        _startedTicksByPeer = peer.WallTicks - (uptimeMs * TicksPerMs);
+        if (_stoppedTicks is not { } stopped || _startedTicks is not { } started) return;
+        _clock.ConfirmDowntime(
+            Math.Min(started, _startedTicksByPeer.Value) - stopped, atOnce: (peer.UptimeMs - uptimeMs) * TicksPerMs);
     }
 
     /// <summary>Returns a lower bound for the seconds since a message was published.</summary>
@@ -33,6 +68,10 @@ internal sealed class MessageAgeClock(byte[]? snapshot, long end)
     {
         if (!isFinal && uptimeMs < _nextSnapshotUptimeMs) return null;
         _nextSnapshotUptimeMs = uptimeMs + SnapshotIntervalMs;
-        return _clock.Write();
+        if (_startedTicksByPeer is not { } started) return _clock.Write(stoppedTicks: 0);
+
+        // A node that is killed may have stored messages until the next snapshot was due.
+        var nowTicks = Math.Max(WallTicks, started + (uptimeMs * TicksPerMs));
+        return _clock.Write(stoppedTicks: nowTicks + (isFinal ? 0 : SnapshotIntervalMs * TicksPerMs));
     }
 }

@@ -42,6 +42,7 @@ internal sealed class RetentionClock
     private long _wallTicks; // wall-clock ticks at the last update
     private long _begin; // end of the log at startup
     private long _uncreditedDowntime; // downtime not yet credited
+    private long _creditedDowntime;
     private MonotonicAndWallTime? _last;
 
     /// <summary>True if the clock has changed enough to be saved again.</summary>
@@ -49,6 +50,19 @@ internal sealed class RetentionClock
 
     /// <summary>The total time for which nodes have run with this store.</summary>
     public long UptimeTicks => _uptime;
+
+    /// <summary>The wall-clock time of the last update. Until the first one, it is the saved time, or 0.</summary>
+    public long WallTicks => _wallTicks;
+
+    /// <summary>Counts no downtime except through <see cref="ConfirmDowntime"/>. Call before any update.</summary>
+    public void IgnoreDowntime() => _wallTicks = 0;
+
+    /// <summary>Raises the downtime to at least <c>ticks</c>, of which up to <c>atOnce</c> count immediately.</summary>
+    public void ConfirmDowntime(long ticks, long atOnce)
+    {
+        _uncreditedDowntime = Math.Max(_uncreditedDowntime, ticks - _creditedDowntime);
+        CreditDowntime(Math.Clamp(atOnce - _creditedDowntime, 0, _uncreditedDowntime));
+    }
 
     /// <summary>Advances the clock to the given time.</summary>
     public void Advance(MonotonicAndWallTime at)
@@ -119,17 +133,21 @@ internal sealed class RetentionClock
     {
         if (ticks == 0) return;
         _uncreditedDowntime -= ticks;
+        _creditedDowntime += ticks;
         for (var i = 0; i < _samples.Count && _samples[i].Before <= _begin; i++)
             _samples[i] = _samples[i] with { Uptime = _samples[i].Uptime - ticks };
     }
 
     /// <summary>Serializes the clock for <see cref="Read"/>.</summary>
-    public byte[] Write()
+    public byte[] Write() => Write(_wallTicks);
+
+    /// <summary>Serializes the clock with the wall-clock time from which the next downtime counts; 0 if none.</summary>
+    public byte[] Write(long stoppedTicks)
     {
         (IsDirty, _savedUptime) = (false, _uptime);
         var bytes = new byte[(2 + (2 * _samples.Count)) * Varint.MaxLength];
         var length = Varint.Write(bytes, (ulong)_uptime);
-        length += Varint.Write(bytes.AsSpan(length), (ulong)_wallTicks);
+        length += Varint.Write(bytes.AsSpan(length), (ulong)stoppedTicks);
         // Encode the samples as deltas, newest first, starting from the current uptime. Counting up from zero would not
         // work, because added downtime can make a sample's time negative.
         var last = new LogPositionAgeSample(0, _uptime);
@@ -142,7 +160,7 @@ internal sealed class RetentionClock
     }
 
     /// <summary>Deserializes a clock. If the data is missing or corrupt, all messages start at age zero.</summary>
-    /// <param name="bytes">The output of <see cref="Write"/>.</param>
+    /// <param name="bytes">The output of <see cref="Write()"/>.</param>
     /// <param name="end">The current end of the log.</param>
     public static RetentionClock Read(ReadOnlySpan<byte> bytes, long end)
     {

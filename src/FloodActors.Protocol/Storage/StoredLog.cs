@@ -64,7 +64,7 @@ internal sealed class StoredLog
     public PublishTimeIndex PublishTimes { get; private init; } = new(0);
 
     /// <summary>The ages of the messages, as stated to other stores.</summary>
-    public MessageAgeClock Ages { get; private init; } = new(null, 0);
+    public MessageAgeClock Ages { get; private init; } = new(stored: null);
 
     /// <summary>Null without a store, and with sequence ids, which a node does not forget.</summary>
     public LogSummary? Summary { get; private init; }
@@ -100,7 +100,7 @@ internal sealed class StoredLog
         {
             Log = stored.Log, State = stored.State, Stored = stored.Next, End = stored.Next,
             PublishTimes = new PublishTimeIndex(stored.Next),
-            Ages = new MessageAgeClock(stored.AgeClock, stored.Next), Summary = stored.Summary,
+            Ages = new MessageAgeClock(stored), Summary = stored.Summary,
             _epochs = [.. stored.Epochs, new LogEpoch(self.Incarnation, stored.Next)],
         };
 

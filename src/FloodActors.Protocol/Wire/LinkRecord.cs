@@ -79,7 +79,7 @@ internal enum RecordType : byte
 
     /// <summary>
     /// Asks the receiver to resume sending its log from the sender's last replication checkpoint. Used between nodes
-    /// with stores; see <see cref="WireReplicationCheckpoint"/>.
+    /// with stores; see <see cref="WireReplicationCheckpoint"/> and <see cref="ClockReading"/>.
     /// </summary>
     Place = 26,
 

@@ -83,7 +83,8 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
             ResumePoints = connection.BlobFact("resume_points"),
             PeerPositions = connection.BlobFact("peers"),
             // The messages that an earlier release has stored keep the ages in its retention clock.
-            AgeClock = connection.BlobFact("uptime_ages") ?? connection.BlobFact("ages"),
+            AgeClock = connection.BlobFact("uptime_ages"),
+            RetentionClockSnapshot = connection.BlobFact("ages"),
             SummarySnapshot = ReadSummary(connection),
             EvictedTombstones = EvictedTombstoneTable.Load(connection),
             Origins = origins,
