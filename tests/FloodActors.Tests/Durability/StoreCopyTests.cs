@@ -100,6 +100,46 @@ public sealed class StoreCopyTests
         Assert.Equal(offered, offers.SelectMany(NodeStateHarness.AnnouncedIds).Count());
     }
 
+    [Theory, InlineData(true, 0, 5), InlineData(true, null, 5), InlineData(true, Window, 0), InlineData(false, 0, 0)]
+    public void Withheld_history_is_offered_once_the_copy_shows_that_it_is_recent(
+        bool isCopied, int? stored, int offered)
+    {
+        var (source, peer) = (Link("source", stored: 5000, s_earlierRelease), Link("peer", stored, s_earlierRelease));
+        source.Receive([.. Enumerable.Range(1, 5).Select(number => Message(number))]);
+        Assert.Empty(OfferedTo(peer));
+
+        if (isCopied) source.Receive(s_caughtUp);
+        else source.CloseRemotely(LinkEnd.Timeout);
+
+        Assert.Equal(Enumerable.Range(1, offered).Select(number => Message(number).Message!.Id), OfferedTo(peer));
+        Assert.Equal(offered, OfferedTo(peer).Count);
+    }
+
+    [Fact]
+    public void Peer_without_a_store_is_offered_only_the_newest_withheld_history()
+    {
+        var (source, client) = (Link("source", stored: 5000, s_earlierRelease), Link("client", stored: null));
+
+        source.Receive([.. Enumerable.Range(1, 30).Select(number => Message(number)), s_caughtUp]);
+
+        Assert.Equal(Enumerable.Range(21, 10).Select(number => Message(number).Message!.Id), OfferedTo(client));
+    }
+
+    [Fact]
+    public void Earlier_release_that_skips_part_of_a_long_history_raises_an_event_but_no_warning()
+    {
+        List<FloodEvent> events = [];
+        _node.Node.State.Events.Observer = events.Add;
+        var source = Link("source", stored: 0);
+        for (var number = 1; number <= 800; number++) source.Receive(Message(number));
+
+        Assert.Equal(Window / 2, OfferedTo(Link("later", stored: 0, s_earlierRelease)).Count);
+        _node.Advance(2 * s_second);
+
+        Assert.Equal(new PeerLagged("later", 300) { History = 300 }, Assert.Single(events.OfType<PeerLagged>()));
+        Assert.Equal(0, _node.Node.State.Call.Counters.Skipped); // the count that causes a warning
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public void Known_number_suppresses_history_but_no_live_message(bool isLive)
     {
@@ -193,6 +233,16 @@ public sealed class StoreCopyTests
     {
         link.AckAll();
         return link.Sent.SelectMany(batch => batch);
+    }
+
+    /// <summary>Returns the ids that have been offered on a link, after the node has had time to send more.</summary>
+    private List<MessageId> OfferedTo(ScriptedPeerLink link)
+    {
+        link.AckAll();
+        _node.Advance(s_second);
+        link.AckAll();
+        var offers = SentTo(link).Where(record => record.Type == RecordType.Offer);
+        return [.. offers.SelectMany(NodeStateHarness.AnnouncedIds)];
     }
 
     private static List<int> NumbersSentTo(ScriptedPeerLink link) =>
