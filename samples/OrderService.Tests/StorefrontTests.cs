@@ -26,7 +26,7 @@ public sealed class StorefrontTests : ShopTestKit
         var first = await StartStorefrontAsync(Network[0]);
         Assert.False(await first.TryPlaceOrderAsync(bulkOrder));
         await Network.KillAsync(2);
-        var flags = await first.GetFlagsAsync();
+        await using var flags = await Network[0].Flood.MapAsync<bool>(Topics.Flags);
         await flags.SetAsync(Storefront.BulkOrders, true);
 
         var restarted = await StartStorefrontAsync(await Network.RestartAsync(2));

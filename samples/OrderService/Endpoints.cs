@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Hosting;
 using FloodActors;
+using FloodActors.Hosting;
 
 namespace OrderService;
 
@@ -16,13 +17,9 @@ internal static class Endpoints
         app.MapGet("/prices/{product}", (string product, IRequiredActor<PriceCacheActor> cache, CancellationToken ct) =>
             cache.ActorRef.Ask<PriceCacheActor.Price>(new PriceCacheActor.GetPrice(product), ct));
 
-        app.MapPut("/flags/{name}", async (string name, bool enabled, CancellationToken cancellation) =>
-        {
-            var flags = await storefront.GetFlagsAsync(cancellation);
-            await flags.SetAsync(name, enabled);
-        });
-        app.MapGet("/flags", async (CancellationToken cancellation) =>
-            (await storefront.GetFlagsAsync(cancellation)).ToDictionary());
+        app.MapPut("/flags/{name}", (string name, bool enabled, IFloodMap<bool> flags, CancellationToken ct) =>
+            flags.SetAsync(name, enabled, cancellation: ct));
+        app.MapGet("/flags", (IFloodMap<bool> flags, CancellationToken ct) => flags.GetAllAsync(ct));
 
         app.MapPost("/orders", async (Order order, CancellationToken cancellation) =>
         {
@@ -40,6 +37,14 @@ internal static class Endpoints
             }
         });
         app.MapGet("/invoices/count", (ShopDatabase database) => database.CountInvoices());
+
+        var replicated = new PublishOptions { Durability = DurabilityLevel.OnPeers(1) };
+        app.MapPost("/orders/{id}/payment", Task (int id, long cents, IFloodPublisher flood, CancellationToken ct) =>
+            flood.PublishAsync(Topics.Payments, new Paid(id, cents), replicated, ct));
+        app.MapPost("/orders/{id}/refund", Task (int id, long cents, IFloodPublisher flood, CancellationToken ct) =>
+            flood.PublishAsync(Topics.Payments, new Refunded(id, cents), replicated, ct));
+        app.MapGet("/revenue", (IFloodMap<long> reports, CancellationToken ct) =>
+            reports.GetValueOrDefaultAsync(RevenueReport.Key, ct));
 
         app.MapGet("/dead-letters", async () => (await deadLetters.ListAsync()).Select(letter => letter.Reason));
         app.MapPost("/dead-letters/retry", () => deadLetters.RetryAsync());

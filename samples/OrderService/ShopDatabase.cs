@@ -13,6 +13,7 @@ public sealed class ShopDatabase
         Execute("""
             CREATE TABLE IF NOT EXISTS prices (product TEXT PRIMARY KEY, cents INTEGER NOT NULL);
             CREATE TABLE IF NOT EXISTS invoices (order_id INTEGER PRIMARY KEY, customer TEXT, cents INTEGER);
+            CREATE TABLE IF NOT EXISTS ledger (order_id INTEGER, kind TEXT, cents INTEGER, UNIQUE (order_id, kind));
             """);
     }
 
@@ -25,6 +26,12 @@ public sealed class ShopDatabase
         Execute("INSERT INTO invoices VALUES ($0, $1, $2) ON CONFLICT DO NOTHING", order.Id, order.Customer, cents);
 
     public long CountInvoices() => (long)Execute("SELECT count(*) FROM invoices")!;
+
+    /// <summary>Books an amount unless the order already has an entry of that kind.</summary>
+    public void AddLedgerEntry(int orderId, string kind, long cents) =>
+        Execute("INSERT INTO ledger VALUES ($0, $1, $2) ON CONFLICT DO NOTHING", orderId, kind, cents);
+
+    public long SumLedger() => (long)Execute("SELECT coalesce(sum(cents), 0) FROM ledger")!;
 
     private object? Execute(string sql, params object[] values)
     {

@@ -1,9 +1,10 @@
 using FloodActors;
+using FloodActors.Hosting;
 
 namespace OrderService;
 
-/// <summary>Publishes orders and price changes, and holds this instance's copy of the feature flags.</summary>
-public sealed class Storefront(Flood flood, ShopDatabase database)
+/// <summary>Publishes orders and price changes.</summary>
+public sealed class Storefront(Flood flood, ShopDatabase database, IFloodMap<bool> flags)
 {
     /// <summary>The flag that permits orders of more than <see cref="BulkQuantity"/> items.</summary>
     public const string BulkOrders = "bulk-orders";
@@ -16,20 +17,12 @@ public sealed class Storefront(Flood flood, ShopDatabase database)
     private readonly FloodTopic<Order> _orders = flood.Topic<Order>(Topics.Orders);
     private readonly FloodTopic<PriceChanged> _priceChanges = flood.Topic<PriceChanged>(Topics.PriceChanges);
 
-    // The map opens after the initial sync. Nothing awaits it during start-up, so the web server answers health checks
-    // while the other instances are down.
-    private readonly Task<FloodMap<bool>> _flags = flood.MapAsync<bool>(Topics.Flags);
-
-    /// <summary>Returns the feature flags once they are complete. Writes reach every instance.</summary>
-    public Task<FloodMap<bool>> GetFlagsAsync(CancellationToken cancellation = default) =>
-        _flags.WaitAsync(cancellation);
-
     /// <summary>Queues an order. Returns false if it is a bulk order and those are disabled.</summary>
     /// <exception cref="FloodDurabilityException">No other instance has stored the order.</exception>
     public async Task<bool> TryPlaceOrderAsync(Order order, CancellationToken cancellation = default)
     {
-        var flags = await GetFlagsAsync(cancellation);
-        if (order.Quantity > BulkQuantity && !flags.GetValueOrDefault(BulkOrders)) return false;
+        if (order.Quantity > BulkQuantity && !await flags.GetValueOrDefaultAsync(BulkOrders, cancellation))
+            return false;
         await _orders.PublishAsync(order, s_replicated, cancellation);
         return true;
     }

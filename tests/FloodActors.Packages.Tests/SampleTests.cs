@@ -28,7 +28,7 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
             [
                 "all 3 caches return 350", "enabled bulk-orders on all 3 instances",
                 "instance-3 was killed, and all 60 orders have an invoice", "The product 'matcha' has no price.",
-                "all 61 orders have an invoice",
+                "all 61 orders have an invoice", "all 3 instances report 500",
             ]),
     ];
 
@@ -62,7 +62,7 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
     public async Task Samples_run_and_print_the_expected_output()
     {
         var folder = await RunCurrentSamples();
-        Assert.Matches(@"Passed:\s+4\b", await TestAsync(Path.Combine(folder, "OrderService.Tests")));
+        Assert.Matches(@"Passed:\s+6\b", await TestAsync(Path.Combine(folder, "OrderService.Tests")));
         Assert.Matches(@"Passed:\s+4\b", await TestAsync(Path.Combine(folder, "JobService.Tests")));
     }
 

@@ -28,6 +28,7 @@ internal sealed class Tour(LocalCluster cluster, HttpClient http, CancellationTo
             await tour.ShowFlagsAsync();
             await tour.ShowFailoverAsync();
             await tour.ShowDeadLetterAsync();
+            await tour.ShowPaymentsAsync();
             if (!once) await tour.GenerateTrafficAsync();
         }
         catch (Exception) when (stop.IsCancellationRequested)
@@ -108,6 +109,15 @@ internal sealed class Tour(LocalCluster cluster, HttpClient http, CancellationTo
         await SendAsync(0, HttpMethod.Post, "/dead-letters/retry");
         await WaitForInvoicesAsync();
         Console.WriteLine($"Retry: matcha has a price now, and all {_orders} orders have an invoice.");
+    }
+
+    private async Task ShowPaymentsAsync()
+    {
+        await SendAsync(0, HttpMethod.Post, "/orders/1/payment?cents=600");
+        await SendAsync(1, HttpMethod.Post, "/orders/1/refund?cents=100");
+        foreach (var instance in s_instances)
+            await WaitAsync("the revenue", async () => await GetAsync<long>(instance, "/revenue") == 500);
+        Console.WriteLine("Payments: 600 cents were paid and 100 refunded, and all 3 instances report 500.");
     }
 
     private async Task GenerateTrafficAsync()
