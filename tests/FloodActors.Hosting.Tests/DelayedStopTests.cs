@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -57,6 +58,50 @@ public sealed class DelayedStopTests : IDisposable
     }
 
     [Fact]
+    public async Task Every_request_that_a_busy_server_accepts_reaches_the_durable_handler()
+    {
+        await using var app = Build(isConcurrent: true);
+        var (count, outcomes) = (0, new ConcurrentQueue<string>());
+        app.MapGet("/", async (Flood flood, Recorder recorder) =>
+            outcomes.Enqueue(await HandleAsync(Interlocked.Increment(ref count), flood, recorder)));
+        await app.StartAsync();
+        var address = app.Urls.Single();
+        var clients = Task.WhenAll(Enumerable.Range(0, 16).Select(_ => Record.ExceptionAsync(async () =>
+        {
+            while (true) await _http.GetStringAsync(address); // until the server closes
+        })));
+        await Eventually.Holds(() => outcomes.Count > 50, "the server is busy");
+        _delay.End.SetResult();
+
+        await Task.WhenAll(app.StopAsync(), clients);
+
+        Assert.Equal(Enumerable.Repeat("handled", count), outcomes);
+    }
+
+    [Fact]
+    [Trait("Tier", "Integration")]
+    public async Task Concurrent_service_has_time_to_end_a_long_running_request()
+    {
+        TaskCompletionSource begun = new(TaskCreationOptions.RunContinuationsAsynchronously), ended = new();
+        await using var app = Build(isConcurrent: true, services => services.AddStep(stop: async _ => ended.SetResult())
+            .Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(10)));
+        app.MapGet("/", async () =>
+        {
+            begun.SetResult();
+            await ended.Task;
+            return "ended";
+        });
+        await app.StartAsync();
+        var request = _http.GetStringAsync(app.Urls.Single());
+        await begun.Task;
+        _delay.End.SetResult();
+
+        await app.StopAsync();
+
+        Assert.Equal("ended", await request);
+    }
+
+    [Fact]
     public async Task Failed_delay_is_reported_and_durable_handlers_still_stop_before_services()
     {
         await using var app = Build(isConcurrent: true);
@@ -76,7 +121,7 @@ public sealed class DelayedStopTests : IDisposable
         return recorder.Handled.Contains(number) ? "handled" : "stopped";
     }
 
-    private WebApplication Build(bool isConcurrent)
+    private WebApplication Build(bool isConcurrent, Action<IServiceCollection>? add = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
@@ -88,6 +133,7 @@ public sealed class DelayedStopTests : IDisposable
             .AddStep(stop: flood =>
                 Task.FromResult(_wasSubscribedWhenServicesStopped = !flood.DurableSubscriptions.IsEmpty))
             .Insert(isConcurrent ? builder.Services.Count : 0, ServiceDescriptor.Singleton<IHostedService>(_delay));
+        add?.Invoke(builder.Services);
         return builder.Build();
     }
 
