@@ -6,7 +6,7 @@
 #
 #   RUNS             runs for each case, 3 by default; tables show the median and the range
 #   SECTION          the sections to measure, all by default
-#   --write          also replace the summary (documented-path and replicas) in docs/benchmarks.md
+#   --write          also replace the summary (documented-path, replicas, queries and groups) in docs/benchmarks.md
 #   --no-build       use the existing Release build
 #   --timeout S      the time limit for each section in seconds, 900 for each run by default
 #   --list           print the names of the sections
@@ -17,8 +17,9 @@ script=$(realpath "$0")
 cd "$(dirname "$script")/.." || exit
 
 page=docs/benchmarks.md
-# Only the first two sections are on the page.
-all_sections=(documented-path replicas cold large throughput latency start-up ready-to-run groups backlog transport
+# Only the summary is on the page.
+summary=(documented-path replicas queries groups)
+all_sections=("${summary[@]}" cold large throughput latency start-up ready-to-run backlog transport
   store scaling signalr fusioncache mediator steady store-cost burst growth)
 
 # Prints a section's command: the project in bench/, followed by its arguments.
@@ -29,6 +30,7 @@ command_of() {
   case $1 in
     documented-path) echo "DocumentedPath --runs $runs" ;;
     replicas) echo "DocumentedPath --runs $runs --replicas" ;;
+    queries) echo "DocumentedPath --runs $runs --queries" ;;
     cold) echo "DocumentedPath --runs $runs --cold FloodActors NATS.Net" ;;
     large) echo "DocumentedPath --runs $runs --large" ;;
     throughput) echo "FloodActors.Benchmarks processes --systems flood-star flood-complete $peers $saturated" ;;
@@ -107,7 +109,7 @@ measure() {
 
 # Replaces the text between a section's markers. A run that produced no table row keeps the previous text.
 write_section() {
-  [[ $1 == documented-path || $1 == replicas ]] || return 0
+  [[ " ${summary[*]} " == *" $1 "* ]] || return 0
   if (($(grep -c '^|' "$work/section") < 3)); then
     echo "Section $1 has no results, so $page is unchanged." >&2
     return 1

@@ -33,8 +33,15 @@ internal static class ComparisonRun
             .Select(bytes => new WorkerCommand(WorkerCommandKind.Saturate, BurstSeconds, bytes)),
     ];
 
+    private static readonly WorkerCommand[] s_queries =
+    [
+        new(WorkerCommandKind.Ask, BurstSeconds),
+        new(WorkerCommandKind.Ask, BurstSeconds, Callers: 64),
+        new(WorkerCommandKind.Ask, BurstSeconds, Callers: 300, WorkMs: 50),
+    ];
+
     public static async Task<RunResult[]> MeasureAsync(
-        IEnumerable<SystemUnderTest> systems, DeploymentSize size, bool isColdOnly)
+        IEnumerable<SystemUnderTest> systems, DeploymentSize size, bool isColdOnly, bool areQueries)
     {
         var running = new List<(Deployment Deployment, RunResult Result)>();
         var bursts = size == DeploymentSize.Replicas ? s_bursts[..2] : s_bursts;
@@ -44,11 +51,14 @@ internal static class ComparisonRun
             {
                 var deployment = new Deployment(system.Name, size, await system.StartBrokerAsync());
                 running.Add((deployment, []));
-                await MeasureColdAsync(deployment, running[^1].Result);
+                if (areQueries) await deployment.ConnectAsync();
+                else await MeasureColdAsync(deployment, running[^1].Result);
                 if (isColdOnly) continue;
-                running[^1].Result.WasCompiling = !await deployment.WarmUpAsync([.. bursts, s_steady]);
+                running[^1].Result.WasCompiling =
+                    !await deployment.WarmUpAsync(areQueries ? s_queries : [.. bursts, s_steady]);
             }
-            if (!isColdOnly) await MeasureWarmAsync(running, bursts);
+            if (areQueries) await MeasureRatesAsync(running, s_queries);
+            else if (!isColdOnly) await MeasureWarmAsync(running, bursts);
             foreach (var (deployment, result) in running) result.LostPercent = deployment.LostPercent;
             return [.. running.Select(one => one.Result)];
         }
@@ -66,12 +76,19 @@ internal static class ComparisonRun
         result["start-up CPU of a subscriber, s"] = cpuSeconds;
     }
 
-    private static async Task MeasureWarmAsync(
+    private static string RowOf(WorkerCommand burst) => burst switch
+    {
+        { WorkMs: > 0 } => $"queries/s, {burst.Callers} at once, {burst.WorkMs} ms each",
+        { Kind: WorkerCommandKind.Ask } => $"queries/s, {burst.Callers} at once",
+        { Bytes: < 1000 } => $"deliveries/s, {burst.Bytes} B",
+        _ => $"deliveries/s, {burst.Bytes / 1000} kB",
+    };
+
+    private static async Task MeasureRatesAsync(
         List<(Deployment Deployment, RunResult Result)> running, WorkerCommand[] bursts)
     {
         foreach (var (row, burst) in bursts.Index())
         {
-            var size = burst.Bytes < 1000 ? $"{burst.Bytes} B" : $"{burst.Bytes / 1000} kB";
             var rates = running.ToDictionary(one => one.Deployment, _ => new List<double>());
             for (var turn = 0; turn < BurstsPerSize; turn++)
             {
@@ -79,8 +96,14 @@ internal static class ComparisonRun
                     rates[deployment].Add((await deployment.RunPhaseAsync(burst)).DeliveriesPerSecond);
             }
             foreach (var (deployment, result) in running)
-                result.Insert(row, $"deliveries/s, {size}", Statistics.Median(rates[deployment]));
+                result.Insert(row, RowOf(burst), Statistics.Median(rates[deployment]));
         }
+    }
+
+    private static async Task MeasureWarmAsync(
+        List<(Deployment Deployment, RunResult Result)> running, WorkerCommand[] bursts)
+    {
+        await MeasureRatesAsync(running, bursts);
         foreach (var (deployment, result) in running)
         {
             var latencies = (await deployment.RunPhaseAsync(s_steady)).LatenciesUs;

@@ -110,6 +110,7 @@ internal sealed class Deployment : IAsyncDisposable
 
     public async Task<PhaseResult> RunPhaseAsync(WorkerCommand command)
     {
+        if (command.Kind == WorkerCommandKind.Ask) return await RunQueriesAsync(command);
         var published = await AskPublishersAsync(command);
         var expected = published.Sum(reply => reply.Messages) * _size.Subscribers;
         var (delivered, sinceProgress) = (0L, Stopwatch.StartNew());
@@ -144,6 +145,14 @@ internal sealed class Deployment : IAsyncDisposable
             samples.Add(100 * (CpuMicroseconds(clients) - before) / watch.Elapsed.TotalMicroseconds / clients.Length);
         }
         return Statistics.Median(samples);
+    }
+
+    /// <summary>The first publisher asks the first subscriber. Each answer counts as one delivery.</summary>
+    private async Task<PhaseResult> RunQueriesAsync(WorkerCommand command)
+    {
+        await _subscribers[0].ExecuteAsync(command with { Kind = WorkerCommandKind.Answer });
+        var asked = await _publishers[0].ExecuteAsync(command);
+        return new PhaseResult(asked.Messages / Stopwatch.GetElapsedTime(asked.Timestamp).TotalSeconds, []);
     }
 
     private async Task<double> CompilationSecondsAsync() =>

@@ -9,7 +9,10 @@ namespace DocumentedPath;
 /// <param name="Kind">The operation.</param>
 /// <param name="Seconds">How long to publish; 0 for a single message.</param>
 /// <param name="Bytes">The approximate size of each message.</param>
-internal sealed record WorkerCommand(WorkerCommandKind Kind, double Seconds = 0, int Bytes = Order.MinBytes);
+/// <param name="Callers">The number of concurrent callers that send queries.</param>
+/// <param name="WorkMs">How long the responder takes for a query.</param>
+internal sealed record WorkerCommand(
+    WorkerCommandKind Kind, double Seconds = 0, int Bytes = Order.MinBytes, int Callers = 1, int WorkMs = 0);
 
 internal enum WorkerCommandKind
 {
@@ -19,6 +22,12 @@ internal enum WorkerCommandKind
     /// <summary>Publishes one message with a timestamp every millisecond.</summary>
     PublishSteadily,
 
+    /// <summary>Starts the responder if necessary, and sets how long it takes.</summary>
+    Answer,
+
+    /// <summary>Sends queries. Each caller awaits an answer before its next query.</summary>
+    Ask,
+
     /// <summary>Reports the deliveries since the last reset.</summary>
     Count,
 
@@ -27,8 +36,8 @@ internal enum WorkerCommandKind
 }
 
 /// <summary>The publisher's or a subscriber's reply to a command.</summary>
-/// <param name="Messages">The number of published or delivered messages.</param>
-/// <param name="Timestamp">The <c>Stopwatch</c> timestamp of the first publish or of the last delivery.</param>
+/// <param name="Messages">The number of published or delivered messages, or of answered queries.</param>
+/// <param name="Timestamp">The <c>Stopwatch</c> timestamp of the first call or of the last delivery.</param>
 internal sealed record WorkerReply(long Messages, long Timestamp)
 {
     /// <summary>The time that the process has spent in the JIT compiler since its start.</summary>
@@ -43,6 +52,8 @@ internal sealed class Worker(IOrderClient client)
     private readonly List<double> _latenciesUs = [];
     private long _delivered;
     private long _lastDeliveryAt;
+    private Task? _responder;
+    private int _workMs;
 
     public async Task RunAsync(bool isPublisher, bool isSubscriber)
     {
@@ -57,10 +68,10 @@ internal sealed class Worker(IOrderClient client)
         await client.WhenConnectedAsync(app.Services);
         // Reading the console blocks, so it must not occupy a thread of the pool.
         await Task.Factory.StartNew(
-            Serve, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
+            () => Serve(app.Services), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
     }
 
-    private void Serve()
+    private void Serve(IServiceProvider services)
     {
         Console.WriteLine(JsonSerializer.Serialize(new WorkerReply(0, 0)));
         while (Console.ReadLine() is { } line)
@@ -70,6 +81,8 @@ internal sealed class Worker(IOrderClient client)
             {
                 WorkerCommandKind.Count => new WorkerReply(Volatile.Read(ref _delivered), _lastDeliveryAt),
                 WorkerCommandKind.Reset => Reset(),
+                WorkerCommandKind.Answer => AnswerAsync(services, command).GetAwaiter().GetResult(),
+                WorkerCommandKind.Ask => AskAsync(services, command).GetAwaiter().GetResult(),
                 _ => Task.Run(() => PublishAsync(command)).GetAwaiter().GetResult(),
             }));
         }
@@ -94,6 +107,32 @@ internal sealed class Worker(IOrderClient client)
             if (isSteady) Thread.Sleep(1);
         }
         return new WorkerReply(count, start);
+    }
+
+    private async Task<WorkerReply> AnswerAsync(IServiceProvider services, WorkerCommand command)
+    {
+        _workMs = command.WorkMs;
+        await (_responder ??= ((IQueryClient)client).StartResponderAsync(services, async order =>
+        {
+            await Task.Delay(_workMs);
+            return order;
+        }));
+        return new WorkerReply(0, 0);
+    }
+
+    /// <summary>A failed query ends the process, so that the run is reported as failed.</summary>
+    private async Task<WorkerReply> AskAsync(IServiceProvider services, WorkerCommand command)
+    {
+        var ask = await ((IQueryClient)client).FindResponderAsync(services);
+        var order = new Order { Customer = "Customer 4711", Lines = [new OrderLine("espresso machine", 3, 249.9m)] };
+        var start = Stopwatch.GetTimestamp();
+        var counts = await Task.WhenAll(Enumerable.Range(0, command.Callers).Select(_ => Task.Run(async () =>
+        {
+            var count = 0L;
+            for (; Stopwatch.GetElapsedTime(start).TotalSeconds < command.Seconds; count++) await ask(order);
+            return count;
+        })));
+        return new WorkerReply(counts.Sum(), start);
     }
 
     private void OnDelivered(Order order)

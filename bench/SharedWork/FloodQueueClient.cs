@@ -4,9 +4,10 @@ namespace SharedWork;
 
 /// <summary>
 /// A FloodActors node that acts as the producer or as a member of the consumer group. As in a broker cluster, an order
-/// is acknowledged once a majority of the nodes have stored it durably.
+/// is acknowledged once a majority of the nodes have stored it durably. A consumer also joins <c>idleGroups</c> groups
+/// on topics without messages.
 /// </summary>
-internal sealed class FloodQueueClient(BenchmarkFloodNode node, bool hasQuorum) : IQueueClient
+internal sealed class FloodQueueClient(BenchmarkFloodNode node, bool hasQuorum, int idleGroups) : IQueueClient
 {
     /// <summary>The number of peers that form a majority of the nodes together with the producer.</summary>
     private const int Replicas = (SystemUnderTest.Consumers + 1) / 2;
@@ -26,7 +27,14 @@ internal sealed class FloodQueueClient(BenchmarkFloodNode node, bool hasQuorum) 
 
     public Task StartProducerAsync() => node.Flood.NodesAsync();
 
-    public async Task StartConsumerAsync(Action<int> handle) => _consumer = await _orders.ConsumeAsync(
+    public async Task StartConsumerAsync(Action<int> handle)
+    {
+        await Task.WhenAll(Enumerable.Range(0, idleGroups).Select(
+            i => node.Flood.Topic<Order>($"idle-{i}").ConsumeAsync("billing", _ => Task.CompletedTask)));
+        _consumer = await JoinAsync(handle);
+    }
+
+    private Task<GroupConsumer> JoinAsync(Action<int> handle) => _orders.ConsumeAsync(
         "billing",
         order =>
         {

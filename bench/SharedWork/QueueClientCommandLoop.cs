@@ -31,7 +31,8 @@ internal sealed class QueueClientCommandLoop(IQueueClient queue, SharedMemoryDel
             SystemUnderTest.RabbitMq => await RabbitMqQueueClient.ConnectAsync(endpoints[0]),
             _ => new FloodQueueClient(
                 await BenchmarkFloodNode.StartAsync(name, folder, endpoints),
-                hasQuorum: system == SystemUnderTest.FloodQuorum),
+                hasQuorum: system == SystemUnderTest.FloodQuorum,
+                idleGroups: system == SystemUnderTest.FloodManyGroups ? 30 : 0),
         };
         var client = new QueueClientCommandLoop(queue, ledger);
         Console.WriteLine(queue.Address);

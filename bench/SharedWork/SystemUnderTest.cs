@@ -12,6 +12,7 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
 {
     public const string Flood = "flood";
     public const string FloodQuorum = "flood-quorum";
+    public const string FloodManyGroups = "flood-31-groups";
     public const string JetStream = "jetstream";
     public const string RabbitMq = "rabbitmq";
 
@@ -34,7 +35,7 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
     private SharedMemoryDeliveryTracker? _ledger;
     private long _published;
 
-    public static string[] Systems { get; } = [Flood, FloodQuorum, JetStream, RabbitMq];
+    public static string[] Systems { get; } = [Flood, FloodQuorum, FloodManyGroups, JetStream, RabbitMq];
 
     public SharedMemoryDeliveryTracker Ledger => _ledger ??= new SharedMemoryDeliveryTracker(_folder);
 

@@ -4,7 +4,7 @@ using FloodActors.Hosting;
 namespace DocumentedPath.Clients;
 
 /// <summary>A FloodActors node. The first publisher is the seed, from which the nodes form a mesh.</summary>
-internal sealed class FloodOrderClient(string address, bool isSeed) : IOrderClient
+internal sealed class FloodOrderClient(string address, bool isSeed) : IOrderClient, IQueryClient
 {
     private FloodTopic<Order> _orders = null!;
 
@@ -32,4 +32,14 @@ internal sealed class FloodOrderClient(string address, bool isSeed) : IOrderClie
         services.GetRequiredService<Flood>().WhenConnectedAsync(Deployment.SubscriberCount);
 
     public ValueTask PublishAsync(Order order) => new(_orders.PublishAsync(order));
+
+    public Task StartResponderAsync(IServiceProvider services, Func<Order, Task<Order>> responder) =>
+        services.GetRequiredService<Flood>().AnswerAsync("echo", responder);
+
+    public async Task<Func<Order, Task>> FindResponderAsync(IServiceProvider services)
+    {
+        var (flood, timeout) = (services.GetRequiredService<Flood>(), TimeSpan.FromSeconds(10));
+        var node = (await flood.AskAllAsync<Order, Order>("echo", new Order(), timeout)).Answers.Keys.Single();
+        return order => flood.AskAsync<Order, Order>(node, "echo", order, timeout);
+    }
 }
