@@ -1,9 +1,10 @@
+using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.Hosting.Tests;
 
-/// <summary>Tests queries between nodes that <c>AddFloodNode</c> has started with default settings.</summary>
+/// <summary>Tests queries between nodes that <c>AddFloodNode</c> has started.</summary>
 public sealed class QueryTests : IAsyncLifetime
 {
     private readonly List<IHost> _hosts = [];
@@ -108,21 +109,147 @@ public sealed class QueryTests : IAsyncLifetime
         Assert.Equal(1, calls);
     }
 
+    [Theory]
+    [InlineData(null, 100)]
+    [InlineData("3", 3)]
+    [InlineData("250", 250)]
+    public async Task Queries_beyond_the_limit_wait_for_their_turn_and_delay_no_other_responder(
+        string? setting, int limit)
+    {
+        var nodes = await StartChainAsync(2, setting is null ? [] : [("MaxConcurrentQueries", setting)]);
+        await Task.WhenAll(nodes.Select(node => node.WhenConnectedAsync()));
+        var held = new HeldResponder();
+        await nodes[1].AnswerAsync<string, string>("held", held.AnswerAsync);
+        await nodes[1].AnswerAsync("echo", (string text) => Task.FromResult(text));
+        var other = (await nodes[0].AskAllAsync<string, string>("echo", "", Eventually.DefaultTimeout)).Answers.Keys;
+        string[] questions = [.. Enumerable.Range(0, 300).Select(i => $"{i}")];
+
+        var answers = Task.WhenAll(questions.Select(text => AskAsync(nodes[0], other.Single(), "held", text)));
+        await Eventually.Holds(() => held.Questions.Count >= limit, "the responder is at its limit");
+        Assert.Equal("free", await AskAsync(nodes[0], other.Single(), "echo", "free"));
+        Assert.Equal(limit, held.Questions.Count);
+        held.Release();
+
+        Assert.Equal(questions, await answers);
+        Assert.Equal(questions.Length, held.Questions.Count);
+    }
+
+    [Fact]
+    public async Task Waiting_queries_run_in_order_and_one_that_has_timed_out_never_runs()
+    {
+        var (node, self, held, _) = await StartBusyResponderAsync();
+        var waiting = Task.WhenAll(AskAsync(node, self, "held", "a"), AskAsync(node, self, "held", "b"));
+        var late = node.AskAsync<string, string>(self, "held", "late", TimeSpan.FromMilliseconds(1));
+        await Assert.ThrowsAsync<TimeoutException>(() => late);
+        // The caller's timeout can end just before the responder's, so a longer one passes too.
+        await Assert.ThrowsAsync<TimeoutException>(
+            () => node.AskAsync<string, string>(self, "held", "later", TimeSpan.FromMilliseconds(100)));
+
+        held.Release();
+        await Task.WhenAll(waiting, AskAsync(node, self, "held", "c"));
+
+        Assert.Equal(["first", "a", "b", "c"], held.Questions.Where(text => text != "later"));
+    }
+
+    [Fact]
+    public async Task Full_queue_refuses_a_query_and_names_the_setting()
+    {
+        var (node, self, held, _) = await StartBusyResponderAsync();
+        var large = new string('x', 3 << 20);
+        var waiting = Task.WhenAll(Enumerable.Range(0, 10).Select(_ => AskAsync(node, self, "held", large)));
+
+        var refused = await Assert.ThrowsAsync<InvalidOperationException>(() => AskAsync(node, self, "held", large));
+        var small = AskAsync(node, self, "held", "small");
+        held.Release();
+
+        Assert.Contains("flood.max-concurrent-queries", refused.Message, StringComparison.Ordinal);
+        await Task.WhenAll(waiting, small);
+    }
+
+    [Fact]
+    public async Task Disposing_a_responder_fails_its_waiting_queries()
+    {
+        var (node, self, held, registration) = await StartBusyResponderAsync();
+        var waiting = AskAsync(node, self, "held", "waiting");
+
+        await registration.DisposeAsync();
+
+        var failed = await Assert.ThrowsAsync<InvalidOperationException>(() => waiting);
+        Assert.Contains("no longer answers", failed.Message, StringComparison.Ordinal);
+        Assert.Equal(["first"], held.Questions);
+    }
+
+    [Fact]
+    public async Task Concurrent_queries_arrive_after_the_values_that_their_callers_have_published()
+    {
+        var nodes = await StartChainAsync(2);
+        await nodes[1].AnswerAsync(
+            "read", async (string key) => (await nodes[1].Topic<string>("values").LatestAsync(key))?.Value);
+        await UntilRespondersAsync(nodes[0], 1);
+        var other = (await nodes[0].NodesAsync()).Single(node => !node.IsSelf);
+
+        await Parallel.ForAsync(0, 500, new ParallelOptions { MaxDegreeOfParallelism = 16 }, async (i, _) =>
+        {
+            var append = nodes[0].Topic<string>("values").AppendAsync($"{i}", new AppendOptions { Key = $"{i}" });
+            Assert.Equal($"{i}", await AskAsync(nodes[0], other, "read", $"{i}"));
+            await append;
+        });
+    }
+
+    [Fact]
+    public async Task Query_from_a_stopped_node_fails_without_waiting_for_its_timeout()
+    {
+        var (node, self, _, _) = await StartBusyResponderAsync();
+        await _hosts[0].StopAsync();
+
+        await Assert.ThrowsAnyAsync<ObjectDisposedException>(() => AskAsync(node, self, "held", ""));
+    }
+
+    private static Task<string> AskAsync(Flood flood, FloodNode node, string name, string question) =>
+        flood.AskAsync<string, string>(node, name, question, Eventually.DefaultTimeout);
+
+    /// <summary>Starts a node whose responder "held" answers one query at a time, and is busy with "first".</summary>
+    private async Task<(Flood, FloodNode, HeldResponder, IAsyncDisposable)> StartBusyResponderAsync()
+    {
+        var (node, held) = ((await StartChainAsync(1, ("MaxConcurrentQueries", "1")))[0], new HeldResponder());
+        var registration = await node.AnswerAsync<string, string>("held", held.AnswerAsync);
+        _ = node.AskAllAsync<string, string>("held", "first", Eventually.DefaultTimeout);
+        await Eventually.Holds(() => !held.Questions.IsEmpty, "the responder runs");
+        return (node, (await node.NodesAsync())[0], held, registration);
+    }
+
     private static Task UntilRespondersAsync(Flood flood, int count) => Eventually.HoldsAsync(
         async () => await flood.NodesAsync() is var nodes && nodes.All(node => node.Since is not null)
             && nodes.Count(node => node.Answers.Count > 0) == count,
         "all nodes and responders are known");
 
-    private async Task<List<Flood>> StartChainAsync(int count)
+    private async Task<List<Flood>> StartChainAsync(int count, params (string, string)[] settings)
     {
         for (var i = 0; i < count; i++)
         {
             var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-            builder.Services.AddFloodNode(
-                TestHostHelpers.Configuration(i == 0 ? [] : [("Peers", TestHostHelpers.AddressOf(_hosts[^1]))]));
+            builder.Services.AddFloodNode(TestHostHelpers.Configuration(
+                i == 0 ? [.. settings] : [.. settings, ("Peers", TestHostHelpers.AddressOf(_hosts[^1]))]));
             _hosts.Add(builder.Build());
             await _hosts[^1].StartAsync();
         }
         return [.. _hosts.Select(host => host.Services.GetRequiredService<Flood>())];
+    }
+
+    /// <summary>Records each question, and echoes it once the test has released the responder.</summary>
+    private sealed class HeldResponder
+    {
+        private readonly TaskCompletionSource _released = new(TaskCreationOptions.RunContinuationsAsynchronously);
+
+        public ConcurrentQueue<string> Questions { get; } = [];
+
+        public void Release() => _released.SetResult();
+
+        public async Task<string> AnswerAsync(string question)
+        {
+            Questions.Enqueue(question);
+            await _released.Task;
+            return question;
+        }
     }
 }

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using FloodActors.Together.ScatterGather;
 
 namespace FloodActors.Together.Tests;
 
@@ -100,6 +101,18 @@ public sealed class ScatterGatherTests : InFolder
         async Task<TAnswer> AskOneAsync<TQuestion, TAnswer>(string name, TQuestion question) => Assert.Single(
             (await asker.Flood.AskAllAsync<TQuestion, TAnswer>(name, question, Eventually.DefaultTimeout)).Answers)
                 .Value;
+    }
+
+    [Fact]
+    public void Other_requests_evict_the_id_of_an_answered_request_but_not_of_a_waiting_one()
+    {
+        var requests = new RequestDeduplicator();
+        var ids = Enumerable.Range(0, RequestDeduplicator.MaxReleased + 2).Select(_ => DirectMessage.NewId()).ToList();
+        Assert.True(ids.All(requests.TryAdd));
+
+        foreach (var id in ids.Skip(1)) requests.Release(id, lifetimeMs: 1000, now: 0);
+
+        Assert.Equal([ids[1]], ids.FindAll(requests.TryAdd));
     }
 
     private static Task<IAsyncDisposable> AnswerAsync(

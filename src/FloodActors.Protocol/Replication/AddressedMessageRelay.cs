@@ -29,9 +29,7 @@ internal sealed class AddressedMessageRelay(
     /// </summary>
     public void Forward(AddressedRecord message)
     {
-        var next = message.Path[message.Hop + 1];
-        var peer = peers.All.Find(
-            one => one.Connected && one.Capabilities.Has(LinkFeatures.Addressed) && one.Link!.NodeId == next);
+        var peer = FindLinked(message.Path[message.Hop + 1]);
         if (peer is null || peer.Outbox.Addressed?.Bytes >= settings.Window)
         {
             call.Counters.AddressedDropped++;
@@ -68,4 +66,14 @@ internal sealed class AddressedMessageRelay(
 
     /// <summary>Counts the messages that were queued for a link that has ended.</summary>
     public void OnLinkLost(Peer peer) => call.Counters.AddressedDropped += peer.Outbox.Addressed?.Count ?? 0;
+
+    private Peer? FindLinked(ulong nodeId)
+    {
+        foreach (var peer in peers.All)
+        {
+            if (peer.Connected && peer.Capabilities.Has(LinkFeatures.Addressed) && peer.Link!.NodeId == nodeId)
+                return peer;
+        }
+        return null;
+    }
 }

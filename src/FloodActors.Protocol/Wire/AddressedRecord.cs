@@ -22,7 +22,12 @@ internal sealed record AddressedRecord(int Hop, ulong[] Path, string Name, ReadO
     public const int MaxBodyBytes = 32 << 10;
 
     /// <summary>Returns the id by which paths name the node with this address.</summary>
-    public static ulong NodeIdOf(string address) => XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(address));
+    public static ulong NodeIdOf(string address)
+    {
+        Span<byte> buffer = stackalloc byte[256];
+        return XxHash3.HashToUInt64(Encoding.UTF8.TryGetBytes(address, buffer, out var length)
+            ? buffer[..length] : Encoding.UTF8.GetBytes(address));
+    }
 
     public static bool IsValid(ReadOnlySpan<byte> bytes) =>
         bytes is [> 0 and var hop, <= MaxHops + 1 and var count, ..] && hop < count
@@ -41,13 +46,13 @@ internal sealed record AddressedRecord(int Hop, ulong[] Path, string Name, ReadO
 
     public byte[] Encode()
     {
-        var (name, at) = (Encoding.UTF8.GetBytes(Name), OffsetAfter(Path.Length));
-        var bytes = new byte[at + 1 + name.Length + Body.Length];
-        (bytes[0], bytes[1], bytes[at]) = ((byte)Hop, (byte)Path.Length, checked((byte)name.Length));
+        var (nameBytes, at) = (Encoding.UTF8.GetByteCount(Name), OffsetAfter(Path.Length));
+        var bytes = new byte[at + 1 + nameBytes + Body.Length];
+        (bytes[0], bytes[1], bytes[at]) = ((byte)Hop, (byte)Path.Length, checked((byte)nameBytes));
         for (var i = 0; i < Path.Length; i++)
             BinaryPrimitives.WriteUInt64BigEndian(bytes.AsSpan(OffsetAfter(i)), Path[i]);
-        name.CopyTo(bytes, at + 1);
-        Body.Span.CopyTo(bytes.AsSpan(at + 1 + name.Length));
+        Encoding.UTF8.GetBytes(Name, bytes.AsSpan(at + 1));
+        Body.Span.CopyTo(bytes.AsSpan(at + 1 + nameBytes));
         return bytes;
     }
 

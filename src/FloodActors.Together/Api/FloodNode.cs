@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using FloodActors.Together.ScatterGather;
@@ -38,5 +39,6 @@ public sealed record FloodNode(string Address, string Name)
     /// <inheritdoc cref="AboutAs{T}(JsonTypeInfo{T})"/>
     [RequiresUnreferencedCode("Reflection of System.Text.Json. Give the JsonTypeInfo of a source-generated context.")]
     [RequiresDynamicCode("Reflection of System.Text.Json. Give the JsonTypeInfo of a source-generated context.")]
-    public T? AboutAs<T>() => About is { } about ? EmbeddedJsonValueCodec<T>.ByReflection().Decode(about) : default;
+    public T? AboutAs<T>() => About is { } about
+        ? EmbeddedJsonValueCodec<T>.ByReflection().Decode(JsonMarshal.GetRawUtf8Value(about).ToArray()) : default;
 }

@@ -10,7 +10,10 @@ public static partial class FloodTogether
     /// <summary>Registers this node's responder for a scatter-gather query; see <c>AskAllAsync</c>.</summary>
     /// <param name="flood">The flood.</param>
     /// <param name="name">The name of the query.</param>
-    /// <param name="answer">Computes the answer to a question. Calls may overlap.</param>
+    /// <param name="answer">
+    /// Computes the answer to a question. Up to <see cref="FloodSettings.MaxConcurrentQueries"/> calls overlap, and
+    /// further questions wait for their turn.
+    /// </param>
     /// <param name="question">The JSON contract of a question.</param>
     /// <param name="reply">The JSON contract of an answer.</param>
     /// <returns>
@@ -58,7 +61,7 @@ public static partial class FloodTogether
         this Flood flood, string name, TQuestion question, TimeSpan within, JsonTypeInfo<TQuestion> questionType,
         JsonTypeInfo<TAnswer> answerType, CancellationToken cancellation = default) =>
         await QueryAsync(
-            flood, name, null, question, within, EmbeddedJsonValueCodec<TQuestion>.Of(questionType),
+            flood, name, question, within, EmbeddedJsonValueCodec<TQuestion>.Of(questionType),
             EmbeddedJsonValueCodec<TAnswer>.Of(answerType), cancellation).ConfigureAwait(false);
 
     /// <inheritdoc cref="AskAllAsync{TQuestion, TAnswer}(Flood, string, TQuestion, TimeSpan, JsonTypeInfo{TQuestion},
@@ -68,7 +71,7 @@ public static partial class FloodTogether
     public static Task<FloodAnswers<TAnswer>> AskAllAsync<TQuestion, TAnswer>(
         this Flood flood, string name, TQuestion question, TimeSpan within, CancellationToken cancellation = default) =>
         QueryAsync(
-            flood, name, null, question, within, EmbeddedJsonValueCodec<TQuestion>.ByReflection(),
+            flood, name, question, within, EmbeddedJsonValueCodec<TQuestion>.ByReflection(),
             EmbeddedJsonValueCodec<TAnswer>.ByReflection(), cancellation);
 
     /// <summary>
@@ -112,15 +115,19 @@ public static partial class FloodTogether
     {
         ArgumentNullException.ThrowIfNull(node);
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(timeout, TimeSpan.Zero);
-        var result = await QueryAsync(flood, name, node.Address, question, timeout, questions, answers, cancellation)
-            .ConfigureAwait(false);
-        if (result.Answers.Count > 0) return result.Answers.Values.Single();
+        ArgumentNullException.ThrowIfNull(flood);
+        ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        var body = questions.Encode(question, flood);
+        var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
+        var (_, responses) =
+            await service.QueryAsync(name, node.Address, body, timeout, cancellation).ConfigureAwait(false);
+        string? failure = null;
+        if (responses is [{ } response] && TryReadAnswer(response, answers, out var answer, out failure)) return answer;
         var (nodeName, query) = (UntrustedTextSanitizer.Escape(node.Name), UntrustedTextSanitizer.Escape(name));
-        if (result.Silent.Count > 0)
+        if (responses is [null])
             throw new TimeoutException($"The node {nodeName} did not answer '{query}' within {timeout}.");
-        throw new InvalidOperationException(result.Failed.Count > 0
-            ? $"The node {nodeName} failed to answer '{query}': "
-                + UntrustedTextSanitizer.EscapeMessage(result.Failed.Values.Single())
+        throw new InvalidOperationException(failure is not null
+            ? $"The node {nodeName} failed to answer '{query}': {UntrustedTextSanitizer.EscapeMessage(failure)}"
             : $"The node {nodeName} is unreachable, or has not registered a responder for '{query}' with AnswerAsync.");
     }
 
@@ -132,13 +139,13 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(answer);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
-        return await service.RegisterAsync(
-            name, async body => answers.Encode(await answer(questions.Decode(body)).ConfigureAwait(false), flood))
-            .ConfigureAwait(false);
+        var responder = new QueryResponder(
+            flood, async body => answers.Encode(await answer(questions.Decode(body)).ConfigureAwait(false), flood));
+        return await service.RegisterAsync(name, responder).ConfigureAwait(false);
     }
 
     private static async Task<FloodAnswers<TAnswer>> QueryAsync<TQuestion, TAnswer>(
-        Flood flood, string name, string? only, TQuestion question, TimeSpan within,
+        Flood flood, string name, TQuestion question, TimeSpan within,
         EmbeddedJsonValueCodec<TQuestion> questions, EmbeddedJsonValueCodec<TAnswer> answers,
         CancellationToken cancellation)
     {
@@ -147,25 +154,33 @@ public static partial class FloodTogether
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(within, TimeSpan.Zero);
         var body = questions.Encode(question, flood);
         var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
-        var responses = await service.QueryAsync(name, only, body, within, cancellation).ConfigureAwait(false);
+        var (nodes, responses) = await service.QueryAsync(name, null, body, within, cancellation).ConfigureAwait(false);
         var answered = new Dictionary<FloodNode, TAnswer>();
         var failed = new Dictionary<FloodNode, string>();
         var silent = new List<FloodNode>();
-        foreach (var (node, response) in responses)
+        foreach (var (node, response) in nodes.Zip(responses))
         {
-            try
-            {
-                if (response is null) silent.Add(node);
-                else if (response.Failure is { } failure) failed.Add(node, failure);
-                else answered.Add(node, answers.Decode(response.Body));
-            }
-            // Catch everything, because decoding runs the application's constructors and converters on another node's
-            // data.
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                failed.Add(node, $"The answer cannot be read as {typeof(TAnswer).Name}: {e.Message}");
-            }
+            if (response is null) silent.Add(node);
+            else if (TryReadAnswer(response, answers, out var answer, out var failure)) answered.Add(node, answer);
+            else failed.Add(node, failure);
         }
         return new FloodAnswers<TAnswer>(answered, failed, silent);
+    }
+
+    private static bool TryReadAnswer<TAnswer>(
+        DirectMessage response, EmbeddedJsonValueCodec<TAnswer> answers, out TAnswer answer,
+        [NotNullWhen(false)] out string? failure)
+    {
+        (answer, failure) = (default!, response.Failure);
+        try
+        {
+            if (failure is null) answer = answers.Decode(response.Body);
+        }
+        // Catch everything, because decoding runs the application's constructors and converters on another node's data.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            failure = $"The answer cannot be read as {typeof(TAnswer).Name}: {e.Message}";
+        }
+        return failure is null;
     }
 }

@@ -1,6 +1,7 @@
 using System.ComponentModel;
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using FloodActors.Together.Presence;
 using FloodActors.Together.ScatterGather;
@@ -103,7 +104,8 @@ public static partial class FloodTogether
     private static async Task SetDescriptionAsync<T>(Flood flood, T about, EmbeddedJsonValueCodec<T> codec)
     {
         ArgumentNullException.ThrowIfNull(flood);
-        var description = codec.Encode(about, flood, text => new ArgumentException(text, nameof(about)));
+        var description =
+            JsonElement.Parse(codec.Encode(about, flood, text => new ArgumentException(text, nameof(about))));
         var maxBytes = Math.Min(NodeDescriptionLimits.MaxBytes, flood.Settings.MaxMessageSize / 2);
         if (NodeDescriptionLimits.FindProblem(description, maxBytes) is { } problem)
             throw new ArgumentException(

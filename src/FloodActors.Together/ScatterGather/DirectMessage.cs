@@ -1,6 +1,7 @@
+using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FloodActors.Together.Presence;
+using FloodActors.Payloads;
 
 namespace FloodActors.Together.ScatterGather;
 
@@ -14,15 +15,14 @@ namespace FloodActors.Together.ScatterGather;
 internal sealed record DirectMessage(
     [property: JsonPropertyName("id")] Guid Id,
     [property: JsonPropertyName("from")] string From,
-    [property: JsonPropertyName("to")] IReadOnlyList<string> To,
+    [property: JsonPropertyName("to")] string[] To,
     [property: JsonPropertyName("name")] string Name)
 {
     /// <summary>The name of the addressed messages, and the topic that relays messages for earlier releases.</summary>
     public const string Topic = "$flood.letters";
 
     /// <summary>The codec for direct and relayed messages. It decodes only valid messages.</summary>
-    public static readonly IFloodCodec<DirectMessage> Codec =
-        new ValidatingCodec<DirectMessage>(DirectMessageJsonContext.Default.DirectMessage, Validate);
+    public static readonly IFloodCodec<DirectMessage> Codec = new DirectMessageCodec();
 
     /// <summary>How long the requester waits for responses, in milliseconds.</summary>
     [JsonPropertyName("within")]
@@ -32,9 +32,10 @@ internal sealed record DirectMessage(
     [JsonPropertyName("question")]
     public Guid? RequestId { get; init; }
 
-    /// <summary>The application's value. The JSON value <c>null</c> is decoded as a missing body.</summary>
+    /// <summary>The application's value as JSON. The value <c>null</c> is decoded as a missing body.</summary>
     [JsonPropertyName("body")]
-    public JsonElement? Body { get; init; }
+    [JsonConverter(typeof(RawJsonConverter))]
+    public byte[]? Body { get; init; }
 
     /// <summary>In a response, the reason why the responder failed.</summary>
     [JsonPropertyName("failure")]
@@ -44,43 +45,34 @@ internal sealed record DirectMessage(
     [JsonIgnore]
     public long LifetimeMs => Math.Min(TimeoutMs, 600_000);
 
+    /// <summary>Returns a random id. <see cref="Guid.NewGuid"/> would make a system call for each one.</summary>
+    public static Guid NewId()
+    {
+        Span<byte> bytes = stackalloc byte[16];
+        Random.Shared.NextBytes(bytes);
+        return new Guid(bytes);
+    }
+
     /// <summary>Returns the message as JSON.</summary>
     /// <exception cref="InvalidOperationException">The body cannot be encoded.</exception>
     public byte[] Encode()
     {
-        try
-        {
-            return JsonSerializer.SerializeToUtf8Bytes(this, DirectMessageJsonContext.Default.DirectMessage);
-        }
-        catch (JsonException e)
-        {
-            throw new InvalidOperationException(
-                $"The value for '{UntrustedTextSanitizer.Escape(Name)}' cannot be sent: {e.Message}", e);
-        }
+        using var buffer = EncodeBuffer.Rent(int.MaxValue);
+        return buffer.Encode(Codec, this).ToArray();
     }
 
-    /// <summary>Decodes a message. Reports an invalid message, and returns null for it.</summary>
-    public static DirectMessage? TryDecode(ReadOnlyMemory<byte> bytes, Flood flood, string sender)
+    /// <summary>Embeds bytes that are already JSON.</summary>
+    internal sealed class RawJsonConverter : JsonConverter<byte[]>
     {
-        try
-        {
-            return Codec.Decode(bytes);
-        }
-        catch (JsonException e)
-        {
-            InvalidRecords.Report(flood, Topic, sender, e.Message);
-            return null;
-        }
-    }
+        public override byte[] Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            JsonMarshal.GetRawUtf8Value(JsonElement.ParseValue(ref reader)).ToArray();
 
-    private static DirectMessage Validate(DirectMessage message)
-    {
-        if (message.To.Append(message.From).Any(string.IsNullOrEmpty))
-            throw new JsonException("'from' or 'to' contains null or an empty string.");
-        return message.TimeoutMs >= 0 ? message : throw new JsonException("'within' is negative.");
+        public override void Write(Utf8JsonWriter writer, byte[] value, JsonSerializerOptions options) =>
+            writer.WriteRawValue(value);
     }
 }
 
+/// <summary>The contract of earlier releases, with which tests compare <see cref="DirectMessageCodec"/>.</summary>
 [JsonSerializable(typeof(DirectMessage))]
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,

@@ -1,4 +1,5 @@
 using Akka.Actor;
+using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.ScatterGather;
 
@@ -19,7 +20,11 @@ internal sealed class DirectMessageReceiver(
                 acknowledgements.OnReply(new Guid(id), Sender.Path.Address);
                 break;
             case byte[] bytes:
-                if (DirectMessage.TryDecode(bytes, flood, Sender.Path.Address.ToString()) is not { } decoded) break;
+                if (!DirectMessageCodec.TryDecode(bytes, out var decoded, out var problem))
+                {
+                    InvalidRecords.Report(flood, DirectMessage.Topic, Sender.Path.Address.ToString(), problem);
+                    break;
+                }
                 onMessage(decoded);
                 Sender.Tell(decoded.Id.ToByteArray());
                 break;

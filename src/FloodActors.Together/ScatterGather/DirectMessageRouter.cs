@@ -19,15 +19,13 @@ internal sealed class DirectMessageRouter
     private const int FirstRetryMs = 500;
     private const int MaxRetryMs = 4000;
 
-    /// <summary>How long a message id is remembered after the message's last possible retry.</summary>
-    private const long SeenForMs = 60_000;
-
-    private const int MaxSeen = 100_000;
+    /// <summary>How often the unacknowledged messages are checked, while there are any.</summary>
+    private const int RetryCheckMs = 50;
 
     /// <summary>The most received messages that may wait to be decoded. The senders of further ones retry.</summary>
     private const int MaxQueued = 2048;
 
-    /// <summary>The most responses that may wait for an acknowledgement. Further ones are sent only once.</summary>
+    /// <summary>A response is sent only once if this many messages already wait for an acknowledgement.</summary>
     private const int MaxRetriedResponses = 4096;
 
     private readonly Lock _gate = new();
@@ -36,15 +34,21 @@ internal sealed class DirectMessageRouter
     private readonly FallbackMessageSender _fallback;
     private readonly Action<DirectMessage, ulong[]?> _onMessage;
     private readonly Channel<AddressedRecord> _received = Channel.CreateBounded<AddressedRecord>(MaxQueued);
-    private readonly HashSet<Guid> _seen = [];
-    private readonly PriorityQueue<Guid, long> _seenByExpiry = new();
-    private readonly ReplyTracker<ulong> _acknowledgements = new();
+    private readonly RequestDeduplicator _requests = new();
+    private readonly Dictionary<Guid, Transmission> _unacknowledged = [];
+
+    // The reader never waits for the node, so this channel holds records only until the reader gets a thread.
+    private readonly Channel<AddressedRecord> _outgoing =
+        Channel.CreateUnbounded<AddressedRecord>(new UnboundedChannelOptions { SingleReader = true });
+
+    private bool _isRetrying;
 
     /// <summary>Creates a router. Call <see cref="StartAsync"/> before sending.</summary>
     /// <param name="flood">The flood.</param>
     /// <param name="presence">Provides the paths.</param>
     /// <param name="onMessage">
     /// Called once for each message for this node, with the path back to its sender if it was an addressed message.
+    /// Each request must lead to a response, or to <see cref="Release"/>.
     /// </param>
     public DirectMessageRouter(Flood flood, PresenceService presence, Action<DirectMessage, ulong[]?> onMessage)
     {
@@ -58,109 +62,208 @@ internal sealed class DirectMessageRouter
         await _flood.Read(node => node.State.Addressed.Receivers[DirectMessage.Topic] = _received.Writer.TryWrite)
             .ConfigureAwait(false);
         BackgroundWork.AfterEnd(_flood, () => _received.Writer.Complete());
+        BackgroundWork.AfterEnd(_flood, () => _outgoing.Writer.Complete());
+        BackgroundWork.Start(_flood, "send queries and answers", SendBatchesAsync);
         BackgroundWork.Start(_flood, "receive queries and answers", ReceiveAsync);
         await _fallback.StartAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Completes when every recipient has the message, or when the retries are stopped.</summary>
+    /// <summary>Sends a message, and retries until every recipient has it or its lifetime ends.</summary>
     /// <param name="message">The message.</param>
     /// <param name="replyPath">For a response, the reversed path of its request, if the request had one.</param>
-    /// <param name="stop">Ends the retries.</param>
-    /// <exception cref="InvalidOperationException">The message cannot be encoded or is too large.</exception>
-    public async Task SendAsync(DirectMessage message, ulong[]? replyPath, CancellationToken stop = default)
+    /// <param name="onFailure">Called if the message cannot be encoded or is too large.</param>
+    public void Send(DirectMessage message, ulong[]? replyPath, Action<Exception> onFailure)
     {
-        var bytes = (message with { To = [] }).Encode();
+        byte[] bytes;
+        try
+        {
+            bytes = (message with { To = [] }).Encode();
+        }
+        catch (InvalidOperationException e)
+        {
+            onFailure(e);
+            return;
+        }
         var isResponse = message.RequestId is not null;
         if (bytes.Length > AddressedRecord.MaxBodyBytes || (isResponse && replyPath is null))
         {
-            await _fallback.SendAsync(message).ConfigureAwait(false);
+            if (isResponse) Release(message);
+            SendByFallback(message, onFailure);
             return;
         }
-        using var acks = _acknowledgements.Expect(message.Id, message.To.Select(AddressedRecord.NodeIdOf));
-        var isRetried = !isResponse || _acknowledgements.Count <= MaxRetriedResponses;
-        var deadline = isRetried ? Environment.TickCount64 + message.LifetimeMs : 0;
-        for (var delayMs = FirstRetryMs; ; delayMs = Math.Min(2 * delayMs, MaxRetryMs))
+        var transmission = new Transmission(message, bytes, replyPath, onFailure);
+        bool wasRetrying;
+        lock (_gate)
         {
-            await SendOnceAsync(message, bytes, acks, replyPath, delayMs == FirstRetryMs).ConfigureAwait(false);
-            if (Environment.TickCount64 + delayMs > deadline) return;
-            await acks.Done.Task.WaitAsync(TimeSpan.FromMilliseconds(delayMs), stop)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            if (acks.Done.Task.IsCompleted || stop.IsCancellationRequested) return;
+            if (isResponse && _unacknowledged.Count >= MaxRetriedResponses) Release(message);
+            else _unacknowledged.Add(message.Id, transmission);
+            (wasRetrying, _isRetrying) = (_isRetrying, true);
+        }
+        // Try the request's path first, because it has just worked. Retries use the current topology.
+        if (replyPath is not null) Enqueue(replyPath, bytes);
+        else Route(transmission, message.To);
+        if (!wasRetrying) BackgroundWork.Start(_flood, "repeat queries and answers", RetryAsync);
+    }
+
+    /// <summary>Ends the retries of a message.</summary>
+    public void StopSending(Guid message)
+    {
+        lock (_gate)
+        {
+            if (_unacknowledged.Remove(message, out var sent) && sent.Message.RequestId is not null)
+                Release(sent.Message);
         }
     }
+
+    /// <summary>Lets the id of a received request expire.</summary>
+    /// <param name="message">The request or its response.</param>
+    public void Release(DirectMessage message)
+    {
+        lock (_gate) _requests.Release(message.RequestId ?? message.Id, message.LifetimeMs, Environment.TickCount64);
+    }
+
+    /// <summary>Makes one attempt. An unreachable recipient is skipped, because it may be back at the next.</summary>
+    private void Route(Transmission transmission, string[] recipients)
+    {
+        List<string>? others = null;
+        foreach (var address in recipients)
+        {
+            var path = _presence.PathTo(address, out var isReachable) ?? transmission.ReplyPath;
+            if (path is not null) Enqueue(path, transmission.Bytes);
+            else if (isReachable) (others ??= []).Add(address);
+        }
+        if (others is null) return;
+        // The fallback sender takes over these recipients, so they need no further attempt.
+        foreach (var address in others) OnAcknowledged(transmission.Message.Id, AddressedRecord.NodeIdOf(address));
+        SendByFallback(transmission.Message with { To = [.. others] }, transmission.OnFailure);
+    }
+
+    private void SendByFallback(DirectMessage message, Action<Exception> onFailure) =>
+        BackgroundWork.Start(_flood, "send a query or an answer", async () =>
+        {
+            try
+            {
+                await _fallback.SendAsync(message).ConfigureAwait(false);
+            }
+            catch (InvalidOperationException e)
+            {
+                onFailure(e);
+            }
+        });
+
+    private void Enqueue(ulong[] path, byte[] body) =>
+        _outgoing.Writer.TryWrite(new AddressedRecord(0, path, DirectMessage.Topic, body));
 
     /// <summary>
-    /// Sends the message to the recipients that have not acknowledged it. An unreachable recipient is skipped, because
-    /// it may be back at the next attempt.
+    /// Passes the queued records to the node, in batches that fill about half a frame. A batch is complete before it
+    /// enters the node's mailbox, so no record overtakes a message that its sender has published.
     /// </summary>
-    private async Task SendOnceAsync(
-        DirectMessage message, byte[] bytes, ReplyTracker<ulong>.PendingReplies acks, ulong[]? replyPath, bool isFirst)
+    private async Task SendBatchesAsync()
     {
-        List<AddressedRecord> records = [];
-        List<string> others = [];
-        foreach (var address in message.To.Where(one => !acks.Received.ContainsKey(AddressedRecord.NodeIdOf(one))))
+        while (await _outgoing.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
-            // Try the request's path first, because it has just worked. Retries use the current topology.
-            var isReachable = false;
-            var path = (isFirst ? replyPath : null) ?? _presence.PathTo(address, out isReachable) ?? replyPath;
-            if (path is not null) records.Add(new AddressedRecord(0, path, DirectMessage.Topic, bytes));
-            else if (isReachable) others.Add(address);
+            List<AddressedRecord> batch = [];
+            for (var bytes = 0; bytes < _flood.Settings.MaxFrame / 2 && _outgoing.Reader.TryRead(out var record);)
+            {
+                batch.Add(record);
+                bytes += record.Body.Length;
+            }
+            _flood.Tell((node, now) => node.SendAddressed(batch, now));
         }
-        // The fallback sender takes over these recipients, so they need no further attempt.
-        foreach (var address in others) acks.Add(AddressedRecord.NodeIdOf(address));
-        if (records.Count > 0) await SendAsync(records).ConfigureAwait(false);
-        if (others.Count > 0) await _fallback.SendAsync(message with { To = others }).ConfigureAwait(false);
     }
 
-    private Task<bool> SendAsync(List<AddressedRecord> records) =>
-        _flood.Read(node => node.SendAddressed(records, node.At));
+    private async Task RetryAsync()
+    {
+        while (true)
+        {
+            await Task.Delay(RetryCheckMs).ConfigureAwait(false);
+            var now = Environment.TickCount64;
+            List<(Transmission, string[])> due;
+            lock (_gate)
+            {
+                _isRetrying = _unacknowledged.Count > 0;
+                if (!_isRetrying) return;
+                due = [.. _unacknowledged.Values.Where(one => one.RetryAt <= now).Select(one => (one, one.Missing))];
+            }
+            if (due.Count == 0) continue;
+            // Wait for the node, so that copies do not pile up in the mailbox of a blocked one.
+            Task probe = _flood.Read(_ => true);
+            await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            foreach (var (transmission, recipients) in due)
+            {
+                if (probe.Exception?.InnerException is { } ended) transmission.OnFailure(ended);
+                if (!probe.IsFaulted && transmission.TryScheduleRetry(now)) Route(transmission, recipients);
+                else StopSending(transmission.Message.Id);
+            }
+        }
+    }
 
     private async Task ReceiveAsync()
     {
         while (await _received.Reader.WaitToReadAsync().ConfigureAwait(false))
-        {
-            List<AddressedRecord> acknowledgements = [];
-            while (acknowledgements.Count < MaxQueued && _received.Reader.TryRead(out var record))
-                if (Receive(record) is { } acknowledgement) acknowledgements.Add(acknowledgement);
-            if (acknowledgements.Count > 0) await SendAsync(acknowledgements).ConfigureAwait(false);
-        }
+            while (_received.Reader.TryRead(out var record)) Receive(record);
     }
 
-    /// <summary>Handles a message or an acknowledgement. Returns the acknowledgement to send, if any.</summary>
-    private AddressedRecord? Receive(AddressedRecord record)
+    private void Receive(AddressedRecord record)
     {
         var sender = record.Path[0];
         if (record.Body.Length == IdBytes)
         {
-            _acknowledgements.OnReply(new Guid(record.Body.Span), sender);
-            return null;
+            OnAcknowledged(new Guid(record.Body.Span), sender);
+            return;
         }
-        if (DirectMessage.TryDecode(record.Body, _flood, $"the node {sender:x16}") is not { } message) return null;
-        if (message.RequestId is { } request) _acknowledgements.OnReply(request, sender);
-        ulong[] back = [.. Enumerable.Reverse(record.Path)];
-        return Deliver(message, back) && message.RequestId is null
-            ? null : new AddressedRecord(0, back, DirectMessage.Topic, message.Id.ToByteArray());
+        if (!DirectMessageCodec.TryDecode(record.Body.Span, out var message, out var problem))
+        {
+            InvalidRecords.Report(_flood, DirectMessage.Topic, $"the node {sender:x16}", problem);
+            return;
+        }
+        if (message.RequestId is { } request) OnAcknowledged(request, sender);
+        // The record is this router's own copy, so its path can be reversed in place.
+        var back = record.Path;
+        Array.Reverse(back);
+        if (!Deliver(message, back) || message.RequestId is not null) Enqueue(back, message.Id.ToByteArray());
+    }
+
+    private void OnAcknowledged(Guid message, ulong node)
+    {
+        lock (_gate)
+            if (_unacknowledged.TryGetValue(message, out var sent) && sent.Acknowledge(node)) StopSending(message);
     }
 
     /// <summary>Delivers a message to this node. Returns false for a duplicate, which is not delivered.</summary>
     private bool Deliver(DirectMessage message, ulong[]? replyPath)
     {
         // Responses need no deduplication, because a query takes only the first from each node.
-        if (message.RequestId is null && !TryRemember(message)) return false;
+        if (message.RequestId is null)
+        {
+            lock (_gate)
+                if (!_requests.TryAdd(message.Id)) return false;
+        }
         _onMessage(message, replyPath);
         return true;
     }
 
-    private bool TryRemember(DirectMessage request)
+    /// <summary>A sent message, with the recipients that have not acknowledged it and its retry schedule.</summary>
+    private sealed record Transmission(
+        DirectMessage Message, byte[] Bytes, ulong[]? ReplyPath, Action<Exception> OnFailure)
     {
-        lock (_gate)
+        private readonly List<ulong> _missing = new(Array.ConvertAll(Message.To, AddressedRecord.NodeIdOf));
+        private readonly long _deadline = Environment.TickCount64 + Message.LifetimeMs;
+        private int _delayMs = FirstRetryMs;
+
+        public long RetryAt { get; private set; } = Environment.TickCount64 + FirstRetryMs;
+
+        public string[] Missing => [.. Message.To.Where(one => _missing.Contains(AddressedRecord.NodeIdOf(one)))];
+
+        /// <summary>Returns true if the node was the last missing recipient.</summary>
+        public bool Acknowledge(ulong node) => _missing.Remove(node) && _missing.Count == 0;
+
+        /// <summary>Schedules the retry after the one that is due. Returns false if the lifetime has ended.</summary>
+        public bool TryScheduleRetry(long now)
         {
-            var now = Environment.TickCount64;
-            while (_seenByExpiry.TryPeek(out _, out var until) && (until <= now || _seen.Count >= MaxSeen))
-                _seen.Remove(_seenByExpiry.Dequeue());
-            if (!_seen.Add(request.Id)) return false;
-            _seenByExpiry.Enqueue(request.Id, now + request.LifetimeMs + SeenForMs);
-            return true;
+            _delayMs = Math.Min(2 * _delayMs, MaxRetryMs);
+            RetryAt = now + _delayMs;
+            return now <= _deadline;
         }
     }
 }

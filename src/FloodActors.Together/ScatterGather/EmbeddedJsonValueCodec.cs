@@ -1,6 +1,5 @@
 using System.Buffers;
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.InteropServices;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Akka.Event;
@@ -62,7 +61,7 @@ internal sealed class EmbeddedJsonValueCodec<T>
     /// <param name="value">The value.</param>
     /// <param name="flood">The flood, whose <c>max-message-size</c> limits the encoding.</param>
     /// <param name="tooLarge">Creates the exception at that limit; by default an InvalidOperationException.</param>
-    public JsonElement Encode(T value, Flood flood, Func<string, Exception>? tooLarge = null)
+    public byte[] Encode(T value, Flood flood, Func<string, Exception>? tooLarge = null)
     {
         var limit = Math.Max(flood.Settings.MaxMessageSize, MinLimitBytes);
         var problem = _problem;
@@ -82,12 +81,12 @@ internal sealed class EmbeddedJsonValueCodec<T>
             BackgroundWork.LogOf(flood).Warning("Other nodes may receive incomplete values: {Reason}", problem);
         return EncodeWith(_plain);
 
-        JsonElement EncodeWith(IFloodCodec<T> codec)
+        byte[] EncodeWith(IFloodCodec<T> codec)
         {
             using var buffer = EncodeBuffer.Rent(limit);
             try
             {
-                return JsonElement.Parse(buffer.Encode(codec, value).Span);
+                return buffer.Encode(codec, value).ToArray();
             }
             catch (FloodRejectedException)
             {
@@ -97,10 +96,9 @@ internal sealed class EmbeddedJsonValueCodec<T>
         }
     }
 
-    /// <summary>Decodes a value. A missing element stands for the JSON value <c>null</c>.</summary>
+    /// <summary>Decodes a value. A missing body stands for the JSON value <c>null</c>.</summary>
     /// <exception cref="JsonException">The JSON does not match the type.</exception>
-    public T Decode(JsonElement? element) => (_lossless ?? _plain).Decode(
-        (element is { } present ? JsonMarshal.GetRawUtf8Value(present) : "null"u8).ToArray());
+    public T Decode(byte[]? body) => (_lossless ?? _plain).Decode(body ?? "null"u8.ToArray());
 
     private sealed class PlainCodec(JsonTypeInfo<T> type) : IFloodCodec<T>
     {

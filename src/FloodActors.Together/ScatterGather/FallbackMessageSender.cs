@@ -80,9 +80,10 @@ internal sealed class FallbackMessageSender
             .Where(peer => peer.Connected && ActorPath.TryParse(peer.Address, out _))
             .Select(peer => peer.Address).ToHashSet();
         var direct = message.To.Where(peers.Contains).ToList();
-        using var acks = _acknowledgements.Expect(message.Id, direct.Select(one => ActorPath.Parse(one).Address));
+        using var acks = _acknowledgements.Expect(
+            message.Id, [.. direct.Select(one => ActorPath.Parse(one).Address).Distinct()]);
         foreach (var address in direct) _system.ActorSelection(ReceiverOf(address)).Tell(bytes, _receiver);
-        if (direct.Count == message.To.Count)
+        if (direct.Count == message.To.Length)
         {
             await Task.WhenAny(acks.Done.Task, Task.Delay(AckTimeout)).ConfigureAwait(false);
             // Do not relay a request that is too large for relaying, because a slow peer may still receive the direct
@@ -99,8 +100,7 @@ internal sealed class FallbackMessageSender
     /// </summary>
     private static string ReceiverOf(string flood) => $"{flood}-post";
 
-    private static bool IsTooLargeToRelay(DirectMessage message) =>
-        message.Body is { } body && JsonMarshal.GetRawUtf8Value(body).Length > MaxRelayedBytes;
+    private static bool IsTooLargeToRelay(DirectMessage message) => message.Body?.Length > MaxRelayedBytes;
 
     private async Task RelayAsync(DirectMessage message)
     {

@@ -1,37 +1,50 @@
-using System.Collections.Concurrent;
-
 namespace FloodActors.Together.ScatterGather;
 
 /// <summary>Tracks which recipients of each sent message have acknowledged or answered it. Thread-safe.</summary>
 /// <typeparam name="TNode">Identifies a recipient.</typeparam>
 internal sealed class ReplyTracker<TNode> where TNode : notnull
 {
-    private readonly ConcurrentDictionary<Guid, PendingReplies> _pending = [];
-
-    /// <summary>The number of messages that wait for replies.</summary>
-    public int Count => _pending.Count;
+    private readonly Lock _gate = new();
+    private readonly Dictionary<Guid, PendingReplies> _pending = [];
 
     /// <summary>Collects the replies to a message until the result is disposed.</summary>
-    public PendingReplies Expect(Guid message, IEnumerable<TNode> recipients) =>
-        _pending[message] = new PendingReplies([.. recipients], () => _pending.TryRemove(message, out _));
+    public PendingReplies Expect(Guid message, TNode[] recipients)
+    {
+        var replies = new PendingReplies(this, message, recipients);
+        lock (_gate) return _pending[message] = replies;
+    }
 
     /// <summary>Records an acknowledgement or a response. Only the first from each recipient counts.</summary>
-    public void OnReply(Guid message, TNode node, DirectMessage? response = null) =>
-        _pending.GetValueOrDefault(message)?.Add(node, response);
-
-    internal sealed class PendingReplies(HashSet<TNode> recipients, Action stopTracking) : IDisposable
+    public void OnReply(Guid message, TNode node, DirectMessage? response = null)
     {
-        public ConcurrentDictionary<TNode, DirectMessage?> Received { get; } = [];
+        PendingReplies? replies;
+        lock (_gate)
+            if (!_pending.TryGetValue(message, out replies) || !replies.Add(node, response)) return;
+        replies.Done.TrySetResult();
+    }
+
+    internal sealed class PendingReplies(ReplyTracker<TNode> tracker, Guid message, TNode[] recipients) : IDisposable
+    {
+        private readonly bool[] _hasReplied = new bool[recipients.Length];
+
+        /// <summary>The responses in the order of the recipients; null where there is none.</summary>
+        public DirectMessage?[] Responses { get; } = new DirectMessage?[recipients.Length];
 
         /// <summary>Completes when every recipient has replied.</summary>
         public TaskCompletionSource Done { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-        public void Add(TNode node, DirectMessage? response = null)
+        /// <summary>Returns true if the reply was the last missing one.</summary>
+        public bool Add(TNode node, DirectMessage? response)
         {
-            if (recipients.Contains(node) && Received.TryAdd(node, response) && Received.Count == recipients.Count)
-                Done.TrySetResult();
+            var index = Array.IndexOf(recipients, node);
+            if (index < 0 || _hasReplied[index]) return false;
+            (_hasReplied[index], Responses[index]) = (true, response);
+            return !_hasReplied.Contains(false);
         }
 
-        public void Dispose() => stopTracking();
+        public void Dispose()
+        {
+            lock (tracker._gate) tracker._pending.Remove(message);
+        }
     }
 }

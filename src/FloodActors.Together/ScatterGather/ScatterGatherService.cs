@@ -1,5 +1,5 @@
 using System.Diagnostics;
-using System.Text.Json;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using FloodActors.Together.Presence;
 
@@ -11,11 +11,6 @@ namespace FloodActors.Together.ScatterGather;
 /// </summary>
 internal sealed class ScatterGatherService
 {
-    /// <summary>
-    /// The maximum number of requests that this node answers at once. Further requests get a failure response.
-    /// </summary>
-    private const int MaxConcurrentRequests = 100;
-
     private const int MaxFailureLength = 4096;
 
     /// <summary>
@@ -29,9 +24,8 @@ internal sealed class ScatterGatherService
     private readonly Flood _flood;
     private readonly PresenceService _presence;
     private readonly DirectMessageRouter _router;
-    private readonly Dictionary<string, Func<JsonElement?, Task<JsonElement>>> _responders = [];
+    private readonly Dictionary<string, QueryResponder> _responders = [];
     private readonly ReplyTracker<string> _queries = new();
-    private int _runningRequests;
 
     private ScatterGatherService(Flood flood, PresenceService presence)
     {
@@ -47,7 +41,7 @@ internal sealed class ScatterGatherService
     /// advertisement that announces it.
     /// </summary>
     /// <exception cref="InvalidOperationException">The query already has a responder on this node.</exception>
-    public async Task<IAsyncDisposable> RegisterAsync(string name, Func<JsonElement?, Task<JsonElement>> responder)
+    public async Task<IAsyncDisposable> RegisterAsync(string name, QueryResponder responder)
     {
         lock (_gate)
         {
@@ -67,7 +61,7 @@ internal sealed class ScatterGatherService
             // The handler is registered even if the wait fails. A slow peer receives this node's advertisement later,
             // and a node that has stopped has nothing to advertise.
         }
-        return new ResponderRegistration(this, name);
+        return new ResponderRegistration(this, name, responder);
     }
 
     /// <summary>
@@ -75,71 +69,73 @@ internal sealed class ScatterGatherService
     /// response, or null for a node that did not respond in time.
     /// </summary>
     /// <exception cref="InvalidOperationException">The request cannot be sent.</exception>
-    public async Task<IReadOnlyList<(FloodNode Node, DirectMessage? Response)>> QueryAsync(
-        string name, string? only, JsonElement body, TimeSpan timeout, CancellationToken cancellation)
+    public async Task<(FloodNode[] Nodes, DirectMessage?[] Responses)> QueryAsync(
+        string name, string? only, byte[] body, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = Stopwatch.GetTimestamp();
-        var nodes = await FindRespondersAsync(
+        var nodes = KnownResponder(name, only) is { } known ? [known] : await FindRespondersAsync(
             name, only, timeout / 2 < DiscoveryTimeout ? timeout / 2 : DiscoveryTimeout, cancellation)
             .ConfigureAwait(false);
-        if (nodes.Count == 0) return [];
-        var self = _presence.Address;
-        var request = new DirectMessage(Guid.NewGuid(), self, [.. nodes.Keys.Where(address => address != self)], name)
+        if (nodes.Length == 0) return ([], []);
+        var (self, asked) = (_presence.Address, Array.ConvertAll(nodes, node => node.Address));
+        var request = new DirectMessage(DirectMessage.NewId(), self, Array.FindAll(asked, one => one != self), name)
         {
             TimeoutMs = (long)timeout.TotalMilliseconds, Body = body,
         };
-        using var query = _queries.Expect(request.Id, nodes.Keys);
-        using var retries = new CancellationTokenSource();
+        using var query = _queries.Expect(request.Id, asked);
         try
         {
-            if (nodes.ContainsKey(self)) BackgroundWork.Start(_flood, $"answer '{name}'", RespondLocallyAsync);
-            if (request.To.Count > 0) BackgroundWork.Start(_flood, $"send the query '{name}'", SendAsync);
-            await WaitAsync(query.Done.Task, timeout - Stopwatch.GetElapsedTime(start), cancellation)
-                .ConfigureAwait(false);
+            if (request.To.Length < asked.Length) _ = RespondAsync(request, null, isLocal: true);
+            if (request.To.Length > 0) _router.Send(request, null, failure => query.Done.TrySetException(failure));
+            await WaitSilently(query.Done.Task, timeout - Stopwatch.GetElapsedTime(start), cancellation);
+            if (query.Done.Task.IsCompleted) await query.Done.Task.ConfigureAwait(false);
+            else cancellation.ThrowIfCancellationRequested();
         }
         finally
         {
-            retries.Cancel();
+            _router.StopSending(request.Id);
         }
-        return [.. nodes.Values.Select(node => (node, query.Received.GetValueOrDefault(node.Address)))];
-
-        async Task RespondLocallyAsync() => OnMessage(await RunResponderAsync(request).ConfigureAwait(false), null);
-
-        async Task SendAsync()
-        {
-            try
-            {
-                await _router.SendAsync(request, null, retries.Token).ConfigureAwait(false);
-            }
-            catch (InvalidOperationException e)
-            {
-                query.Done.TrySetException(e);
-            }
-        }
+        return (nodes, query.Responses);
     }
 
     private static async Task<ScatterGatherService> StartAsync(Flood flood)
     {
         var service = new ScatterGatherService(flood, await PresenceService.OfAsync(flood).ConfigureAwait(false));
         await service._router.StartAsync().ConfigureAwait(false);
+        BackgroundWork.AfterEnd(flood, service.StopResponders);
         return service;
     }
 
-    /// <summary>Waits for a task, and returns without an exception at the timeout.</summary>
-    private static async Task WaitAsync(Task task, TimeSpan timeout, CancellationToken cancellation)
-    {
-        await task.WaitAsync(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero, cancellation)
+    /// <summary>Waits for a task, the timeout or the cancellation, and throws for none of them.</summary>
+    private static ConfiguredTaskAwaitable WaitSilently(Task task, TimeSpan timeout, CancellationToken cancellation) =>
+        task.WaitAsync(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero, cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (task.IsCompleted) await task.ConfigureAwait(false);
-        else cancellation.ThrowIfCancellationRequested();
-    }
 
     private NodeAdvertisement WithCurrentResponders(NodeAdvertisement own)
     {
         lock (_gate) return own with { Answers = [.. _responders.Keys] };
     }
 
-    private async Task<Dictionary<string, FloodNode>> FindRespondersAsync(
+    private void StopResponders()
+    {
+        QueryResponder[] responders;
+        lock (_gate) responders = [.. _responders.Values];
+        foreach (var responder in responders) responder.Stop();
+    }
+
+    /// <summary>
+    /// Returns the node at an address if it is known to answer the query. An ended flood knows no node, because its
+    /// list is no longer updated.
+    /// </summary>
+    private FloodNode? KnownResponder(string name, string? address)
+    {
+        if (address is null || _flood.Completion.IsCompleted) return null;
+        foreach (var node in _presence.Nodes)
+            if (node.Address == address && node.Answers.Contains(name)) return node;
+        return null;
+    }
+
+    private async Task<FloodNode[]> FindRespondersAsync(
         string name, string? only, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = Stopwatch.GetTimestamp();
@@ -156,8 +152,9 @@ internal sealed class ScatterGatherService
             foreach (var node in await Task.WhenAll(reads).ConfigureAwait(false))
                 if (node is not null && IsAsked(node)) nodes[node.Address] = node;
             var remaining = timeout - Stopwatch.GetElapsedTime(start);
-            if (nodes.Count > 0 || remaining <= TimeSpan.Zero) return nodes;
-            await WaitAsync(change, remaining, cancellation).ConfigureAwait(false);
+            if (nodes.Count > 0 || remaining <= TimeSpan.Zero) return [.. nodes.Values];
+            await WaitSilently(change, remaining, cancellation);
+            cancellation.ThrowIfCancellationRequested();
         }
 
         bool IsAsked(FloodNode node) => (only ?? node.Address) == node.Address && node.Answers.Contains(name);
@@ -166,62 +163,47 @@ internal sealed class ScatterGatherService
     private void OnMessage(DirectMessage message, ulong[]? replyPath)
     {
         if (message.RequestId is { } requestId) _queries.OnReply(requestId, message.From, message);
-        else BackgroundWork.Start(_flood, "answer a query", () => RespondAsync(message, replyPath));
+        else _ = RespondAsync(message, replyPath, isLocal: false);
     }
 
-    private async Task RespondAsync(DirectMessage request, ulong[]? replyPath)
-    {
-        var response = await RunResponderAsync(request).ConfigureAwait(false);
-        var failure = await TrySendAsync(response, replyPath).ConfigureAwait(false);
-        if (failure is null || response.Body is null) return;
-        // The response could not be sent, perhaps because it is too large, so send the error instead. If that fails
-        // too, the node logs the rejected append and the requester lists this node as silent.
-        await TrySendAsync(response with { Id = Guid.NewGuid(), Body = null, Failure = failure }, replyPath)
-            .ConfigureAwait(false);
-    }
-
-    /// <summary>Returns the reason why the response was not sent, or null.</summary>
-    private async Task<string?> TrySendAsync(DirectMessage response, ulong[]? replyPath)
+    /// <summary>Runs the responder, and replies unless the requester has stopped waiting before its turn.</summary>
+    private async Task RespondAsync(DirectMessage request, ulong[]? replyPath, bool isLocal)
     {
         try
         {
-            await _router.SendAsync(response, replyPath).ConfigureAwait(false);
-            return null;
-        }
-        catch (InvalidOperationException e)
-        {
-            return e.Message;
-        }
-    }
-
-    private async Task<DirectMessage> RunResponderAsync(DirectMessage request)
-    {
-        var response = new DirectMessage(Guid.NewGuid(), _presence.Address, [request.From], request.Name)
-        {
-            TimeoutMs = request.TimeoutMs, RequestId = request.Id,
-        };
-        Func<JsonElement?, Task<JsonElement>>? responder;
-        lock (_gate) responder = _responders.GetValueOrDefault(request.Name);
-        if (responder is null) return response with { Failure = "The node no longer answers this query." };
-        try
-        {
-            if (Interlocked.Increment(ref _runningRequests) > MaxConcurrentRequests)
-                return response with { Failure = $"The node is already answering {MaxConcurrentRequests} queries." };
-            // Use Task.Run, so that a responder that blocks before its first await does not delay other messages.
-            return response with { Body = await Task.Run(() => responder(request.Body)).ConfigureAwait(false) };
+            QueryResponder? responder;
+            lock (_gate) responder = _responders.GetValueOrDefault(request.Name);
+            if (responder is null) Reply(null, QueryResponder.Removed);
+            else if (await responder.AnswerAsync(request).ConfigureAwait(false) is { } body) Reply(body, null);
+            else if (!isLocal) _router.Release(request);
         }
         // The responder is application code and may throw any exception.
         catch (Exception e)
         {
-            return response with { Failure = e.Message[..Math.Min(e.Message.Length, MaxFailureLength)] };
+            Reply(null, e.Message[..Math.Min(e.Message.Length, MaxFailureLength)]);
         }
-        finally
+
+        void Reply(byte[]? body, string? failure)
         {
-            Interlocked.Decrement(ref _runningRequests);
+            var response = new DirectMessage(DirectMessage.NewId(), _presence.Address, [request.From], request.Name)
+            {
+                TimeoutMs = request.TimeoutMs, RequestId = request.Id, Body = body, Failure = failure,
+            };
+            if (isLocal) OnMessage(response, null);
+            else Send(response, replyPath);
         }
     }
 
-    private sealed class ResponderRegistration(ScatterGatherService service, string name) : IAsyncDisposable
+    private void Send(DirectMessage response, ulong[]? replyPath) => _router.Send(response, replyPath, failure =>
+    {
+        // The response could not be sent, perhaps because it is too large, so send the error instead. If that fails
+        // too, the node logs the rejected append and the requester lists this node as silent.
+        if (response.Body is not null)
+            Send(response with { Id = DirectMessage.NewId(), Body = null, Failure = failure.Message }, replyPath);
+    });
+
+    private sealed class ResponderRegistration(ScatterGatherService service, string name, QueryResponder responder)
+        : IAsyncDisposable
     {
         private int _isDisposed;
 
@@ -229,6 +211,7 @@ internal sealed class ScatterGatherService
         {
             if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return default;
             lock (service._gate) service._responders.Remove(name);
+            responder.Stop();
             service._presence.Describe(service.WithCurrentResponders);
             return default;
         }

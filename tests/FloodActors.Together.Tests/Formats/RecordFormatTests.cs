@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -48,6 +49,40 @@ public sealed class RecordFormatTests
             property.AttributeProvider!.IsDefined(typeof(JsonPropertyNameAttribute), inherit: false),
             $"Add [JsonPropertyName] to {property.DeclaringType.Name}.{property.Name}."));
     }
+
+    [Fact]
+    public void Direct_message_codec_reproduces_the_golden_records_and_ignores_unknown_properties() =>
+        Assert.All(File.ReadAllLines(GoldenFile("letters")), json =>
+        {
+            var extended = Encoding.UTF8.GetBytes(json.Insert(1, """ "later":{"id":[1]}, """));
+            Assert.Equal(json, Encoding.UTF8.GetString(DirectMessage.Codec.Decode(extended).Encode()));
+        });
+
+    [Theory]
+    [InlineData("-1.5e3", 0)]
+    [InlineData("false", 0)]
+    [InlineData("\"a \\\"[ü\\u00fc\"", 0)]
+    [InlineData("""{ "body": null }""", 0)]
+    [InlineData("[],[]", 62)]
+    public void Direct_message_codec_agrees_with_the_serializer(string value, int depth)
+    {
+        var (message, contract) = (RequestWith(value, depth), DirectMessageJsonContext.Default.DirectMessage);
+
+        var bytes = message.Encode();
+
+        Assert.Equal(JsonSerializer.SerializeToUtf8Bytes(message, contract), bytes);
+        Assert.Equal(message.Body, JsonSerializer.Deserialize(bytes, contract)!.Body);
+        Assert.Equal(bytes, DirectMessage.Codec.Decode(bytes).Encode());
+    }
+
+    [Fact]
+    public void Direct_message_that_its_recipient_could_not_read_is_refused() =>
+        Assert.Throws<InvalidOperationException>(() => RequestWith("1", depth: 64).Encode());
+
+    private static DirectMessage RequestWith(string value, int depth) => new(Guid.Empty, "a", ["b", "c"], "größe\"")
+    {
+        TimeoutMs = 1, Body = Encoding.UTF8.GetBytes(new string('[', depth) + value + new string(']', depth)),
+    };
 
     private static IEnumerable<JsonPropertyInfo> PropertiesOf(JsonTypeInfo type) => type.ElementType is { } element
         ? PropertiesOf(type.Options.GetTypeInfo(element))

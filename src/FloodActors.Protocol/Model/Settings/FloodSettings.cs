@@ -275,6 +275,11 @@ public sealed partial record FloodSettings
     public TimeSpan ValidatorTime { get; init; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>
+    /// How many queries each responder answers at once. A further query waits for its turn until its timeout.
+    /// </summary>
+    public int MaxConcurrentQueries { get; init; } = 100;
+
+    /// <summary>
     /// The file that persists the log, the keys and the deduplication state; empty for no store. Requires the package
     /// FloodActors.Store.
     /// </summary>

@@ -50,6 +50,7 @@ internal static class SettingsTable
         Duration("validator-time", Milliseconds(1), Minutes(1)),
         Number("append-queue", "messages", 1, 10_000_000),
         Size("append-queue-bytes", KiB, TiB).AtLeast("max-message-size"),
+        Number("max-concurrent-queries", "queries", 1, 1_000_000),
         Number("event-buffer", "events", 16, 1_000_000),
         Duration("peer-timeout", Seconds(1), Minutes(10)),
         Duration("catch-up-window", TimeSpan.Zero, TimeSpan.FromDays(1)),
