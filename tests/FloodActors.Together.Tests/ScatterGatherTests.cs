@@ -104,6 +104,19 @@ public sealed class ScatterGatherTests : InFolder
     }
 
     [Fact]
+    public async Task Question_above_the_limit_of_an_addressed_message_reaches_a_peer()
+    {
+        await using var asker = new TogetherNode("asker", Folder).Start();
+        await using var responder = new TogetherNode("responder", Folder, asker).Start();
+        await Task.WhenAll(asker.Flood.WhenConnectedAsync(), responder.Flood.WhenConnectedAsync());
+        await responder.Flood.AnswerAsync("length", (string text) => Task.FromResult(text.Length));
+
+        var all = await asker.Flood.AskAllAsync<string, int>("length", new('x', 40_000), Eventually.DefaultTimeout);
+
+        Assert.Equal(40_000, Assert.Single(all.Answers).Value);
+    }
+
+    [Fact]
     public void Other_requests_evict_the_id_of_an_answered_request_but_not_of_a_waiting_one()
     {
         var requests = new RequestDeduplicator();

@@ -37,7 +37,7 @@ internal sealed class DirectMessageRouter
     private readonly RequestDeduplicator _requests = new();
     private readonly Dictionary<Guid, Transmission> _unacknowledged = [];
 
-    // The reader never waits for the node, so this channel holds records only until the reader gets a thread.
+    // The calls limit this channel, because retries and acknowledgements stop while the node is blocked.
     private readonly Channel<AddressedRecord> _outgoing =
         Channel.CreateUnbounded<AddressedRecord>(new UnboundedChannelOptions { SingleReader = true });
 
@@ -163,12 +163,15 @@ internal sealed class DirectMessageRouter
         while (await _outgoing.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
             List<AddressedRecord> batch = [];
-            for (var bytes = 0; bytes < _flood.Settings.MaxFrame / 2 && _outgoing.Reader.TryRead(out var record);)
+            var remainingBytes = _flood.Settings.MaxFrame / 2;
+            while (remainingBytes > 0 && _outgoing.Reader.TryRead(out var record))
             {
                 batch.Add(record);
-                bytes += record.Body.Length;
+                remainingBytes -= record.Body.Length;
             }
-            _flood.Tell((node, now) => node.SendAddressed(batch, now));
+            // Wait after a full batch, so that the links can take records before a burst overflows their queues.
+            if (remainingBytes > 0) _flood.Tell((node, now) => node.SendAddressed(batch, now));
+            else await _flood.Read(node => node.SendAddressed(batch, node.At)).ConfigureAwait(false);
         }
     }
 
