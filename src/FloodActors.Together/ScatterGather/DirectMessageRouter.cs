@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using FloodActors.Nodes;
 using FloodActors.Together.Presence;
 using FloodActors.Wire;
 
@@ -38,8 +39,8 @@ internal sealed class DirectMessageRouter
     private readonly Dictionary<Guid, Transmission> _unacknowledged = [];
 
     // The calls limit this channel, because retries and acknowledgements stop while the node is blocked.
-    private readonly Channel<AddressedRecord> _outgoing =
-        Channel.CreateUnbounded<AddressedRecord>(new UnboundedChannelOptions { SingleReader = true });
+    private readonly Channel<OutgoingRecord> _outgoing =
+        Channel.CreateUnbounded<OutgoingRecord>(new UnboundedChannelOptions { SingleReader = true });
 
     private bool _isRetrying;
 
@@ -100,7 +101,7 @@ internal sealed class DirectMessageRouter
             (wasRetrying, _isRetrying) = (_isRetrying, true);
         }
         // Try the request's path first, because it has just worked. Retries use the current topology.
-        if (replyPath is not null) Enqueue(replyPath, bytes);
+        if (replyPath is not null) Enqueue(replyPath, bytes, transmission);
         else Route(transmission, message.To);
         if (!wasRetrying) BackgroundWork.Start(_flood, "repeat queries and answers", RetryAsync);
     }
@@ -129,7 +130,7 @@ internal sealed class DirectMessageRouter
         foreach (var address in recipients)
         {
             var path = _presence.PathTo(address, out var isReachable) ?? transmission.ReplyPath;
-            if (path is not null) Enqueue(path, transmission.Bytes);
+            if (path is not null) Enqueue(path, transmission.Bytes, transmission);
             else if (isReachable) (others ??= []).Add(address);
         }
         if (others is null) return;
@@ -151,8 +152,8 @@ internal sealed class DirectMessageRouter
             }
         });
 
-    private void Enqueue(ulong[] path, byte[] body) =>
-        _outgoing.Writer.TryWrite(new AddressedRecord(0, path, DirectMessage.Topic, body));
+    private void Enqueue(ulong[] path, byte[] body, Transmission? source = null) =>
+        _outgoing.Writer.TryWrite(new(new AddressedRecord(0, path, DirectMessage.Topic, body), source));
 
     /// <summary>
     /// Passes the queued records to the node, in batches that fill about half a frame. A batch is complete before it
@@ -162,17 +163,27 @@ internal sealed class DirectMessageRouter
     {
         while (await _outgoing.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
-            List<AddressedRecord> batch = [];
+            List<OutgoingRecord> batch = [];
             var remainingBytes = _flood.Settings.MaxFrame / 2;
-            while (remainingBytes > 0 && _outgoing.Reader.TryRead(out var record))
+            while (remainingBytes > 0 && _outgoing.Reader.TryRead(out var next))
             {
-                batch.Add(record);
-                remainingBytes -= record.Body.Length;
+                batch.Add(next);
+                remainingBytes -= next.Record.Body.Length;
             }
             // Wait after a full batch, so that the links can take records before a burst overflows their queues.
-            if (remainingBytes > 0) _flood.Tell((node, now) => node.SendAddressed(batch, now));
-            else await _flood.Read(node => node.SendAddressed(batch, node.At)).ConfigureAwait(false);
+            if (remainingBytes > 0) _flood.Tell((node, now) => SendBatch(node, batch, now));
+            else await _flood.Read(node => SendBatch(node, batch, node.At)).ConfigureAwait(false);
         }
+    }
+
+    /// <summary>Runs on the node's actor. Returns false if the node has stopped.</summary>
+    private static bool SendBatch(Node node, List<OutgoingRecord> batch, MonotonicAndWallTime now)
+    {
+        var dropped = node.State.Counters.AddressedDropped;
+        if (!node.SendAddressed(batch.Select(one => one.Record), now)) return false;
+        if (node.State.Counters.AddressedDropped == dropped) return true;
+        batch.ForEach(one => one.Source?.RetryEarly());
+        return true;
     }
 
     private async Task RetryAsync()
@@ -246,6 +257,9 @@ internal sealed class DirectMessageRouter
         return true;
     }
 
+    /// <summary>A record for the node to send. An acknowledgement has no source.</summary>
+    private readonly record struct OutgoingRecord(AddressedRecord Record, Transmission? Source);
+
     /// <summary>A sent message, with the recipients that have not acknowledged it and its retry schedule.</summary>
     private sealed record Transmission(
         DirectMessage Message, byte[] Bytes, ulong[]? ReplyPath, Action<Exception> OnFailure)
@@ -253,6 +267,7 @@ internal sealed class DirectMessageRouter
         private readonly List<ulong> _missing = new(Array.ConvertAll(Message.To, AddressedRecord.NodeIdOf));
         private readonly long _deadline = Environment.TickCount64 + Message.LifetimeMs;
         private int _delayMs = FirstRetryMs;
+        private int _earlyRetries;
 
         public long RetryAt { get; private set; } = Environment.TickCount64 + FirstRetryMs;
 
@@ -260,6 +275,15 @@ internal sealed class DirectMessageRouter
 
         /// <summary>Returns true if the node was the last missing recipient.</summary>
         public bool Acknowledge(ulong node) => _missing.Remove(node) && _missing.Count == 0;
+
+        /// <summary>
+        /// Retries at the next check, after this node has dropped a record of the message's batch. A link's queue
+        /// usually has room again by then. If the drops outlast the first retry delay, the backoff applies.
+        /// </summary>
+        public void RetryEarly()
+        {
+            if (++_earlyRetries <= FirstRetryMs / RetryCheckMs) (RetryAt, _delayMs) = (0, FirstRetryMs / 2);
+        }
 
         /// <summary>Schedules the retry after the one that is due. Returns false if the lifetime has ended.</summary>
         public bool TryScheduleRetry(long now)
