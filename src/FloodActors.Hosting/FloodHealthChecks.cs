@@ -68,17 +68,17 @@ internal static class FloodHealthChecks
             return HealthCheckResult.Degraded(
                 $"appends are rejected, because store writes are failing: {full}", data: Data(stats));
         }
-        var lost = stats.LostPeers.Length > 0 ? $"; lost peers: {stats.LostPeers}" : "";
+        var absent = DescribeAbsentPeers(stats);
         // A node with seeds or discovery has caught up without a peer only if it needs no other member. That satisfies
         // the default of ReadyPeers. It satisfies a higher value only on the first seed.
         var isReadyAlone = stats is { Peers: 0, IsCaughtUp: true } && (options.ReadyPeers <= 1 || stats.MayRunAlone);
         if ((settings.AloneAfter > TimeSpan.Zero && stats.IsCaughtUp) || (settings.Seeds.Count > 0 && isReadyAlone))
             return HealthCheckResult.Healthy(
-                $"{Plural.Count(stats.Peers, "peer")}; no peers are required{lost}", Data(stats));
-        var cause = stats.WaitReason is { } reason ? $"; {reason}" : lost;
+                $"{Plural.Count(stats.Peers, "peer")}; no peers are required{absent}", Data(stats));
+        var cause = stats.WaitReason is { } reason ? $"; {reason}" : absent;
         if (stats.Peers >= options.ReadyPeers || IsolationSetup.IsIn(system))
             return stats.Peers == 0 || stats.IsCaughtUp
-                ? HealthCheckResult.Healthy(Plural.Count(stats.Peers, "peer") + lost, Data(stats))
+                ? HealthCheckResult.Healthy(Plural.Count(stats.Peers, "peer") + absent, Data(stats))
                 : HealthCheckResult.Degraded(
                     $"the initial sync with the peers has not finished{cause}", data: Data(stats));
         switch (options)
@@ -101,13 +101,18 @@ internal static class FloodHealthChecks
                         data: Data(stats));
                 if (view is { Addresses.Count: 0, IsListed: true })
                     return HealthCheckResult.Healthy("the lookup finds only this node", Data(stats));
-                if (isReadyAlone) return HealthCheckResult.Healthy($"no other member is expected{lost}", Data(stats));
+                if (isReadyAlone)
+                    return HealthCheckResult.Healthy($"no other member is expected{absent}", Data(stats));
                 break;
         }
         return HealthCheckResult.Degraded(
             $"isolated: {Plural.Count(stats.Peers, "peer")}; required: {options.ReadyPeers}{cause}",
             data: Data(stats));
     }
+
+    private static string DescribeAbsentPeers(FloodStats stats) =>
+        (stats.RefusingAddresses.Length > 0 ? $"; listed addresses refuse connections: {stats.RefusingAddresses}" : "")
+        + (stats.LostPeers.Length > 0 ? $"; lost peers: {stats.LostPeers}" : "");
 
     /// <summary>
     /// Describes the problems of the consumer groups and singleton tasks that have a member on this node. Returns null

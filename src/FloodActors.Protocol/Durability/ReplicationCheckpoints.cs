@@ -77,6 +77,18 @@ internal sealed class ReplicationCheckpoints(
                 _unsaved.Remove(checkpoint.Log);
     }
 
+    /// <summary>
+    /// Ensures that a node which has synced with another store has a checkpoint, because a peer with only keyed values
+    /// sends none. A checkpoint at position 0 does not affect where replication resumes.
+    /// </summary>
+    public void RecordFirstSync(List<Peer> peers)
+    {
+        if (_checkpoints.Count > 0) return;
+        if (peers.Find(static peer => peer is { LogId: not 0, InitialSync.IsDone: true }) is not { } synced) return;
+        _checkpoints.Add(synced.LogId, new ReplicationCheckpoint(synced.LogId, Epoch: 0, Position: 0));
+        _unsaved.Add(synced.LogId);
+    }
+
     /// <summary>Starts the checkpoint exchange on a new link.</summary>
     /// <param name="peer">The remote node.</param>
     /// <param name="peerLog">The peer's log id; 0 unless both nodes have a store.</param>

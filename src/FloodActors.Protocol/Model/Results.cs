@@ -187,6 +187,9 @@ public sealed partial class FloodStats : FloodCounters
     /// <summary>The addresses of the members that have gone without a graceful leave, separated by commas.</summary>
     internal string LostPeers { get; init; } = "";
 
+    /// <summary>The addresses that a lookup lists but that refuse connections, separated by commas.</summary>
+    internal string RefusingAddresses { get; init; } = "";
+
     /// <summary>The number of queued appends.</summary>
     public int AppendsWaiting { get; internal init; }
 

@@ -43,6 +43,7 @@ internal static class NodeSnapshotBuilder
             IsCaughtUp = state.CatchUp.HasCaughtUp,
             MayRunAlone = expected.AloneAfter > TimeSpan.Zero,
             LostPeers = string.Join(", ", expected.LostPeers.Order()),
+            RefusingAddresses = expected.RefusingAddresses,
             WaitReason = expected.StoreCopy.Status ?? expected.DescribeWait(),
             Store = node.Durability.GetStats(node.At),
         };

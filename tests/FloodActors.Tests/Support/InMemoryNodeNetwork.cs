@@ -145,6 +145,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
 
         public List<FloodEvent> Events { get; } = [];
 
+        public List<string> Warnings { get; } = [];
+
         /// <summary>The port of every dial since the start.</summary>
         public List<int> Dials { get; } = [];
 
@@ -204,6 +206,8 @@ internal sealed class InMemoryNodeNetwork(int seed)
         }
 
         public void Raised(FloodEvent @event) => Events.Add(@event);
+
+        public void LogWarning(string text) => Warnings.Add(text);
 
         public void OnUnusableSeed(PeerRefused refused)
         {

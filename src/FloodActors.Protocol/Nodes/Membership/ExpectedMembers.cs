@@ -17,6 +17,12 @@ namespace FloodActors.Nodes;
 /// <param name="targets">The addresses that the node dials.</param>
 internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> targets)
 {
+    /// <summary>
+    /// How long a restarted member with <c>stay-ready</c> waits for a peer. The wait outlasts a cached DNS answer, so
+    /// that replicas which restart together at new addresses find each other first.
+    /// </summary>
+    private const long RejoinWaitMs = SeedName.CacheMs;
+
     private readonly Dictionary<object, MemberView> _views = [];
     private readonly Dictionary<string, (ulong Incarnation, bool HasLeft)> _met = [];
     private readonly Dictionary<string, ulong> _unconfirmed = []; // new incarnations at the addresses in _met
@@ -68,8 +74,15 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
             && !node.Links.All.Exists(link => link.IsUp && target.IsReachedBy(link)))
         .Select(target => target.Address.ShortName(node.Address.Path));
 
+    /// <inheritdoc cref="UnreachedReplicas.DescribeRefusing"/>
+    public string RefusingAddresses => Unreached.DescribeRefusing(IsListed);
+
     /// <summary>True if a link waits for a new lookup; see <see cref="CheckIdentity"/>.</summary>
     public bool NeedsLookup => _unconfirmed.Count > 0;
+
+    /// <summary>True if <c>stay-ready</c> applies, because an earlier run with this store has joined.</summary>
+    private bool MayResumeAlone =>
+        node.Settings.StayReady && HasStoredPeers && _views.Count > 0 && AloneAfter == TimeSpan.Zero;
 
     private bool IsCopyingData => node.Links.All.Exists(link => link is { IsUp: true, Peer.InitialSync.IsDone: false });
 
@@ -105,7 +118,9 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         }
         if (!listed.Contains(node.Address.Text)) return;
         var isWaiting = !_hasJoined && !node.State.CatchUp.HasCaughtUp && !IsCopyingData && AloneAfter == TimeSpan.Zero;
-        Unreached.OnListed(isWaiting ? listed.Except(node.Links.UpAddresses).ToHashSet() : [], Directory!);
+        var unlinked = listed.Except(node.Links.UpAddresses).ToHashSet();
+        Unreached.OnListed(isWaiting ? unlinked : [], Directory!, isWaitBounded: MayResumeAlone);
+        Unreached.WarnOfVacant(unlinked);
     }
 
     /// <summary>Records that a link has come up, or that its peer has left gracefully.</summary>
@@ -166,6 +181,8 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
             _isReadyAlone |= node.At.Now - _waitingSince >= AloneAfter.TotalMilliseconds;
             isWaiting = !_isReadyAlone;
         }
+        var isLinked = node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false });
+        if (isWaiting && !isLinked && TryResumeAlone()) isWaiting = false;
         var sync = node.State.CatchUp;
         StoreCopy.Update(isNewStore: !HasStoredPeers);
         sync.HasPartialCopy = StoreCopy.IsIncomplete && HasPeerSource && AloneAfter == TimeSpan.Zero;
@@ -173,13 +190,14 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         // New replicas that have met only each other lack the data if a replica that they cannot reach has it.
         sync.Check(isWaiting, needsCaughtUpPeer: IsNewcomer && AloneAfter == TimeSpan.Zero
             && _views.Values.Any(view => view.MissingReplicas is not null));
-        var isLinked = node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false });
         if (isLinked) (_waitingSince, _isReadyAlone) = (node.At.Now, sync.HasCaughtUp);
         // A sync with a client that is not a member, such as `flood send`, does not bring the flood's data.
         if (!_hasJoined && _views.Count > 0 && sync.HasCaughtUp)
             _hasJoined = !isLinked || Directory!.Addresses.Any(IsMet)
                 || _views.Values.Any(view => view.MayStartAlone || view.Known.Any(IsMet));
         node.Durability.Checkpoints.AreProvisional = IsNewcomer && !sync.HasCaughtUp;
+        if (_hasJoined && sync.HasCaughtUp && node.Settings.StayReady)
+            node.Durability.Checkpoints.RecordFirstSync(node.State.Peers);
     }
 
     /// <summary>Says what keeps a replica from completing its initial sync, unless it is only copying data.</summary>
@@ -188,6 +206,18 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
 
     /// <summary>True if the node has been linked with the member at an address, and that member has not left.</summary>
     public bool IsMet(string address) => _met.TryGetValue(address, out var met) && !met.HasLeft;
+
+    /// <summary>Ends a restarted member's wait for a peer, once <see cref="RejoinWaitMs"/> has passed.</summary>
+    private bool TryResumeAlone()
+    {
+        if (!MayResumeAlone || node.At.Now - _waitingSince < RejoinWaitMs) return false;
+        _hasJoined = true;
+        node.Driver.LogWarning(
+            $"No member has answered for {RejoinWaitMs / 1000} s, so this node becomes ready with the data in its "
+            + "store (flood.stay-ready). If other members are running, that data is outdated: check the network, and "
+            + "that all nodes have the same TLS settings and label");
+        return true;
+    }
 
     private bool ExpectsOthers(MemberView view)
     {

@@ -4,9 +4,9 @@ namespace FloodActors.Nodes;
 
 /// <summary>Decides how long a node waits for the listed addresses of its service that have no link.</summary>
 /// <remarks>
-/// No member runs at an address that keeps refusing the connection, so such an address becomes <i>vacant</i>, and the
-/// node continues without it. Any other failure may hide the only copy of the data. The node then keeps waiting, and
-/// logs the way out.
+/// An address that keeps refusing the connection becomes <i>vacant</i>, and the node continues without it. A crashed
+/// replica or a network policy also refuses, so the node warns for as long as the address is listed. Any other failure
+/// may hide the only copy of the data. The node then keeps waiting, and logs the way out.
 /// </remarks>
 internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> targets)
 {
@@ -16,8 +16,11 @@ internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> t
     /// </summary>
     internal const long RefusalWaitMs = 30_000;
 
+    private const long WarningIntervalMs = 60_000;
+
     private readonly Dictionary<DialledAddress, long> _awaitedSince = [];
     private long? _listedAt;
+    private long? _warnedAt;
 
     /// <summary>True if the next lookup that lists this node makes an address vacant.</summary>
     public bool NeedsLookup => !node.State.CatchUp.HasCaughtUp
@@ -26,10 +29,15 @@ internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> t
     /// <summary>The addresses at which no member runs. They are still dialled.</summary>
     public IEnumerable<string> Vacant => targets.Where(IsVacant).Select(target => target.Address.Text);
 
+    /// <summary>Names the listed addresses that refused the latest connection, separated by commas.</summary>
+    public string DescribeRefusing(Predicate<string> isListed) =>
+        NamesOf(targets.FindAll(target => target.RefusingSince is not null && isListed(target.Address.Text)));
+
     /// <summary>Handles a successful lookup that has listed this node.</summary>
     /// <param name="awaited">The listed addresses that keep this node from joining; empty if it does not wait.</param>
     /// <param name="members">Reports the problems.</param>
-    public void OnListed(IReadOnlySet<string> awaited, MemberDirectory members)
+    /// <param name="isWaitBounded">True if the node will also continue without a silent address.</param>
+    public void OnListed(IReadOnlySet<string> awaited, MemberDirectory members, bool isWaitBounded)
     {
         var now = node.At.Now;
         _listedAt = now;
@@ -41,8 +49,11 @@ internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> t
             members.ReportOnce(
                 NamesOf(dialled),
                 $"the port has refused every connection for {RefusalWaitMs / 1000} s, so this node no longer waits "
-                    + "for a member there. If a member starts there later, the two nodes merge their data");
+                    + "for a member there. A replica that has crashed there may have jobs and keys that this node "
+                    + "lacks. They are merged if its store is used again, and lost if its store is deleted, as with "
+                    + "the pods of a Deployment. Run a service with a store as a StatefulSet");
         }
+        if (isWaitBounded) return;
         var silent = dialled.FindAll(target => target.RefusingSince is null);
         if (!silent.Exists(target => now - _awaitedSince[target] >= SeedName.CacheMs)) return;
         members.ReportOnce(
@@ -51,6 +62,19 @@ internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> t
                 + "and that all replicas have the same TLS settings and label. To continue without that data, remove "
                 + "those replicas from the service, or set flood.alone-after (Flood__AloneAfter=30s) for one rollout",
             isUnusableSeed: true);
+    }
+
+    /// <summary>Warns of the vacant addresses in a lookup's answer, at most once in an interval.</summary>
+    public void WarnOfVacant(IReadOnlySet<string> listed)
+    {
+        if (node.IsLeaving || node.At.Now - _warnedAt < WarningIntervalMs) return;
+        var vacant = targets.FindAll(target => IsVacant(target) && listed.Contains(target.Address.Text));
+        if (vacant.Count == 0) return;
+        _warnedAt = node.At.Now;
+        node.Driver.LogWarning(
+            $"The service lists addresses that keep refusing connections: {NamesOf(vacant)}. If replicas run there, "
+            + "they may have separate data and each run the singleton tasks. Check that no network policy, firewall "
+            + "or sidecar rejects that port");
     }
 
     private bool IsVacant(DialledAddress target) => _listedAt - target.RefusingSince >= RefusalWaitMs;
