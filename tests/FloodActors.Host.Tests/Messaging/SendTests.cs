@@ -86,6 +86,20 @@ public sealed class SendTests
     }
 
     [Fact]
+    public async Task Input_that_exceeds_the_log_of_the_sender_arrives_completely()
+    {
+        await using var node = await NodeProcess.Start("a");
+        var lines = Enumerable.Range(0, 100).Select(number => $"{number}").ToList();
+        var (exitCode, _, error) = await CliProcessRunner.RunWith(
+            string.Join('\n', lines.Select(line => line.PadRight(30_000, 'x'))),
+            new() { ["FLOOD__CAPACITY_BYTES"] = "1MiB", ["FLOOD__MAX_MESSAGE_SIZE"] = "64KiB" },
+            ["send", "--peer", node.Address, "--timeout", $"{TestTimeouts.Seconds}", "--file", "-"]);
+        Assert.True(exitCode == 0, error);
+        await node.Until("the sender has disconnected", () => node.Count("disconnected") == 1);
+        Assert.Equal(lines, node.Received.Select(text => text!.TrimEnd('x')));
+    }
+
+    [Fact]
     public async Task Invalid_lines_are_reported_and_skipped_and_all_others_are_sent()
     {
         await using var node = await NodeProcess.Start("a");

@@ -41,6 +41,7 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
                 deadline.Token);
             await WaitForAck(deadline.Token);
             if (node.Flood.Settings.MessageId == MessageIdMode.Content) await ResendDuplicates(deadline.Token);
+            _initialMessages.Clear();
             await foreach (var message in messages.ReadAllAsync()) await Append(message);
             using var last = new CancellationTokenSource(timeout);
             await WaitForAck(last.Token);
@@ -67,14 +68,20 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
 
     /// <summary>
     /// Appends the messages that are already available, before the node connects. After connecting, the peer requests
-    /// only messages that it has not seen, so any message that it does not request is a duplicate.
+    /// only messages that it has not seen, so any message that it does not request is a duplicate. The messages
+    /// must fit into the node's log, because a node without a peer evicts the oldest ones.
     /// </summary>
     private async Task AppendInitialMessages(Flood flood, ChannelReader<OutgoingMessage> messages)
     {
         _flood = flood;
         foreach (var message in _initialMessages) await Append(message);
-        while (_initialMessages.Count < TransientNode.Capacity && messages.TryRead(out var message))
-            if (await Append(message)) _initialMessages.Add(message);
+        var bytes = _initialMessages.Sum(ReadAheadQueue.SizeOf);
+        while (_initialMessages.Count < TransientNode.Capacity && messages.TryPeek(out var next))
+        {
+            bytes += ReadAheadQueue.SizeOf(next);
+            if (bytes > flood.Settings.CapacityBytes && _initialMessages.Count > 0) return;
+            if (await Append(await messages.ReadAsync())) _initialMessages.Add(next);
+        }
     }
 
     /// <summary>

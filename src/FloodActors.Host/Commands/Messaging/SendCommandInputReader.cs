@@ -32,14 +32,14 @@ internal static class SendCommandInputReader
         string path, Func<string, OutgoingMessage?> toMessage, RejectedInputLines rejectedLines)
     {
         var stream = Open(path);
-        var messages = Channel.CreateBounded<OutgoingMessage>(TransientNode.Capacity);
-        var reading = new Thread(() => ReadAll(stream, path, toMessage, rejectedLines, messages.Writer))
+        var messages = new ReadAheadQueue();
+        var reading = new Thread(() => ReadAll(stream, path, toMessage, rejectedLines, messages))
         {
             IsBackground = true,
             Name = "lines",
         };
         reading.Start();
-        return messages.Reader;
+        return messages;
     }
 
     /// <summary>Reads all of standard input as one string, without the final line ending.</summary>
@@ -79,7 +79,7 @@ internal static class SendCommandInputReader
 
     private static void ReadAll(
         Stream stream, string path, Func<string, OutgoingMessage?> toMessage, RejectedInputLines rejectedLines,
-        ChannelWriter<OutgoingMessage> messages)
+        ReadAheadQueue messages)
     {
         try
         {
@@ -90,8 +90,7 @@ internal static class SendCommandInputReader
             {
                 number++;
                 if (Read(line, number, toMessage, rejectedLines) is not { } message) continue;
-                while (!messages.TryWrite(message with { Line = number }))
-                    if (!messages.WaitToWriteAsync().AsTask().GetAwaiter().GetResult()) return;
+                messages.Add(message with { Line = number });
             }
             messages.Complete();
         }

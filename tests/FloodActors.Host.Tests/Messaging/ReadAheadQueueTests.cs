@@ -1,0 +1,27 @@
+using FloodActors.AspNetCore.Input;
+using FloodActors.Host.Commands;
+
+namespace FloodActors.Host.Tests.Messaging;
+
+public sealed class ReadAheadQueueTests
+{
+    [Theory]
+    [InlineData(1, 10_000, 10_000), InlineData(1 << 19, 128, 2), InlineData(4 << 20, 16, 1)]
+    public async Task Read_ahead_is_bounded_in_lines_and_in_bytes(int lineBytes, int firstLines, int laterLines)
+    {
+        var (queue, line) = (new ReadAheadQueue(), new OutgoingMessage { Json = new byte[lineBytes] });
+        Assert.Equal(firstLines, Fill());
+        var adding = Task.Run(() => queue.Add(line));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromSeconds(TestTimeouts.Seconds));
+        for (var count = 0; count <= firstLines; count++) await queue.ReadAsync(timeout.Token);
+        await adding;
+        Assert.Equal(laterLines, Fill());
+
+        int Fill()
+        {
+            var count = 0;
+            for (; !queue.IsFull; count++) queue.Add(line);
+            return count;
+        }
+    }
+}
