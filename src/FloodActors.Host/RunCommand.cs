@@ -11,7 +11,7 @@ namespace FloodActors.Host;
 /// </summary>
 internal static class RunCommand
 {
-    public static async Task<int> Run(NodeOptions options, string? http, bool json)
+    public static async Task<int> Run(NodeOptions options, string? http, bool json, bool isQuiet)
     {
         if (StandardOutput.IsClosed)
             throw HostException.Usage(
@@ -31,7 +31,8 @@ internal static class RunCommand
                 signals,
                 screen,
                 sink,
-                json ? new JsonOutput(sink) : new TextOutput(sink, traits, TerminalCapabilities.Width));
+                json ? new JsonOutput(sink) : new TextOutput(sink, traits, TerminalCapabilities.Width),
+                isQuiet);
         }
         finally
         {
@@ -49,7 +50,8 @@ internal static class RunCommand
         ShutdownSignalHandler signals,
         PromptRenderer? screen,
         BufferedLineWriter sink,
-        INodeOutput output)
+        INodeOutput output,
+        bool isQuiet)
     {
         var listening = new TaskCompletionSource<InputLinePublisher>();
         var config = options.ToConfig();
@@ -57,7 +59,7 @@ internal static class RunCommand
         if (settings.Listen is { } listen) at ??= ParseHttp(listen);
         var node = await NodeActorSystem.Start(
             config,
-            new FloodCallbacks { OnEvent = e => Tell(e, output, listening.Task) },
+            new FloodCallbacks { OnEvent = e => Tell(e, output, listening.Task, isQuiet) },
             // An interactive node turns on tracing, which stamps each message with its send time for other nodes to
             // display.
             settings => options.Apply(settings) is var own && screen is null ? own : own with { Trace = true },
@@ -158,13 +160,14 @@ internal static class RunCommand
         }
     }
 
-    private static void Tell(FloodEvent happened, INodeOutput output, Task<InputLinePublisher> listening)
+    private static void Tell(FloodEvent happened, INodeOutput output, Task<InputLinePublisher> listening, bool isQuiet)
     {
         // Block until startup has printed the "listening" line, so that no event precedes it. Blocking is safe, because
         // this callback has its own thread.
         var appender = listening.Result;
+        var isOmitted = isQuiet && happened is MessageReceived or MessageUndecodable or MessageDropped;
         // Skip rejections here, because InputLinePublisher prints them in input order with the other append results.
-        if (happened is not MessageRejected) output.OnEvent(happened);
+        if (happened is not MessageRejected && !isOmitted) output.OnEvent(happened);
         appender.OnEventDelivered(happened);
     }
 }

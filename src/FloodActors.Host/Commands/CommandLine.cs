@@ -11,7 +11,13 @@ namespace FloodActors.Host.Commands;
 /// </summary>
 internal static class CommandLine
 {
-    private static readonly string[] RootOptions = ["-h", "-?", "--help", "-v", "-V", "--version"];
+    /// <summary>The file that the entry point in deploy/Dockerfile passes ahead of the container's arguments.</summary>
+    private const string ImageConfigFile = "/etc/flood/node.conf";
+
+    private static readonly string[] VersionOptions = ["-v", "-V", "--version"];
+    private static readonly string[] RootOptions = ["-h", "-?", "--help", .. VersionOptions];
+
+    private static bool IsInContainer => Environment.GetEnvironmentVariable("DOTNET_RUNNING_IN_CONTAINER") == "true";
 
     public static RootCommand Create()
     {
@@ -56,7 +62,8 @@ internal static class CommandLine
     }
 
     /// <summary>Parses the arguments that follow the program name.</summary>
-    public static ParseResult Parse(string[] args) => Create().Parse(WithVerb(args), Configuration());
+    public static ParseResult Parse(string[] args) =>
+        Create().Parse(WithVerb(IsInContainer ? FromImageEntryPoint(args) : args), Configuration());
 
     /// <summary>Parses a partial command line for shell completion.</summary>
     public static ParseResult Parse(string line) => Create().Parse(line, Configuration());
@@ -70,6 +77,18 @@ internal static class CommandLine
         [] => [RunVerb.Name],
         ["help", .. var rest] => [.. rest, "--help"],
         [var first, ..] when first.StartsWith('-') && !RootOptions.Contains(first) => [RunVerb.Name, .. args],
+        _ => args,
+    };
+
+    /// <summary>
+    /// Lets <c>docker run IMAGE VERB</c> run any verb. The image's configuration file describes its node, and needs
+    /// that node's environment variables, so only <c>run</c> receives the file.
+    /// </summary>
+    public static string[] FromImageEntryPoint(string[] args) => args switch
+    {
+        ["--config", ImageConfigFile, RunVerb.Name, .. var rest] => ["--config", ImageConfigFile, .. rest],
+        ["--config", ImageConfigFile, var first, ..] when !first.StartsWith('-') || VersionOptions.Contains(first) =>
+            args[2..],
         _ => args,
     };
 

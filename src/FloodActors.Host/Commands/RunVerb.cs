@@ -56,6 +56,8 @@ internal static class RunVerb
             "Where to serve the dashboard, /metrics, /healthz and /api. Anyone who reaches it can read and "
                 + "append: keep it on 127.0.0.1.");
         var json = command.AddFlag("--json", "Write one JSON object per line to standard output, and nothing else.");
+        var quiet = command.AddFlag(
+            "--quiet", "Do not print the flood's messages, so that a service's log contains no payloads.");
         command.SetAction(parsed =>
         {
             var file = parsed.GetValue(config);
@@ -80,7 +82,8 @@ internal static class RunVerb
                 Seeds = parsed.AddressesOrNull(seeds),
                 Discover = parsed.GetValue(discover),
             };
-            return RunCommand.Run(tls.Apply(parsed, options), parsed.GetValue(http), parsed.GetValue(json));
+            return RunCommand.Run(
+                tls.Apply(parsed, options), parsed.GetValue(http), parsed.GetValue(json), parsed.GetValue(quiet));
         });
         return command;
     }
