@@ -1,4 +1,6 @@
-# Any number of replicas of your own service, which calls AddFloodNode. See docs/guides/containers.md.
+# Replicas of your own service, whose data lasts only while one of them runs. See docs/guides/containers.md.
+# If the service has a store, use statefulset.yaml. Here, deleting a pod deletes its store. If all pods crash, the
+# rollout of the fix therefore loses every unfinished job and every key, even those that were accepted as OnDisk.
 #   kubectl apply -f deploy/service/deployment.yaml
 # The replicas find each other through this Service. Send HTTP requests through another, ordinary Service.
 apiVersion: v1
@@ -66,7 +68,7 @@ spec:
             # A replica that has joined stays in service when it loses all its peers.
             - name: Flood__StayReady
               value: "true"
-            # Only for consumer groups, singleton tasks and durable subscriptions.
+            # Only for a store whose contents you can afford to lose.
             - name: Flood__Store__Path
               value: /data/flood.db
           readinessProbe:

@@ -31,11 +31,12 @@ public sealed class ContainerGuideTests : IDisposable
         _folder.Delete(recursive: true);
     }
 
-    [Fact]
-    public void Deployment_conforms_to_the_Kubernetes_schema() => Assert.Equal(
-        [typeof(V1Service), typeof(V1Deployment), typeof(V1PodDisruptionBudget)],
+    [Theory]
+    [InlineData("deployment.yaml", typeof(V1Deployment)), InlineData("statefulset.yaml", typeof(V1StatefulSet))]
+    public void Template_conforms_to_the_Kubernetes_schema(string file, Type workload) => Assert.Equal(
+        [typeof(V1Service), workload, typeof(V1PodDisruptionBudget)],
         KubernetesYaml.LoadAllFromString(
-            File.ReadAllText(HoconReferenceTests.PathOf("deploy/service/deployment.yaml")), strict: true)
+            File.ReadAllText(HoconReferenceTests.PathOf($"deploy/service/{file}")), strict: true)
             .Select(parsed => parsed.GetType()));
 
     [Fact]

@@ -11,7 +11,7 @@ using YamlDotNet.Serialization;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>
-/// Checks the files in deploy/ statically, because the test environment cannot run them. Their ports, paths, options,
+/// Checks the files in deploy/ statically, so that the check needs no Docker engine. Their ports, paths, options,
 /// variables and metrics must match the product.
 /// </summary>
 public sealed partial class DeploymentTests

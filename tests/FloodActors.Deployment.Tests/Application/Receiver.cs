@@ -16,6 +16,9 @@ internal sealed class Receiver(Subscriber subscriber)
 
     public string Pattern => $"{Name}.*";
 
+    /// <summary>Whether a call waits while the <see cref="JobGate"/> is closed, until the host stops.</summary>
+    public bool IsGated { get; init; }
+
     public Flood Flood { get; private set; } = null!;
 
     public ActorSystem System { get; set; } = null!;
@@ -145,6 +148,7 @@ internal sealed class Receiver(Subscriber subscriber)
 
     private async Task HandleAsync(OrderBody body, IReadOnlyDictionary<string, string> headers, bool isLate)
     {
+        while (IsGated && !_isStopping && JobGate.IsClosed) await Task.Delay(100);
         // Some calls are slow, so that a stop often finds a call in flight and a backlog.
         await Task.Delay(Math.Max(body.Number % 21 == 0 ? 20 : 0, _isStopping ? subscriber.StoppingDelayMs : 0));
         if (!_hasExited) Report.Handled(Name, body, headers, isLate);

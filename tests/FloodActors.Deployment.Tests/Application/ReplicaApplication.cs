@@ -24,7 +24,8 @@ internal static class ReplicaApplication
         builder.Configuration.AddEnvironmentVariables();
         var section = builder.Configuration.GetSection("Flood");
         var hasStore = section["Store:Path"] is not null;
-        var receivers = SubscribersOf(hasStore).Select(subscriber => new Receiver(subscriber)).ToList();
+        var receivers = SubscribersOf(hasStore)
+            .Select(one => new Receiver(one) { IsGated = one.Form.Consumption == Consumption.Group }).ToList();
         builder.Logging.AddFilter(typeof(HealthCheckService).Namespace, LogLevel.None);
         var services = builder.Services.AddSingleton(receivers);
         if (builder.Configuration[ActorTraffic.HostVariable] is { } own) ActorTraffic.AddTo(services, section, own);
@@ -37,6 +38,7 @@ internal static class ReplicaApplication
         using var host = builder.Build();
         await host.StartAsync();
         await ServeAsync(host.Services, name, FlowsOf(hasStore));
+        foreach (var receiver in receivers.Where(one => one.IsGated && JobGate.IsClosed)) receiver.NotifyStopping();
         await host.StopAsync();
     }
 
@@ -53,6 +55,8 @@ internal static class ReplicaApplication
         var (flood, health) = (services.GetRequiredService<Flood>(), services.GetRequiredService<HealthCheckService>());
         var stopping = services.GetRequiredService<IHostApplicationLifetime>().ApplicationStopping;
         var publishers = flows.Select(flow => new OrderPublisher(name, flow.Name, flow)).ToList();
+        var durablePublishers = flows
+            .Select(flow => new OrderPublisher(name, flow.Name, flow with { Sender = SendingForm.OnDisk })).ToList();
         var (endOfInput, wasReady) = (Program.ReadLineAsync(), (bool?)null);
         var clock = new TrafficClock();
         for (var turn = 0; !stopping.IsCancellationRequested && !endOfInput.IsCompleted; turn++)
@@ -63,7 +67,8 @@ internal static class ReplicaApplication
             if (isReady && wasReady != true) await AnnounceAsync(flood.Topic<string>(ReplicasTopic), name);
             if (!isReady && wasReady != false) Report.Unready(probe.Description);
             wasReady = isReady;
-            if (isReady) await publishers[turn % publishers.Count].PublishAsync(flood);
+            var publisher = (JobGate.IsClosed ? durablePublishers : publishers)[turn % flows.Length];
+            if (isReady) await publisher.PublishAsync(flood);
             await clock.TickAsync(stopping).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         Report.Unready("Stopping");

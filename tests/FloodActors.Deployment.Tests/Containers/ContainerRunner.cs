@@ -6,15 +6,16 @@ namespace FloodActors.Deployments;
 
 /// <summary>Plays the orchestrator of a <see cref="ContainerScenario"/>, and consults the ledger after each event.
 /// </summary>
-internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunner($"{scenario}", scenario.IPv6)
+internal sealed partial class ContainerRunner(ContainerScenario scenario)
+    : NetworkRunner($"{scenario}", scenario.IPv6)
 {
     private const string Production = "production", Staging = "staging", ClusterDomain = "svc.cluster.test";
     private const int FirstOldHost = 100;
 
-    private readonly ServiceTemplate _template = ServiceTemplate.Read(scenario.Orchestrator);
     private readonly ConcurrentQueue<Replica> _replicas = [];
     private readonly Ledger _staging = new();
     private readonly ConcurrentQueue<Replica> _lost = [];
+    private ServiceTemplate _template = ServiceTemplate.Read(scenario.Orchestrator);
 
     protected override IEnumerable<string> FindViolations() =>
         base.FindViolations().Concat(ServiceRules.FindViolations(Ledger, _staging));
@@ -30,10 +31,18 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunne
         {
             var period = new Period(SettledAt);
             Note($"{one}");
-            if (one is ContainerEvent.Kill or ContainerEvent.ReuseAfterKill) await KillAsync(owner, period);
-            else if (one == ContainerEvent.ReuseAfterStop) await ReplaceAsync(owner);
-            else if (one == ContainerEvent.LostMachine) await LoseMachineAsync(period);
-            else foreach (var replica in Running(Production).Reverse()) await ReplaceAsync(replica);
+            await (one switch
+            {
+                ContainerEvent.Kill or ContainerEvent.ReuseAfterKill => KillAsync(owner, period),
+                ContainerEvent.ReuseAfterStop => ReplaceAsync(owner),
+                ContainerEvent.LostMachine => LoseMachineAsync(period),
+                ContainerEvent.CrashLoop => CorrectCrashLoopAsync(period),
+                ContainerEvent.Scale => ScaleDownAndUpAsync(),
+                ContainerEvent.LossOfAllPods => LoseAllPodsAsync(period),
+                ContainerEvent.SurvivorRestart => RestartSurvivorAsync(period),
+                ContainerEvent.MoveToStatefulSet => MoveToStatefulSetAsync(),
+                _ => RollOutAsync(),
+            });
             if (one is ContainerEvent.ReuseAfterKill or ContainerEvent.ReuseAfterStop) await ReuseAddressAsync(owner);
             owner = await SettleServiceAsync();
             period.To = SettledAt;
@@ -96,6 +105,12 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunne
         }
     }
 
+    /// <summary>Replaces the replicas from the highest ordinal to the lowest, as a StatefulSet does.</summary>
+    private async Task RollOutAsync()
+    {
+        foreach (var replica in Running(Production).Reverse()) await ReplaceAsync(replica);
+    }
+
     private async Task ReplaceAsync(Replica replica)
     {
         if (!_template.Surges) await StopAsync(replica);
@@ -104,14 +119,17 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunne
         if (_template.Surges) await StopAsync(replica);
     }
 
-    private async Task StopAsync(Replica replica)
+    private async Task StopAsync(params List<Replica> replicas)
     {
-        Note($"Stopping {replica.Run.Name}");
+        Note($"Stopping {string.Join(" and ", replicas.Select(replica => replica.Run.Name))}");
         var stopping = Stopwatch.StartNew();
-        await replica.Process.SignalAsync("TERM");
-        await WaitAsync(() => replica.Process.Exited.IsCompleted, $"{replica.Run.Name} has stopped");
-        if (stopping.Elapsed > _template.GracePeriod) replica.Run.Violations.Enqueue("The grace period expired.");
-        await Network.ReleaseAsync(replica.Host);
+        await Task.WhenAll(replicas.Select(replica => replica.Process.SignalAsync("TERM")));
+        foreach (var replica in replicas)
+        {
+            await WaitAsync(() => replica.Process.Exited.IsCompleted, $"{replica.Run.Name} has stopped");
+            if (stopping.Elapsed > _template.GracePeriod) replica.Run.Violations.Enqueue("The grace period expired.");
+            await Network.ReleaseAsync(replica.Host);
+        }
     }
 
     private async Task KillAsync(Replica replica, Period period)
@@ -128,11 +146,11 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunne
         await Task.Delay(TimeSpan.FromMilliseconds(500));
     }
 
-    private async Task KillTogetherAsync(List<Replica> replicas)
+    private async Task KillTogetherAsync(List<Replica> replicas, long? durableUntil = null)
     {
         Note($"Killing {string.Join(" and ", replicas.Select(replica => replica.Run.Name))}");
         await Task.WhenAll(replicas.Select(replica => replica.Process.KillAsync()));
-        var kill = (SettledAt, Stopwatch.GetTimestamp());
+        var kill = (durableUntil ?? SettledAt, Stopwatch.GetTimestamp());
         foreach (var replica in replicas)
         {
             replica.Run.Kill = kill;
@@ -152,7 +170,7 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunne
 
     private Replica StartSuccessor(Replica replica)
     {
-        if (scenario.Orchestrator == Orchestrator.StatefulSet) return Start(Production, replica.Run.Node);
+        if (_template.KeepsStore) return Start(Production, replica.Run.Node);
         replica.Run.RetiredAfter = SettledAt;
         return Start(Production, node: Ledger.Runs.Count);
     }
@@ -163,7 +181,7 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunne
         var host = reusedHost ?? 10 + ((_replicas.Count + 1) * 37 % 89);
         var ledger = stage == Production ? Ledger : _staging;
         var name = $"{stage}{node}.{ledger.Runs.Count(run => run.Node == node) + 1}";
-        var disk = DiskOf($"{stage}{node}");
+        var disk = DiskOf(_template.KeepsStore ? $"{stage}{node}" : name);
         var environment = new Dictionary<string, string>(_template.Environment);
         environment["Flood__Store__Path"] = Path.Combine(disk, Path.GetFileName(environment["Flood__Store__Path"]));
         // Only the label guards against a stale DNS answer. Without a cache, the floods must stay apart regardless.
@@ -179,7 +197,7 @@ internal sealed class ContainerRunner(ContainerScenario scenario) : NetworkRunne
     }
 
     private IEnumerable<Replica> Running(string stage) =>
-        _replicas.Where(replica => replica.Stage == stage && replica.Run.ExitedAt is null);
+        _replicas.Where(one => one.Stage == stage && one.Run.ExitedAt is null).OrderBy(one => one.Run.Node);
 
     private IPAddress[] Resolve(string name) =>
         name.Split('.', 3) is [var service, var stage, ClusterDomain] && service == _template.ServiceName

@@ -19,6 +19,21 @@ internal enum ContainerEvent
 
     /// <summary>All replicas but one go silent, and DNS lists them even after they have been replaced.</summary>
     LostMachine,
+
+    /// <summary>All pods of a StatefulSet crash and refuse connections, until a rollout replaces them.</summary>
+    CrashLoop,
+
+    /// <summary>A StatefulSet is scaled down to one pod, and then up again with the outdated stores.</summary>
+    Scale,
+
+    /// <summary>All pods of a StatefulSet are killed at once, and return under new addresses.</summary>
+    LossOfAllPods,
+
+    /// <summary>All pods of a StatefulSet are killed. One returns while the others are listed and silent.</summary>
+    SurvivorRestart,
+
+    /// <summary>A StatefulSet starts beside the Deployment, which is deleted once the new pods are ready.</summary>
+    MoveToStatefulSet,
 }
 
 /// <summary>A service whose replicas have the settings of a template, and find each other by a DNS name.</summary>
@@ -30,6 +45,10 @@ internal sealed record ContainerScenario(
     {
         ["one"] = new(Orchestrator.Deployment, 1, 30, ContainerEvent.Rollout, ContainerEvent.Rollout),
         ["two"] = new(Orchestrator.Deployment, 2, 30, ContainerEvent.Rollout, ContainerEvent.ReuseAfterStop),
+        ["crashloop"] = new(Orchestrator.StatefulSet, 2, 5, ContainerEvent.CrashLoop),
+        ["survivor"] = new(Orchestrator.StatefulSet, 2, 0, ContainerEvent.SurvivorRestart),
+        ["scaling"] = new(Orchestrator.StatefulSet, 3, 5, ContainerEvent.Scale, ContainerEvent.LossOfAllPods),
+        ["move"] = new(Orchestrator.Deployment, 2, 5, ContainerEvent.MoveToStatefulSet),
         ["five"] = new(Orchestrator.Deployment, 5, 30, ContainerEvent.Rollout),
         ["compose"] = new(Orchestrator.Compose, 2, 0, ContainerEvent.Rollout, ContainerEvent.ReuseAfterKill),
         ["copied"] = new(Orchestrator.Deployment, 1, 0, ContainerEvent.ReuseAfterStop),

@@ -13,12 +13,14 @@ internal sealed record ServiceTemplate(string ServiceName, Dictionary<string, st
     /// <summary>Whether a replacement becomes ready before its predecessor stops.</summary>
     public bool Surges { get; private init; } = true;
 
-    public static ServiceTemplate Read(Orchestrator orchestrator) => orchestrator switch
-    {
-        Orchestrator.Compose => ReadCompose(),
-        Orchestrator.Deployment => ReadKubernetes(),
-        _ => ReadKubernetes() with { Surges = false },
-    };
+    /// <summary>Whether a replacement gets its predecessor's store.</summary>
+    public bool KeepsStore { get; private init; }
+
+    /// <summary>Whether a StatefulSet creates, deletes and updates pods while others are unready.</summary>
+    public bool IsParallel { get; private init; }
+
+    public static ServiceTemplate Read(Orchestrator orchestrator) =>
+        orchestrator == Orchestrator.Compose ? ReadCompose() : ReadKubernetes(orchestrator);
 
     private static ServiceTemplate ReadCompose()
     {
@@ -27,18 +29,22 @@ internal sealed record ServiceTemplate(string ServiceName, Dictionary<string, st
         return new($"{name}", environment, Seconds(service["stop_grace_period"]));
     }
 
-    private static ServiceTemplate ReadKubernetes()
+    private static ServiceTemplate ReadKubernetes(Orchestrator kind)
     {
-        var byKind = Load("deployment.yaml").ToLookup(resource => $"{resource["kind"]}");
+        var byKind = Load($"{kind}.yaml".ToLowerInvariant()).ToLookup(resource => $"{resource["kind"]}");
         var service = byKind["Service"].Single(one => Has(one["spec"], "clusterIP", "None"));
-        var deployment = byKind["Deployment"].Single()["spec"];
-        var pod = deployment["template"]["spec"];
+        var workload = byKind[$"{kind}"].Single()["spec"];
+        var pod = workload["template"]["spec"];
         var environment = ((YamlSequenceNode)pod["containers"][0]["env"])
             .ToDictionary(variable => $"{variable["name"]}", variable => $"{variable["value"]}");
+        var (isStateful, mount) = (kind == Orchestrator.StatefulSet, pod["containers"][0]["volumeMounts"][0]);
         return new($"{service["metadata"]["name"]}", environment, Seconds(pod["terminationGracePeriodSeconds"]))
         {
             ListsUnready = Has(service["spec"], "publishNotReadyAddresses", "true"),
-            Surges = Has(deployment["strategy"]["rollingUpdate"], "maxUnavailable", "0"),
+            Surges = !isStateful && Has(workload["strategy"]["rollingUpdate"], "maxUnavailable", "0"),
+            KeepsStore = isStateful && Has(workload["volumeClaimTemplates"][0]["metadata"], "name", $"{mount["name"]}")
+                && environment["Flood__Store__Path"].StartsWith($"{mount["mountPath"]}/", StringComparison.Ordinal),
+            IsParallel = Has(workload, "podManagementPolicy", "Parallel"),
         };
     }
 

@@ -12,6 +12,10 @@ internal sealed record SendingForm(string Name, Func<Outgoing, Task> Send)
         PublishWithHeaders = new("PublishAsync(options)", one => one.Topic.PublishAsync(one.Body, one.Options))
         {
             HasHeaders = true,
+        },
+        OnDisk = new("AppendAsync(saved)", one => one.Topic.AppendAsync(one.Body, Saved.OnDisk).OrThrow())
+        {
+            NeedsStore = true,
         };
 
     public static readonly SendingForm[] All =
@@ -29,7 +33,7 @@ internal sealed record SendingForm(string Name, Func<Outgoing, Task> Send)
         {
             HasHeaders = true,
         },
-        new("AppendAsync(saved)", one => one.Topic.AppendAsync(one.Body, Saved.OnDisk).OrThrow()) { NeedsStore = true },
+        OnDisk,
         .. WithoutTopic(
             new("Append", one => OrThrow(one.Flood.Append(one.Payload))),
             new("AppendAsync", one => one.Flood.AppendAsync(one.Payload).OrThrow()),
