@@ -4,6 +4,7 @@ mkdir -p "$results"
 passed=0 retried=0
 project_count=$(ls tests/*/*.Tests.csproj | wc -l) # each writes one result file in a run
 failed=() # the names of failed tests and checks
+skipped=() # the checks that could not run, each with its reason
 
 # check COMMAND...: counts a command as one test.
 check() {
@@ -83,6 +84,7 @@ print_total() {
     echo "failed: $name"
     grep -shF -A8 "testName=\"$name\"" "$results"/*/*.trx | sed -n '/<Message>/,/<\/Message>/p' | cut -c1-400
   done
+  for name in "${skipped[@]}"; do echo "skipped: $name"; done
   echo "$retried retried"
   echo "$passed passed, ${#failed[@]} failed"
   [ "${#failed[@]}" -eq 0 ]

@@ -11,12 +11,16 @@ COPY src/ src/
 # Compiled ahead of time (ReadyToRun), a node uses about a third less CPU during startup.
 ARG TARGETARCH
 RUN dotnet publish src/FloodActors.Host/FloodActors.Host.csproj --configuration Release --output /app \
-    --arch "${TARGETARCH:-amd64}" --self-contained false -p:PublishReadyToRun=true -p:UseAppHost=false
+    --arch "${TARGETARCH:-amd64}" --self-contained false -p:PublishReadyToRun=true -p:UseAppHost=false \
+    -p:RunAnalyzers=false
 
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 WORKDIR /app
 COPY --from=build /app ./
 COPY hocon/container.conf /etc/flood/node.conf
+# Provides the flood command for `docker exec` and `kubectl exec`.
+RUN printf '#!/bin/sh\nexec dotnet /app/FloodActors.Host.dll "$@"\n' >/usr/local/bin/flood \
+    && chmod +x /usr/local/bin/flood
 
 # 4053 is for links with other nodes, 8080 for the dashboard, /metrics and /healthz. Anyone who reaches 8080 can read
 # and append messages, so publish it only where you trust everyone.
@@ -29,5 +33,6 @@ USER $APP_UID
 
 # On SIGTERM the node leaves the flood gracefully. It receives the signal because it runs as PID 1.
 STOPSIGNAL SIGTERM
+# Options start a node with this file. Other verbs, as in `docker run flood check FILE`, run without the file.
 ENTRYPOINT ["dotnet", "/app/FloodActors.Host.dll", "--config", "/etc/flood/node.conf"]
 CMD ["--http", "[::]:8080", "--json"]

@@ -9,7 +9,13 @@ x-node: &node
   # node-1 builds the image that all nodes use.
   image: flood
   pull_policy: never
-  restart: on-failure
+  # --quiet keeps the payloads out of the log.
+  command: ["--http", "[::]:8080", "--json", "--quiet"]
+  # Unlike on-failure, this policy also applies after a restart of the engine or the machine.
+  restart: unless-stopped
+  logging:
+    driver: json-file
+    options: {max-size: 10m, max-file: "3"}
   # Longer than flood.leave-timeout (4s), so that the node can flush pending messages to its peers.
   stop_grace_period: 45s
   read_only: true
@@ -37,7 +43,7 @@ x-node: &node
     interval: 5s
     timeout: 4s
     retries: 3
-    start_period: 10s
+    start_period: 1m
 
 services:
   node-1:

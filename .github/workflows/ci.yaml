@@ -20,9 +20,10 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, build, default, integration, compatibility, deployment, docs]
+        stage: [lint, build, default, integration, compatibility, deployment, containers, docs]
     env:
       XDG_CACHE_HOME: /tmp/cache
+      FLOOD_RESTART_DOCKER: systemctl restart docker
     steps:
       - uses: actions/checkout@v5
         with:
@@ -32,17 +33,22 @@ jobs:
           global-json-file: global.json
       - name: Cache the packages of earlier releases
         if: matrix.stage == 'compatibility'
-        uses: actions/cache@v4
+        uses: actions/cache@v5
         with:
           path: /tmp/cache/flood-actors/releases
           key: releases-${{ matrix.stage }}-${{ hashFiles('tests/compatibility/[Rr]elease*') }}
       - name: Install actionlint
         if: matrix.stage == 'lint'
         run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7
+      - name: Require a Docker engine, without which the stage is skipped
+        if: matrix.stage == 'containers'
+        run: docker info
       # The stages install packages and create network namespaces, which needs root.
       # Name each variable that they need, because sudo-rs ignores a bare --preserve-env.
-      - run: sudo --preserve-env=HOME,DOTNET_ROOT,XDG_CACHE_HOME env "PATH=$PATH" .ci/run ${{ matrix.stage }}
-      - uses: actions/upload-artifact@v4
+      - run: >-
+          sudo --preserve-env=HOME,DOTNET_ROOT,XDG_CACHE_HOME,FLOOD_RESTART_DOCKER
+          env "PATH=$PATH" .ci/run ${{ matrix.stage }}
+      - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
         with:
           name: results-${{ matrix.stage }}

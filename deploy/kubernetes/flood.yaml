@@ -1,5 +1,5 @@
 # Three nodes of the flood CLI, each with a volume: flood-0.flood, flood-1.flood and flood-2.flood. Further replicas
-# join through these seeds. For your own service, start from ../service/deployment.yaml.
+# join through these seeds. For your own service, start from ../service/statefulset.yaml.
 #   docker build -f deploy/Dockerfile -t REGISTRY/flood . && docker push REGISTRY/flood    (then set `image` below)
 #   kubectl apply -f deploy/kubernetes/flood.yaml
 #   kubectl port-forward flood-0 8080    then http://127.0.0.1:8080 shows its dashboard
@@ -63,8 +63,8 @@ spec:
       containers:
         - name: flood
           image: flood
-          # :: listens on all IPv4 and IPv6 addresses.
-          args: ["--http", "[::]:8080", "--json"]
+          # :: listens on all IPv4 and IPv6 addresses. --quiet keeps the payloads out of the log.
+          args: ["--http", "[::]:8080", "--json", "--quiet"]
           ports:
             - name: flood
               containerPort: 4053

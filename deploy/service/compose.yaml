@@ -1,9 +1,13 @@
 # Any number of replicas of your own service, which calls AddFloodNode. See docs/guides/containers.md.
-#   docker compose -f deploy/service/compose.yaml up --detach --scale shop=3
+#   docker compose -f deploy/service/compose.yaml up --wait --scale shop=3
 services:
   shop:
     image: shop
-    restart: on-failure
+    # Unlike on-failure, this policy also applies after a restart of the engine or the machine.
+    restart: unless-stopped
+    logging:
+      driver: json-file
+      options: {max-size: 10m, max-file: "3"}
     # Handlers get up to 30 s (HostOptions.ShutdownTimeout), and the node then leaves within 4 s.
     stop_grace_period: 45s
     environment:
@@ -16,5 +20,18 @@ services:
       Flood__StayReady: "true"
       # Only for consumer groups, singleton tasks and durable subscriptions.
       Flood__Store__Path: /data/flood.db
-    # An anonymous volume, because replicas cannot share a store. The image's user must own /data.
+    # An anonymous volume, because replicas cannot share a store. The image's user must own /data, as in
+    # samples/JobService/Dockerfile. `docker compose down` abandons the stores, whereas `docker compose stop` does not.
     volumes: [/data]
+    # `up --wait` waits for this check. It uses bash, because the .NET images have no curl.
+    healthcheck:
+      test:
+        - CMD
+        - bash
+        - -c
+        - "exec 3<>/dev/tcp/127.0.0.1/8080 && printf 'GET /ready HTTP/1.0\r\nHost: localhost\r\n\r\n' >&3
+          && head -1 <&3 | grep -q ' 200 '"
+      interval: 5s
+      timeout: 4s
+      # The time that a new replica may take to copy the data.
+      start_period: 10m
