@@ -73,6 +73,15 @@ groups:
           summary: "The store of {{ $labels.flood_node }} is {{ $value | humanizeDuration }} behind."
           description: "The disk is too slow for the traffic. A crash would lose the pending writes, and appends block
             once the backlog reaches flood.max-lag."
+      - alert: FloodCertificateExpiring
+        expr: flood_tls_expiring > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: "A TLS certificate of {{ $labels.flood_node }} expires soon, or has expired."
+          description: "After the expiry, new connections and restarts fail. Renew the certificate that the node's log
+            names. flood_tls_remaining_seconds has the time that is left."
       - alert: FloodKeysNearlyFull
         expr: flood_keys_kept > 0.9 * flood_keys_limit
         for: 5m

@@ -1,3 +1,4 @@
+using System.Net;
 using System.Net.Sockets;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -137,6 +138,7 @@ internal sealed class NodeActorSystem
             var settings = FloodStreamsSettings.Read(_system.Settings.Config);
             settings = settings with { Listen = listen ?? settings.Listen, Connect = connect ?? settings.Connect };
             var started = await Flood.StartJsonAsync(settings);
+            foreach (var listener in started.Listeners) WarnIfOutsideTls("JSON", listener.LocalEndPoint);
             return
             [
                 .. started.Listeners.Zip(settings.Listen)
@@ -149,6 +151,15 @@ internal sealed class NodeActorSystem
             await _system.Terminate();
             throw HostException.Usage(e.Message, e);
         }
+    }
+
+    /// <summary>Warns if the node has TLS, and other machines can reach one of its clear-text listeners.</summary>
+    public void WarnIfOutsideTls(string protocol, IPEndPoint listener)
+    {
+        if (TlsChecks.ListensInClearText(_system) || IPAddress.IsLoopback(listener.Address)) return;
+        StandardError.WriteLine(
+            $"flood: TLS does not cover the {protocol} listener on {listener}, which serves anyone in clear text. "
+            + "Bind it to 127.0.0.1, or restrict access to its port.");
     }
 
     /// <summary>Logs a message at Info level.</summary>

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Configuration;
 using FloodActors.Cluster;
+using FloodActors.Sections;
 
 namespace FloodActors.PubSub;
 
@@ -23,6 +24,8 @@ public sealed class FloodPubSub : IExtension
 
     internal FloodPubSub(ExtendedActorSystem system)
     {
+        // A member without the mediator's role starts no flood, but it has a port all the same.
+        TlsChecks.ThrowIfIneffective(system, Flood.DefaultName);
         var settings = MediatorSettings.Read(system.Settings.Config.WithFallback(DefaultConfig()));
         var serializer = FloodCodec.Akka<object>(system);
         _akka = DistributedPubSub.Get(system);

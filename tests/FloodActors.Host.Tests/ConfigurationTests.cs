@@ -165,6 +165,23 @@ public sealed class ConfigurationTests : IDisposable
             _certificates, environment, "--config", Path.GetFullPath(file), "--port", "0", "--peer", hub.Address);
     }
 
+    [ToolTheory("openssl", needsLinux: true)]
+    [InlineData("0.0.0.0:0", true, 1), InlineData("127.0.0.1:0", true, 0), InlineData("0.0.0.0:0", false, 0)]
+    public async Task Node_with_TLS_reports_each_public_listener_without_it(string address, bool hasTls, int lines)
+    {
+        if (hasTls) await MakeCertificates("certs");
+        string[] tls = hasTls ? ["--tls-cert", "certs/node.pfx", "--tls-ca", "certs/ca/ca.pem"] : [];
+        await using var node = await NodeProcess.StartIn(
+            _certificates, new() { ["FLOOD__TLS__PASSWORD"] = hasTls ? "change-me" : "" },
+            [.. tls, "--http", address, "--listen-json", address]);
+        await node.Ask("/stats", "stats");
+        await node.Signal("TERM");
+        await node.WaitForExit();
+
+        Assert.Equal(lines, node.Errors.AsSpan().Count("TLS does not cover the HTTP listener"));
+        Assert.Equal(lines, node.Errors.AsSpan().Count("TLS does not cover the JSON listener"));
+    }
+
     private static Dictionary<string, string> Trusting(string directory) =>
         new() { ["SSL_CERT_FILE"] = Path.Combine(directory, "ca.pem"), ["SSL_CERT_DIR"] = directory };
 

@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
+using FloodActors.Sections;
 
 namespace FloodActors.Host.Configuration;
 
@@ -26,6 +27,7 @@ internal static class TlsCertificateCheck
         if (string.IsNullOrEmpty(path))
             throw HostException.Usage(
                 $"{Certificate}.path is not set: with {Tcp}.enable-ssl = on a node needs a certificate (.pfx).");
+        TlsFiles.ThrowIfNoPath($"{Certificate}.path", path);
         try
         {
             using var certificate = X509CertificateLoader.LoadPkcs12FromFile(

@@ -65,6 +65,7 @@ internal sealed class HttpServer : IAsyncDisposable
             throw HostException.Usage($"--http: cannot listen on {at}: {(e.InnerException ?? e).Message}", e);
         }
         var bound = app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses;
+        node.WarnIfOutsideTls("HTTP", new IPEndPoint(address, new Uri(bound.First()).Port));
         return new HttpServer(app, page, bound.First());
     }
 

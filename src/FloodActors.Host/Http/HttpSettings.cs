@@ -1,6 +1,7 @@
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
 using FloodActors.AspNetCore;
+using FloodActors.Sections;
 
 namespace FloodActors.Host.Http;
 
@@ -68,7 +69,9 @@ internal sealed record HttpSettings(FloodPageOptions Page, int MaxConnections, I
         throw Wrong(null);
 
         HostException Wrong(Exception? e) =>
-            HostException.Usage($"{Root}.{key} = {value.ToString()?.Trim(' ', '"')} is wrong: "
-                + $"it must be {expected}.", e);
+            HostException.Usage(
+                HoconSection.Quote($"{Root}.{key}", value.IsObject() ? value : $"{value}".Trim(' ', '"'))
+                    + $" is wrong: it must be {expected}.",
+                e);
     }
 }

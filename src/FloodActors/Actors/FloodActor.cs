@@ -96,6 +96,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             new NodeDiagnostics(Self.Path.Name, _node, shared.RejectedAppends, shared.GroupLags, validator, _log)
             {
                 Throttle = shared.Throttle,
+                CertificateExpiry = TransportFastPath.Of(Context.System).CertificateExpiry,
             };
         _node.State.Subscribers.CountMessage = _diagnostics.Topics.Count;
     }

@@ -100,7 +100,8 @@ public sealed class FloodExtension : IExtension
         var shared = FloodSharedState.Create(settings, callbacks);
         AddressChecks.CheckPeers(settings, _system, actorName);
         FloodHardening.ThrowIfGuardsAreIneffective(_system);
-        TlsFiles.ThrowIfIneffective(_system, name);
+        TlsChecks.ThrowIfIneffective(_system, name);
+        if (_floods.Count == 0) TlsChecks.WarnIfEmpty(_system);
         if (!_system.Dispatchers.HasDispatcher(settings.ListenerDispatcher))
             throw new FloodConfigurationException(
                 $"flood.listener.dispatcher = {settings.ListenerDispatcher} is wrong: "

@@ -1,14 +1,12 @@
-using Akka.Actor;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using FloodActors.Remoting;
 
 namespace FloodActors.Sections;
 
-/// <summary>The settings under <c>flood.tls</c>. The paths are absolute.</summary>
+/// <summary>The settings under <c>flood.tls</c>. The paths of existing files are absolute.</summary>
 /// <param name="Certificate">The node's certificate, as PEM or PFX.</param>
 /// <param name="Key">The file with the private key, which may be the certificate's file.</param>
-/// <param name="Authority">The trusted root certificates.</param>
+/// <param name="Authority">The certificates of the trusted authorities.</param>
 internal sealed record TlsFiles(string Certificate, string Key, string Authority)
 {
     public const string Section = "flood.tls";
@@ -23,6 +21,10 @@ internal sealed record TlsFiles(string Certificate, string Key, string Authority
         if (!root.HasPath(path)) return null;
         var known = FloodExtension.DefaultConfig().GetValue(Section);
         var section = HoconSection.Of(root, new("FloodActors", known, "FloodExtension.DefaultConfig()"), path);
+        if (root.GetValue($"{path}.certificate")?.IsObject() == true)
+            throw new FloodConfigurationException(
+                $"{path}.certificate must be the path of a file, not a section as in Kestrel. The settings are "
+                + "Flood:Tls:Certificate, Flood:Tls:Key, Flood:Tls:Password and Flood:Tls:Authority.");
         var (certificate, key, authority) = (PathOf("certificate"), PathOf("key"), PathOf("authority"));
         // Spaces are part of a password, and Akka's GetString would trim them.
         var value = root.GetValue($"{path}.password");
@@ -43,21 +45,20 @@ internal sealed record TlsFiles(string Certificate, string Key, string Authority
             // Other errors quote the value, which here may be a private key.
             var text when text.Contains("-----BEGIN", StringComparison.Ordinal) =>
                 throw new FloodConfigurationException($"{path}.{name} must be the path of a file, not its contents."),
-            var text => Path.GetFullPath(text),
+            var text => IsPath(text) ? Path.GetFullPath(text) : text,
         };
     }
 
-    /// <exception cref="FloodConfigurationException">The flood would run without the TLS that it sets.</exception>
-    public static void ThrowIfIneffective(ExtendedActorSystem system, string flood)
+    /// <summary>Call this before an error quotes the value, which may be a password or a file in base64.</summary>
+    /// <exception cref="FloodConfigurationException">The value is not recognisable as a path.</exception>
+    public static void ThrowIfNoPath(string setting, string value)
     {
-        if (system.Provider.DefaultAddress.HasLocalScope || IsolationSetup.IsIn(system)) return;
-        var files = Read(system.Settings.Config);
-        if (Read(system.Settings.Config, $"flood.instances.{flood}.tls") is { } own && own != files)
-            throw new FloodConfigurationException(
-                $"flood.instances.{flood}.tls has no effect, because all floods share one port. Set {Section}.");
-        if (files is not null && !TransportFastPath.Of(system).HasTransport)
-            throw new FloodConfigurationException(
-                $"{Section} needs the FloodActors transport. Create the actor system with "
-                + "config.WithFallback(FloodRemoting.Config()), and without another transport-class.");
+        if (IsPath(value)) return;
+        throw new FloodConfigurationException(
+            $"{setting} must be the path of a file, not its contents, and there is no such file in "
+            + $"{Environment.CurrentDirectory}. The value is not shown, because it may be a secret.");
     }
+
+    private static bool IsPath(string text) => Path.IsPathRooted(text) || Path.Exists(text)
+        || Path.GetExtension(text).ToLowerInvariant() is ".crt" or ".cer" or ".key" or ".pem" or ".pfx" or ".p12";
 }

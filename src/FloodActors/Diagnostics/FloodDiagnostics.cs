@@ -165,6 +165,12 @@ public static class FloodDiagnostics
                 "flood.store.failing", "{store}", "1 while store writes are failing, otherwise 0.",
                 store => store.Failure is null ? 0 : 1),
             Meter.CreateObservableGauge(
+                "flood.tls.remaining", () => Each(node => node.Certificate(tls => (long)tls.Remaining.TotalSeconds)),
+                "s", "Time until the node's TLS certificate, or an authority above it, expires."),
+            Meter.CreateObservableGauge(
+                "flood.tls.expiring", () => Each(node => node.Certificate(tls => tls.IsExpiring ? 1 : 0)),
+                "{certificate}", "1 while the renewal of a TLS certificate is overdue, otherwise 0."),
+            Meter.CreateObservableGauge(
                 "flood.info", () =>
                     Each(node => node.Info()), "{node}", "Always 1; the tag flood.version gives the library version."),
             Meter.CreateObservableGauge(

@@ -5,6 +5,7 @@ using System.Runtime.CompilerServices;
 using Akka.Event;
 using FloodActors.Actors;
 using FloodActors.Nodes;
+using FloodActors.Remoting.Sockets;
 
 namespace FloodActors.Diagnostics;
 
@@ -237,6 +238,11 @@ internal sealed class NodeDiagnostics(
         _subscribers.Each(_tags, read);
 
     public IEnumerable<Measurement<long>> SubscribersBehind() => _subscribers.Behind(_tags);
+
+    public CertificateExpiryMonitor? CertificateExpiry { get; init; }
+
+    public IEnumerable<Measurement<long>> Certificate(Func<CertificateExpiryMonitor, long> read) =>
+        CertificateExpiry is null ? [] : [new(read(CertificateExpiry), _tags)];
 
     public IEnumerable<Measurement<long>> Info() =>
         [new(1, With(FloodDiagnostics.VersionTag, FloodDiagnostics.Version))];

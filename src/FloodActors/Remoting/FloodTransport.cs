@@ -65,7 +65,9 @@ internal sealed class FloodTransport : Transport
             ? new SocketTransport(system, config)
             : TlsFiles.Read(system.Settings.Config) is null ? new DotNettyTransport(system, config)
             : throw new FloodConfigurationException($"flood.tls needs {SocketSettings.Section}.flood.sockets = on.");
+        TlsChecks.CheckClusterSeeds(system.Settings, _tcp.SchemeIdentifier, _log);
         if (_tcp is not SocketTransport sockets) return;
+        fastPath.CertificateExpiry = sockets.Expiry;
         _dials.Preconnect = address => Preconnect(sockets, address);
         _watch = _watch with
         {

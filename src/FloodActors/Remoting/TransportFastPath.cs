@@ -25,6 +25,9 @@ internal sealed class TransportFastPath(ExtendedActorSystem system) : IExtension
     /// <summary>Whether the system listens with <see cref="FloodTransport"/>.</summary>
     public bool HasTransport { get; set; }
 
+    /// <summary>The monitor of the transport's certificate file; null if it has none.</summary>
+    public Sockets.CertificateExpiryMonitor? CertificateExpiry { get; set; }
+
     /// <summary>The probe that uses the system's transport; null until <see cref="FloodTransport"/> listens.</summary>
     public HandshakeProbe? Probe { get; set; }
 

@@ -102,13 +102,27 @@ internal sealed class HoconSection
         throw new FloodConfigurationException($"{key} = {value} is out of range: it must be {min} to {max}.");
     }
 
+    /// <summary>True for the path of a TLS setting, in HOCON or .NET style. Its value may be a secret.</summary>
+    public static bool IsTls(string path) => path.Split('.', ':').Contains("tls", StringComparer.OrdinalIgnoreCase);
+
+    /// <summary>Quotes a setting on one line. It omits a section or a TLS value, which may hold a secret.</summary>
+    public static string Quote(string path, object value)
+    {
+        var text = string.Join(' ', $"{value}".Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries));
+        // An unexpanded ${VARIABLE} is no section.
+        var hasSection = (value as HoconValue)?.IsObject() == true
+            || text.Replace("${", "", StringComparison.Ordinal).Contains('{', StringComparison.Ordinal);
+        return UntrustedTextSanitizer.Escape(path)
+            + (hasSection || IsTls(path) ? "" : $" = {UntrustedTextSanitizer.Escape(text)}");
+    }
+
     private string? ValueInPlaceOfSection(string key)
     {
         for (var end = key.LastIndexOf('.'); end > 0; end = key.LastIndexOf('.', end - 1))
         {
             var section = key[..end];
             if (!_config.HasPath(section) || _config.GetValue(section) is not { } value || value.IsObject()) continue;
-            return $"{Where(section)} = {OnOneLine(value)} is wrong: it must be a section, as in "
+            return $"{Quote(Where(section), value)} is wrong: it must be a section, as in "
                 + $"{Where(section)} {{ {key[(end + 1)..]} = ... }}.";
         }
         return null;
@@ -130,7 +144,7 @@ internal sealed class HoconSection
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             throw new FloodConfigurationException(
-                $"{Where(key)} = {OnOneLine(value)} is wrong: it must be {expected}.", e);
+                $"{Quote(Where(key), value)} is wrong: it must be {expected}.", e);
         }
     }
 
@@ -140,7 +154,7 @@ internal sealed class HoconSection
         if (!root.GetValue(path).IsObject())
         {
             throw new FloodConfigurationException(
-                $"{path} = {OnOneLine(root.GetValue(path))} is wrong: it must be a section, {path} {{ ... }}.");
+                $"{Quote(path, root.GetValue(path))} is wrong: it must be a section, {path} {{ ... }}.");
         }
         RefuseUnknown(path, root.GetValue(path), reference.Known, reference);
         return root.GetConfig(path);
@@ -199,9 +213,6 @@ internal sealed class HoconSection
             if (!value.IsObject() || !value.GetObject().Items.TryGetValue(key, out value!)) return false;
         return true;
     }
-
-    private static string OnOneLine(HoconValue value) => UntrustedTextSanitizer.Escape(
-        string.Join(' ', value.ToString().Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries)));
 
     private static string[] List(HoconValue value) =>
         // Reject objects instead of testing IsArray, because Akka reports false for IsArray on an empty list.

@@ -38,6 +38,7 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
     private int _begin;
     private int _end;
     private bool _wasFull;
+    private bool _hasReadLength;
     private byte[]? _frame; // the partly received long frame
     private int _filled;
     private int _length; // the full length of that frame
@@ -105,6 +106,10 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
     [MethodImpl(Compilation.Untiered)]
     private int ReadLength(ReadOnlySpan<byte> head)
     {
+        // The header of a TLS alert or handshake can read as a valid length, but not as that of Akka's handshake.
+        if (!_hasReadLength && head is [0x15 or 0x16, 3, >= 1 and <= 3, ..])
+            throw new InvalidDataException("it uses TLS, and this node does not; enable TLS on all nodes or on none");
+        _hasReadLength = true;
         var length =
             isBigEndian ? BinaryPrimitives.ReadUInt32BigEndian(head) : BinaryPrimitives.ReadUInt32LittleEndian(head);
         if (length <= maxFrameBytes) return (int)length;

@@ -55,10 +55,11 @@ internal sealed class ReloadingCertificateFile(
         try
         {
             var contents = read();
-            var hasChanged = contents.Zip(_contents).Any(file => !file.First.AsSpan().SequenceEqual(file.Second));
-            // Parsing an unchanged file again reports that its certificate has expired.
-            if (hasChanged || _current!.Certificate.TargetCertificate.NotAfter < DateTime.Now) Renew(contents);
-            if (hasChanged) log.Info("New connections use the updated certificate in {Path}.", path);
+            if (contents.Zip(_contents).Any(file => !file.First.AsSpan().SequenceEqual(file.Second)))
+            {
+                Renew(contents);
+                log.Info("New connections use the updated certificate in {Path}.", path);
+            }
             _loggedProblem = null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)

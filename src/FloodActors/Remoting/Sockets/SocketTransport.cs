@@ -68,6 +68,9 @@ internal sealed class SocketTransport : Transport
 
     public bool HasTls => _tls is not null;
 
+    /// <inheritdoc cref="TlsHandshaker.Expiry"/>
+    public CertificateExpiryMonitor? Expiry => _tls?.Expiry;
+
     /// <summary>The listening socket; null before <see cref="Listen"/>.</summary>
     internal Socket? Server { get; private set; }
 
@@ -325,7 +328,8 @@ internal sealed class SocketTransport : Transport
             OperationCanceledException =>
                 $"{hostPort} does not answer within {seconds:0.#} s ({SocketSettings.Section}.connection-timeout)",
             AuthenticationException or IOException when isConnected =>
-                $"TLS handshake failed for {remote}: {(e.InnerException ?? e).Message}",
+                $"TLS handshake failed for {remote}: {(e.InnerException ?? e).Message}"
+                + (e is IOException ? $" {TlsHandshaker.MismatchHint}" : ""),
             SocketException => $"{e.Message} {remote}",
             _ => $"Cannot dial {remote}: {e.Message}",
         };

@@ -18,6 +18,10 @@ namespace FloodActors.Remoting.Sockets;
 internal sealed class TlsHandshaker
 {
     public const string Section = $"{SocketSettings.Section}.ssl";
+    public const string MismatchHint = "The other side probably does not use TLS; enable TLS on all nodes or on none";
+
+    /// <summary>The fatal TLS alert <c>unexpected_message</c>, which <see cref="FrameReader"/> recognizes.</summary>
+    private static readonly byte[] s_alert = [0x15, 3, 3, 0, 2, 2, 10];
 
     private readonly DotNettySslSetup _setup;
     private readonly CertificateValidationCallback _validate;
@@ -32,8 +36,12 @@ internal sealed class TlsHandshaker
     {
         (_setup, _log, _file) = (setup, log, file);
         if (file is null) _source = new RotatingCertificateProvider(setup, log);
+        else Expiry = new CertificateExpiryMonitor(log);
         _validate = setup.CustomValidator ?? Validator(setup);
     }
+
+    /// <summary>The monitor of the certificate's file; null if Akka supplies the certificate.</summary>
+    public CertificateExpiryMonitor? Expiry { get; }
 
     private TlsCredentials Credentials => _file?.Current ?? new TlsCredentials(_source!.Current);
 
@@ -49,13 +57,20 @@ internal sealed class TlsHandshaker
             TlsFiles.Section, () => TlsCredentials.Read(files), contents => TlsCredentials.Parse(files, contents), log);
         var setup = new DotNettySslSetup(
             file.Current.Certificate.TargetCertificate, suppressValidation: false, requireMutualAuthentication: true,
-            // Throw instead of returning false, so that the handshake's error has the reason.
-            (peer, chain, _, errors, _) => (errors & ~ignored) == SslPolicyErrors.None ? true
-                : throw new AuthenticationException(
-                    $"The certificate '{peer?.Subject}' from '{peer?.Issuer}' was rejected "
-                    + $"({(chain?.ChainStatus is [_, ..] ? TlsCredentials.ProblemsOf(chain) : errors)}). "
-                    + $"This node trusts {files.Authority}"));
+            (peer, chain, _, errors, _) => Validate(peer, chain, errors & ~ignored));
         return new TlsHandshaker(setup, log, file);
+
+        bool Validate(X509Certificate2? peer, X509Chain? chain, SslPolicyErrors errors)
+        {
+            const SslPolicyErrors ChainErrors = SslPolicyErrors.RemoteCertificateChainErrors;
+            if (chain is not null && TlsCredentials.IsBelowTrustedIntermediate(chain)) errors &= ~ChainErrors;
+            if (errors == SslPolicyErrors.None) return true;
+            var reason = errors.HasFlag(ChainErrors) && chain is not null ? TlsCredentials.ProblemsOf(chain) : null;
+            // Throw instead of returning false, so that the handshake's error has the reason.
+            throw new AuthenticationException(
+                $"The certificate '{peer?.Subject}' from '{peer?.Issuer}' was rejected ({reason ?? $"{errors}"}). "
+                + $"This node trusts {files.Authority}");
+        }
     }
 
     /// <exception cref="ConfigurationException">A setting is invalid.</exception>
@@ -71,8 +86,11 @@ internal sealed class TlsHandshaker
     }
 
     /// <inheritdoc cref="RotatingCertificateProvider.Start"/>
-    public Task Start(IScheduler scheduler, CancellationToken shutdown) =>
-        _source?.Start(scheduler, shutdown) ?? Task.CompletedTask;
+    public Task Start(IScheduler scheduler, CancellationToken shutdown)
+    {
+        _ = Expiry?.Run(_file!, shutdown);
+        return _source?.Start(scheduler, shutdown) ?? Task.CompletedTask;
+    }
 
     /// <exception cref="AuthenticationException">The remote side failed validation or does not use TLS.</exception>
     public async Task<Stream> Dial(Stream connection, Address remote, CancellationToken cancel)
@@ -105,15 +123,29 @@ internal sealed class TlsHandshaker
             CertificateChainPolicy = own.Trust?.Clone(),
             AllowTlsResume = own.Trust is null,
         };
+        var hasReachedValidation = false;
         if (_setup.RequireMutualAuthentication)
         {
             options.ClientCertificateRequired = true;
             options.RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
-                certificate is X509Certificate2 known ? _validate(known, chain, $"{remote}", errors, _log)
-                : own.Trust is null ? false
-                : throw new AuthenticationException("The peer was rejected, because it sent no certificate");
+            {
+                hasReachedValidation = true;
+                return certificate is X509Certificate2 known ? _validate(known, chain, $"{remote}", errors, _log)
+                    : own.Trust is null ? false
+                    : throw new AuthenticationException("The peer was rejected, because it sent no certificate");
+            };
         }
-        await tls.AuthenticateAsServerAsync(options).ConfigureAwait(false);
+        try
+        {
+            await tls.AuthenticateAsServerAsync(options).ConfigureAwait(false);
+        }
+        // A failed negotiation has the TLS library's error inside. Without one, the bytes were no TLS record.
+        catch (AuthenticationException e) when (!hasReachedValidation && e.InnerException is null)
+        {
+            // SslStream sends nothing, so the remote side could not tell the cause. It may have left already.
+            await connection.WriteAsync(s_alert).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            throw new AuthenticationException($"{e.Message} {MismatchHint}");
+        }
         return tls;
     }
 
@@ -159,6 +191,7 @@ internal sealed class TlsHandshaker
         var password = ssl.GetString("certificate.password", "");
         if (Directory.Exists(path))
             return Rotating(TlsCertificateSource.FromFolder(path, password is "" ? null : password, flags));
+        TlsFiles.ThrowIfNoPath($"{Section}.certificate.path", path);
         var file = new ReloadingCertificateFile(path, () => [File.ReadAllBytes(path)], Parse, log);
         return new TlsHandshaker(SetupOf(file.Current.Certificate.TargetCertificate), log, file);
 
