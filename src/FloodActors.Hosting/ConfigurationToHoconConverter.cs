@@ -3,8 +3,6 @@ using System.Text;
 using System.Text.RegularExpressions;
 using Akka.Configuration;
 using Akka.Configuration.Hocon;
-using FloodActors.Cluster;
-using FloodActors.Discovery;
 using FloodActors.Sections;
 using Microsoft.Extensions.Configuration;
 
@@ -24,8 +22,7 @@ internal static partial class ConfigurationToHoconConverter
     {
         // The default configuration lists every known key. The type of a key's default decides how an empty value is
         // converted.
-        var reference = ClusterFloodExtension.DefaultConfig().WithFallback(DiscoveredFloodExtension.DefaultConfig())
-            .GetValue("flood");
+        var reference = HostedDefaults.Section().Root;
         var text = new StringBuilder().Append(path).Append(" {\n");
         var settings = section.GetChildren().Where(child => otherKeys?.Any(key => IsKey(child, key)) != true).ToList();
         if (otherKeys is { Count: > 0 }) ThrowIfUnknown(settings, [.. otherKeys, .. reference.GetObject().Items.Keys]);
@@ -130,7 +127,7 @@ internal static partial class ConfigurationToHoconConverter
     {
         if (!string.IsNullOrEmpty(instance.Value))
             throw new FloodConfigurationException(
-                UntrustedTextSanitizer.Escape($"{instance.Path} = {instance.Value}")
+                HoconSection.Quote(instance.Path, instance.Value)
                 + " is wrong: it must be a section with the flood's settings.");
         text.Append(Quoted(KeyOf(instance.Key))).Append(" {\n");
         WriteChildren(text, instance.GetChildren(), reference);

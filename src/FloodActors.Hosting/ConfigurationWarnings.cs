@@ -1,4 +1,5 @@
 using Akka.Actor;
+using Akka.Configuration;
 using Akka.Event;
 using FloodActors.Sections;
 using Microsoft.Extensions.Configuration;
@@ -60,8 +61,22 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
             CheckPublicHostname();
     }
 
-    public void ReportErasedHocon(string path) => _log.Warning(
-        "An empty value in the configuration section erases the HOCON setting {Key}. Remove one of them", path);
+    /// <summary>Reports the values, in any fallback of the application's HOCON, that the section erases.</summary>
+    public void CheckErasedHocon(Config section, Config hocon)
+    {
+        List<string> erased = [];
+        for (var fallback = hocon.Fallback; fallback is not null; fallback = fallback.Fallback)
+            erased.AddRange(ConfigurationToHoconConverter.ErasedPaths(section, fallback));
+        // A value that survives in the merged HOCON has been prepended to the section.
+        foreach (var path in erased.Except(ConfigurationToHoconConverter.ErasedPaths(section, hocon)))
+            if (!IsReportedAsTlsOff(path))
+                _log.Warning(
+                    "An empty value in the configuration section erases the HOCON setting {Key}. Remove one of them",
+                    path);
+    }
+
+    /// <summary>The node logs one warning for all the empty values that turn TLS off.</summary>
+    private bool IsReportedAsTlsOff(string path) => HoconSection.IsTls(path) && TlsChecks.IsTurnedOff(system);
 
     /// <summary>Compose and Helm files often pass an unset variable as an empty string.</summary>
     private void CheckEmptyValues(IEnumerable<IConfigurationSection> entries)
@@ -73,10 +88,11 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
             var byElement = ConfigurationPrecedence.ErasedByElement(spellings);
             if ((byElement?.Value ?? ConfigurationPrecedence.ErasedValueOf(spellings)) is not { } erased) continue;
             var empty = byElement?.Element ?? ConfigurationPrecedence.Latest(spellings)!;
+            if (IsReportedAsTlsOff(empty.Path)) continue;
             _log.Warning(
                 "An empty {Key} overrides the value '{Value}', so {Effect}. Remove the empty environment variable or "
                     + "argument, or the value that it overrides",
-                empty.Path, ConfigurationToHoconConverter.IsKey(spellings.First(), "password") ? "***" : erased,
+                empty.Path, HoconSection.IsTls(empty.Path) ? "***" : erased,
                 ConfigurationToHoconConverter.IsRetention(empty) ? "the larger of that value and the default applies"
                 : ConfigurationToHoconConverter.RetainedRuleOf(empty, entries) is not null
                     ? "a later rule would shorten retention, and the node keeps that value"

@@ -174,26 +174,21 @@ public static class FloodHostingExtensions
         this AkkaConfigurationBuilder builder, FloodHostingOptions options, bool startsOnFirstUse = false,
         Action? validate = null)
     {
-        var hocon = builder.Configuration.GetOrElse(Akka.Configuration.Config.Empty);
-        List<string> erased = [];
-        builder.AddHocon(
-            options switch
-            {
-                ClusteredFloodHostingOptions => ClusterFloodExtension.DefaultConfig(),
-                DiscoveredFloodHostingOptions => DiscoveredFloodExtension.DefaultConfig(),
-                _ => FloodExtension.DefaultConfig(),
-            },
-            HoconAddMode.Append);
+        if (builder.Setups.OfType<HostedFloodRegistry>().FirstOrDefault() is not { } setup)
+            builder.AddSetup(setup = new HostedFloodRegistry()).AddSetup(RegisteredCodecs.Setup);
+        HostedDefaults.AddTo(
+            builder,
+            options is DiscoveredFloodHostingOptions
+                ? DiscoveredFloodExtension.DefaultConfig() : FloodExtension.DefaultConfig());
+        Akka.Configuration.Config? overrides = null;
         if (options.Configuration is { } section)
         {
             if (options.NodeKeys.Count == 0) new NodeConfigurationReader(section).ThrowIfIsolationIsSet();
             var path = options.Name == Flood.DefaultName ? "flood" : $"flood.instances.{options.Name}";
-            var overrides = ConfigurationToHoconConverter.Under(path, section, options.NodeKeys);
-            erased.AddRange(ConfigurationToHoconConverter.ErasedPaths(overrides, hocon));
+            overrides = ConfigurationToHoconConverter.Under(path, section, options.NodeKeys);
             builder.AddHocon(overrides, HoconAddMode.Prepend);
+            setup.Sections.Add(section);
         }
-        if (builder.Setups.OfType<HostedFloodRegistry>().FirstOrDefault() is not { } setup)
-            builder.AddSetup(setup = new HostedFloodRegistry()).AddSetup(RegisteredCodecs.Setup);
         setup.Add(options.Name, system =>
         {
             validate?.Invoke();
@@ -202,7 +197,7 @@ public static class FloodHostingExtensions
                 return options is { Callbacks: null, Configure: null } ? Flood.Get(system, options.Name)
                     : Flood.Start(system, options.Callbacks, options.Configure, options.Name);
             var warnings = new ConfigurationWarnings(system, options);
-            erased.ForEach(warnings.ReportErasedHocon);
+            if (overrides is not null) warnings.CheckErasedHocon(overrides, builder.Configuration.Value);
             var flood = Start(system, options, warnings);
             warnings.CheckSection(flood.Settings);
             if (options.AdminSocket) FloodAdminSocket.Open(flood);

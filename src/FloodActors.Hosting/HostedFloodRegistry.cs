@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.DependencyInjection;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -19,6 +20,9 @@ internal sealed class HostedFloodRegistry : Setup
 
     /// <summary>The names of the registered floods.</summary>
     public IEnumerable<string> Names => _starts.Keys;
+
+    /// <summary>The configuration sections that the registered floods read.</summary>
+    public List<IConfiguration> Sections { get; } = [];
 
     /// <summary>Whether any flood sets <see cref="FloodHostingOptions.Hardened"/>.</summary>
     public bool Hardened { get; set; }
@@ -58,6 +62,7 @@ internal sealed class HostedFloodRegistry : Setup
         {
             if (registry._started.Count == 0)
             {
+                UnreadSectionCheck.Run(system, registry.Sections);
                 HostShutdownConfig.Watch(system);
                 ShutdownLogger.Attach(system);
                 ActorSystemService.WarnIfMissing(system, ServicesOf(system));

@@ -1,6 +1,5 @@
 using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Hosting;
-using FloodActors.Cluster;
 using FloodActors.Hosting;
 
 namespace FloodActors.PubSub;
@@ -11,7 +10,7 @@ public static class FloodPubSubHosting
     /// <summary>
     /// Replaces <c>WithDistributedPubSub</c>: starts the mediator with the actor system, and registers it under the key
     /// <see cref="DistributedPubSub"/>. Also call <c>WithClusteredFlood</c> to configure the mediator's flood, add its
-    /// health checks and select the FloodActors transport.
+    /// health checks and select the FloodActors transport, which <c>Flood:Tls</c> requires.
     /// </summary>
     /// <param name="builder">The builder.</param>
     /// <param name="role">The role of the members with a mediator; by default <c>akka.cluster.pub-sub.role</c>.</param>
@@ -23,11 +22,12 @@ public static class FloodPubSubHosting
             builder.AddHocon($"akka.cluster.pub-sub.role = {role.ToHocon()}", HoconAddMode.Prepend);
         // Serializers and shutdown phases must be configured before the cluster starts.
         builder.AddHocon(DistributedPubSub.DefaultConfig(), HoconAddMode.Append);
-        builder.AddHocon(ClusterFloodExtension.DefaultConfig(), HoconAddMode.Append);
+        HostedDefaults.AddTo(builder, FloodExtension.DefaultConfig());
         return builder.WithActors((system, registry) =>
         {
+            if (HostedFloodRegistry.Of(system) is not { } floods) UnreadSectionCheck.Run(system, registered: []);
             // Start the flood with the options of WithClusteredFlood, even if that call comes later.
-            if (HostedFloodRegistry.Of(system)?.Names.Contains(Flood.DefaultName) == true)
+            else if (floods.Names.Contains(Flood.DefaultName))
                 HostedFloodRegistry.GetOrStart(system, Flood.DefaultName);
             if (!registry.TryRegister<DistributedPubSub>(FloodPubSub.Get(system).Mediator))
                 throw new FloodConfigurationException(

@@ -32,13 +32,14 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
 
     private DocExampleRunner(DocExampleProgram example) => _example = example;
 
-    public static async Task RunAsync(DocExampleProgram example)
+    /// <summary>Runs an example, and then any further check of its running host.</summary>
+    public static async Task RunAsync(DocExampleProgram example, Func<IHost, Task>? check = null)
     {
         var run = s_current.Value = new DocExampleRunner(example);
         using var hosts = DiagnosticListener.AllListeners.Subscribe(run);
         try
         {
-            await run.RunAsync();
+            await run.RunAsync(check);
         }
         finally
         {
@@ -65,7 +66,7 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
 
     public void OnError(Exception error) => _ready.TrySetException(error);
 
-    private async Task RunAsync()
+    private async Task RunAsync(Func<IHost, Task>? check)
     {
         using var output = new RecordingWriter();
         var main = ExampleCompiler.Load(Localize(_example.Source), output, () =>
@@ -92,6 +93,7 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
                 await PostAsync(path, json);
             }
             await WaitForAsync(output, _example.ExpectedLines);
+            if (check is not null) await check(_host!);
         }
         finally
         {

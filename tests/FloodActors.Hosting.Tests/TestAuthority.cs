@@ -16,7 +16,7 @@ internal sealed class TestAuthority
 
     public X509Certificate2 Intermediate { get; }
 
-    private static X509Extension IsAuthority => X509BasicConstraintsExtension.CreateForCertificateAuthority();
+    public static X509Extension IsAuthority => X509BasicConstraintsExtension.CreateForCertificateAuthority();
 
     public X509Certificate2 Issue(string name, int daysLeft = 10, params X509Extension[] extensions) =>
         Create(name, Intermediate, daysLeft, extensions);
@@ -32,16 +32,21 @@ internal sealed class TestAuthority
             Path.Combine(folder, "ca.crt"), alsoTrusted.Append(this).Select(one => one.Root.ExportCertificatePem()));
     }
 
-    private static X509Certificate2 Create(
-        string name, X509Certificate2? issuer, int daysLeft, params X509Extension[] extensions)
+    public static X509Certificate2 Create(
+        string name, X509Certificate2? issuer, int daysLeft, params X509Extension[] extensions) =>
+        Create(name, issuer, TimeSpan.FromDays(365), TimeSpan.FromDays(daysLeft), extensions);
+
+    public static X509Certificate2 Create(
+        string name, X509Certificate2? issuer, TimeSpan lifetime, TimeSpan left, X509Extension[] extensions,
+        ECDsa? key = null)
     {
-        var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        key ??= ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
         foreach (var extension in extensions) request.CertificateExtensions.Add(extension);
-        var end = DateTimeOffset.UtcNow.AddDays(daysLeft);
+        var end = DateTimeOffset.UtcNow + left;
         return request.Create(
             issuer?.SubjectName ?? request.SubjectName,
             X509SignatureGenerator.CreateForECDsa(issuer?.GetECDsaPrivateKey() ?? key),
-            end.AddDays(-365), end, Guid.NewGuid().ToByteArray()).CopyWithPrivateKey(key);
+            end - lifetime, end, Guid.NewGuid().ToByteArray()).CopyWithPrivateKey(key);
     }
 }

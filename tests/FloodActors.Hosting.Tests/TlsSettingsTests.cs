@@ -14,7 +14,7 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Mutual TLS from the section <c>Flood:Tls</c>.</summary>
-public sealed class TlsSettingsTests : IAsyncLifetime
+public sealed partial class TlsSettingsTests : IAsyncLifetime
 {
     private const string Password = " 'open\\sesame\" ";
 

@@ -1,0 +1,55 @@
+using Akka.Actor;
+using Akka.Event;
+using FloodActors.Sections;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using static FloodActors.Hosting.ConfigurationToHoconConverter;
+
+namespace FloodActors.Hosting;
+
+/// <summary>
+/// Reports settings in the host's section <c>Flood</c> that no registration reads. An application may use that name for
+/// something else, so the section is never read implicitly, and keys that are not FloodActors settings are ignored.
+/// </summary>
+internal static class UnreadSectionCheck
+{
+    private const string Name = "Flood";
+    private const string Advice =
+        "Pass builder.Configuration.GetSection(\"Flood\") to AddFloodNode, WithFlood, WithClusteredFlood or "
+        + "WithDiscoveredFlood. Beside WithFloodPubSub, call WithClusteredFlood with that section";
+
+    /// <param name="system">The host's actor system.</param>
+    /// <param name="registered">The sections that the registrations have been given.</param>
+    /// <exception cref="FloodConfigurationException">Unread settings ask for TLS, and the node has none.</exception>
+    public static void Run(ActorSystem system, IReadOnlyCollection<IConfiguration> registered)
+    {
+        var section = HostedFloodRegistry.ServicesOf(system).GetService<IConfiguration>()?.GetSection(Name);
+        if (!section.Exists() || IsolationSetup.IsIn(system)) return;
+        var read = registered.SelectMany(KeysIn).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        var known = HostedDefaults.Section().Root.GetObject().Items.Keys.Concat(NodeConfigurationReader.Keys);
+        var unread = section.GetChildren().Where(child => IsSetting(child) && IsUnread(child)).ToList();
+        if (unread.Count == 0) return;
+
+        bool[] files = [IsUnread(section.GetSection("Tls:Certificate")), IsUnread(section.GetSection("Tls:Authority"))];
+        // A section with foreign keys asks for TLS only if it names both files, and the node has no other section.
+        var asksForTls = section.GetChildren().All(IsSetting)
+            ? files.Contains(true) : !files.Contains(false) && registered.Count == 0;
+        if (asksForTls && TlsChecks.ListensInClearText(system))
+            throw new FloodConfigurationException(
+                $"{Name}:Tls is set, but no registration reads it, so the node would run without TLS. {Advice}.");
+        EscapingLogger.For(system, typeof(Flood)).Warning(
+            "No registration reads {Keys}, so the node ignores these settings. " + Advice,
+            string.Join(", ", unread.Select(child => child.Path)));
+
+        bool IsSetting(IConfigurationSection child) => known.Any(key => IsKey(child, key));
+
+        // The application may also have copied a value to HOCON, as Akka.Hosting's AddHocon(IConfiguration) does.
+        bool IsUnread(IConfigurationSection setting) => setting.AsEnumerable().Any(entry =>
+            !string.IsNullOrEmpty(entry.Value) && !read.Contains(entry.Key)
+            && system.Settings.Config.GetString(KeyOf(entry.Key).Replace(':', '.')) != entry.Value);
+    }
+
+    /// <summary>Returns full keys. A configuration without a path may be a copy of the section.</summary>
+    private static IEnumerable<string> KeysIn(IConfiguration settings) =>
+        settings.AsEnumerable().Select(entry => settings is IConfigurationSection ? entry.Key : $"{Name}:{entry.Key}");
+}
