@@ -44,6 +44,14 @@ public sealed partial class TlsSettingsTests
         Assert.DoesNotContain("sesame", error + string.Concat(_log.Warnings));
     }
 
+    [Theory]
+    [InlineData("node/tls.crt"), InlineData("node/ca.crt")]
+    public async Task Empty_file_is_named(string file)
+    {
+        WritePem(file);
+        Assert.Contains($"{At(file)} is empty", await StartErrorAsync());
+    }
+
     [Fact]
     public async Task Omitted_key_is_named() =>
         Assert.Contains("flood.tls.key is not set", await StartErrorAsync("Tls:Key="));

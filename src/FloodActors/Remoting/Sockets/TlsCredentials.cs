@@ -36,6 +36,8 @@ internal sealed record TlsCredentials(SslStreamCertificateContext Certificate, X
     public static TlsCredentials Parse(TlsFiles files, byte[][] contents)
     {
         var (pem, key, authority) = (TextOf(contents[0]), TextOf(contents[1]), TextOf(contents[2]));
+        if (pem is "") throw Invalid("certificate", files.Certificate, "is empty");
+        if (authority is "") throw Invalid("authority", files.Authority, "is empty");
         var chain = IsPem(pem)
             ? Load("certificate", files.Certificate, "is not a PEM certificate", () => CertificatesIn(pem))
             : Load("certificate", files.Certificate, "is neither PEM nor PFX, or flood.tls.password is wrong",
