@@ -27,6 +27,28 @@ public sealed class SiblingMessagePolicyTests
         Assert.Equal((0, warnings), (_group.Member.Status.Lag, _group.Events.Count));
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void Late_checkpoint_of_an_earlier_release_gets_a_warning_if_a_sibling_was_passed_over(bool hasSibling)
+    {
+        if (hasSibling) _group.Publish();
+        _group.Run(2_000).Member.OnMemberType(Other, type: null, isStopped: false);
+        Assert.Equal(hasSibling ? 1 : 0, _group.Events.Count);
+    }
+
+    [Theory, InlineData(null, true), InlineData("paid", false)]
+    public void Joining_member_passes_over_the_backlog_of_every_partition_unless_types_conflict(
+        string? otherType, bool isPassedOver)
+    {
+        var group = new GroupMemberTestHarness { TypeName = "refunded" };
+        group.Member.OnMemberType(group.AddResponsiveMember(2), otherType, isStopped: false);
+        for (var i = 0; i < 20; i++) group.Publish();
+        group.Member.OnLogEnd(new PeerSyncSnapshot(IsCaughtUp: false, [], []));
+        group.Member.Tick();
+        Assert.Equal((20, false), (group.LoadedCount, group.Member.HasJoined));
+
+        Assert.Equal(isPassedOver ? 0 : 20, group.Run(5_000).Member.Status.Lag);
+    }
+
     [Theory, InlineData("paid"), InlineData(SiblingMessagePolicy.AnyType)]
     public void Siblings_are_dead_lettered_until_the_checkpoint_of_a_crashed_member_is_removed(string type)
     {

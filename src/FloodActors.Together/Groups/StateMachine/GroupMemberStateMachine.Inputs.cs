@@ -118,6 +118,7 @@ internal sealed partial class GroupMemberStateMachine
             ? links.Syncing.Count == 0 || now - _joinWaitBeganAt >= patience : now - _lastLinkedAt >= patience;
         if (!isReady) return;
         _coordinator.Join();
+        PassOverQueuedSiblings();
         _context.Outbox.Send(new MemberJoined(_context.Definition.Rule));
     }
 
@@ -228,8 +229,18 @@ internal sealed partial class GroupMemberStateMachine
     }
 
     /// <summary>
+    /// Finishes the siblings that were queued before this member joined. They must not wait for their owner: an earlier
+    /// release partitions them by their ordering key, so each member could leave them to the other.
+    /// </summary>
+    private void PassOverQueuedSiblings()
+    {
+        foreach (var item in _context.Queues.Items.Where(item => item.IsSibling).ToList())
+            if (_context.Siblings.TryPassOver()) _progress.Complete(item.Id, item.SequenceId);
+    }
+
+    /// <summary>
     /// Finishes a sibling without queueing it, so that it never waits for a busy or paused handler. A sibling is queued
-    /// for its owner if a checkpoint cannot list it, or if this member does not know the other members yet.
+    /// if a checkpoint cannot list it, or if this member does not know the other members yet.
     /// </summary>
     private bool TryPassOver(LogEntry entry)
     {

@@ -34,6 +34,8 @@ internal sealed class SiblingMessagePolicy(GroupContext context)
                 ref _hasWarnedOfStopped,
                 $"This member expects {Describe(context.Driver.TypeName)}, but a stopped member on {member.Node} "
                 + $"expected {Describe(type)}.");
+        // Members that start together can pass over messages before they see each other's checkpoints.
+        if (HasPassedOver && !isStopped && type is null) WarnOfUnknownType();
         FindConflict();
     }
 
@@ -46,8 +48,7 @@ internal sealed class SiblingMessagePolicy(GroupContext context)
     public bool TryPassOver()
     {
         if (Conflict is not null) return false;
-        if (_others.Count > 0)
-            WarnOnce(ref _hasWarnedOfUnknown, "The message type of a member with an earlier release is unknown.");
+        if (_others.Count > 0) WarnOfUnknownType();
         HasPassedOver = true;
         return true;
     }
@@ -56,9 +57,12 @@ internal sealed class SiblingMessagePolicy(GroupContext context)
 
     private void FindConflict() => Conflict = _others.Values.Where(other => other.Type is not null)
         .Select(other => $"This member expects {Describe(context.Driver.TypeName)}, but the member on {other.Node} "
-            + $"expects {Describe(other.Type)}, so messages can be held back or dead-lettered. Give each type its own "
-            + "group.")
+            + $"expects {Describe(other.Type)}, so messages can be held back or dead-lettered, and earlier ones may "
+            + "have been passed over. Give each type its own group.")
         .FirstOrDefault();
+
+    private void WarnOfUnknownType() =>
+        WarnOnce(ref _hasWarnedOfUnknown, "The message type of a member with an earlier release is unknown.");
 
     private void WarnOnce(ref bool hasWarned, string cause)
     {

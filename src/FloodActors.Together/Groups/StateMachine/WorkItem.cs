@@ -38,6 +38,9 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
     /// <summary>Whether this program cannot decode the message, and so does not know its ordering key.</summary>
     public bool IsUnreadable { get; init; }
 
+    /// <inheritdoc cref="IGroupDriver.IsSibling"/>
+    public bool IsSibling { get; init; }
+
     public long AdmittedAt { get; init; }
 
     /// <inheritdoc cref="LogEntry.StoredUnixMs"/>
