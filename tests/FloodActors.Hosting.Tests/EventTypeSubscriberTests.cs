@@ -132,6 +132,17 @@ public sealed class EventTypeSubscriberTests : EventTypeTest
     }
 
     [Fact]
+    public async Task Text_binds_the_members_of_a_nullable_struct()
+    {
+        var flood = await StartAsync();
+        await flood.SubscribeAsync<(int, int)?>(
+            "pairs", RecordAsync, new() { OnUndecodable = _ => Received.Enqueue("refused") });
+        foreach (var text in new[] { """{"ping":true}""", """{"Item1":1}""" })
+            await flood.Topic<string>("pairs").PublishAsync(text);
+        await ExpectAsync("refused", (1, 0));
+    }
+
+    [Fact]
     public async Task Undecodable_messages_get_one_warning_for_each_subscriber_with_its_topic_and_handler()
     {
         var flood = await StartAsync(services => services.AddFloodSubscriber<Recorder<Paid>, Paid>("*"));
@@ -141,11 +152,29 @@ public sealed class EventTypeSubscriberTests : EventTypeTest
             await PublishJsonAsync(flood, $$"""{"$type":"{{type}}","Id":{{(type == "paid" ? 1 : 0)}}}""");
 
         await ExpectAsync([.. Enumerable.Repeat(new Paid(1), 4)]);
-        foreach (var handler in new[] { "Recorder", "RecordAsync", "'first'", "'second'" })
+        foreach (var handler in new[] { "Recorder", "RecordAsync cannot", "'first'", "'second'" })
         {
             await Log.ExpectAsync(handler);
             Assert.Matches("'events'.*lost", Assert.Single(await WarningsAsync(handler)));
         }
+    }
+
+    [Fact]
+    public async Task Durable_warning_names_the_handler_even_if_there_are_other_dead_letters()
+    {
+        var flood = await StartAsync(services => services
+            .AddFloodSubscriber<Recorder<Paid>, Paid>("events", new SubscriptionOptions { DurableName = "class" }));
+        await flood.SubscribeAsync<Paid>(
+            "events", _ => throw new DeadLetterException("Refused."), new() { DurableName = "failing" });
+        foreach (var type in new[] { "paid", "lost", "lost" })
+            await PublishJsonAsync(flood, $$"""{"$type":"{{type}}","Id":1}""");
+
+        await Eventually.HoldsAsync(
+            async () => (await flood.SubscribersAsync()).Sum(one => one.SetAside) == 5, "all are dead-lettered");
+        Assert.Collection(
+            (await WarningsAsync("is unknown")).OrderBy(line => line.Contains("'failing'", StringComparison.Ordinal)),
+            line => Assert.Matches("'class'.*'events'.*Recorder", line),
+            line => Assert.Matches($"'failing'.*'events'.*{nameof(EventTypeSubscriberTests)}", line));
     }
 
     private IActorRef Actor(bool replies) => Services.GetRequiredService<ActorSystem>().ActorOf(actor =>

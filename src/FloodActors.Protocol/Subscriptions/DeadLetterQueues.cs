@@ -57,7 +57,7 @@ internal sealed class DeadLetterQueues(
     private bool _hasStoreAdded; // the store has added dead letters, which an empty index may lack
     private bool _wasSaved; // entries were written since the current poll started
 
-    /// <summary>Logs a warning about a subscription that skips messages because its queue is full.</summary>
+    /// <summary>Logs a warning about a message that a subscription cannot read.</summary>
     public Action<string>? LogWarning { get; set; }
 
     /// <summary>The entries that are not yet in the store.</summary>
@@ -68,6 +68,11 @@ internal sealed class DeadLetterQueues(
 
     /// <summary>The subscriptions that have dead letters.</summary>
     public IEnumerable<(string Name, string? Topic)> Names => _all.Keys;
+
+    /// <summary>Names a message in a warning, so that an operator can find it.</summary>
+    public static string Describe(FloodMessage message) => message.Position >= 0
+        ? $"the message {message.Id} at position {message.Position}"
+        : $"the value {message.Id} of the key {message.Key}";
 
     public void Restore(DeadLetterPage stored)
     {
@@ -119,12 +124,17 @@ internal sealed class DeadLetterQueues(
             else if (subscriber.SkipsUnreadableWhenFull && update.Cause == DeadLetterCause.Unreadable
                 && CountOf(subscriber.Key) >= MaxPerSubscription && !Has(subscriber.Key, update.Message))
                 OnSkipped(subscriber);
-            else Apply(subscriber.Key, update, pausesWhenFull: !subscriber.SkipsUnreadableWhenFull);
+            else
+                Apply(
+                    subscriber.Key, update, pausesWhenFull: !subscriber.SkipsUnreadableWhenFull,
+                    isLogged: TryWarnOfUnreadable(subscriber, update));
         }
     }
 
     /// <summary>Applies one dead-letter update.</summary>
-    public void Apply((string Name, string? Topic) subscriber, DeadLetterUpdate update, bool pausesWhenFull = true)
+    public void Apply(
+        (string Name, string? Topic) subscriber, DeadLetterUpdate update, bool pausesWhenFull = true,
+        bool isLogged = false)
     {
         var wasFull = CountOf(subscriber) >= MaxPerSubscription;
         var (message, cause, reason, attempts) = update;
@@ -133,7 +143,7 @@ internal sealed class DeadLetterQueues(
             // Log only the first dead letter of an empty queue, because there may be thousands.
             var isFirst = CountOf(subscriber) == 0;
             var summary = DeadLetterReason.Split(reason).Reason;
-            raise(new MessageSetAside(subscriber.Name, subscriber.Topic, message, summary), isFirst);
+            raise(new MessageSetAside(subscriber.Name, subscriber.Topic, message, summary), isFirst && !isLogged);
         }
         Add(new DeadLetterEntry(subscriber.Name, subscriber.Topic, DeadLetterKey.Of(message), cause)
         {
@@ -243,6 +253,20 @@ internal sealed class DeadLetterQueues(
         _unsaved.Add(aside);
         _unsavedBytes += aside.Message?.AccountedSize ?? 0;
         UpdateIndex((aside.Name, aside.Topic), aside.Which, aside.Cause);
+    }
+
+    /// <summary>Logs the first message that a subscriber cannot read, even if it has other dead letters.</summary>
+    private bool TryWarnOfUnreadable(Subscriber subscriber, DeadLetterUpdate update)
+    {
+        if (update is not { Cause: DeadLetterCause.Unreadable, Message: { Topic: { } topic } message }
+            || subscriber is not { WasWarnedOfUnreadable: false, Unfinished: { } handler })
+            return false;
+        subscriber.WasWarnedOfUnreadable = true;
+        LogWarning?.Invoke(
+            $"The subscriber '{subscriber.Key.Name}' of the topic '{topic}' moved {Describe(message)} to its "
+            + $"dead-letter queue (see 'flood dead-letters'): {update.Reason.TrimEnd('.')}. Further occurrences are "
+            + $"published as events and not logged. Handler: {handler.DisplayName}");
+        return true;
     }
 
     /// <summary>

@@ -46,6 +46,8 @@ internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
 
     public bool WasWarnedOfHistory { get; set; }
 
+    public bool WasWarnedOfUnreadable { get; set; }
+
     /// <summary>
     /// True if the latest batch has a loss notice or a message from <see cref="Overflow"/>. The next run cannot repeat
     /// those from <see cref="BatchStart"/>.

@@ -1,4 +1,5 @@
 using Akka.Event;
+using FloodActors.Subscriptions;
 using static FloodActors.UntrustedTextSanitizer;
 
 namespace FloodActors.Actors;
@@ -47,14 +48,15 @@ internal static class EventLogging
                 log.Warning(
                     "The subscriber '{Subscriber}'{OfTopic} moved {Message} to its dead-letter queue (see 'flood "
                         + "dead-letters'): {Reason}. Further occurrences are published as events and not logged",
-                    aside.Subscriber, TopicSuffix(aside.Topic), Name(aside.Message), aside.Reason.TrimEnd('.'));
+                    aside.Subscriber, TopicSuffix(aside.Topic), DeadLetterQueues.Describe(aside.Message),
+                    aside.Reason.TrimEnd('.'));
                 break;
             case SubscriberStuck stuck:
                 log.Warning(
                     "The subscriber '{Subscriber}'{OfTopic} has been stalled at {Message} for a minute, which "
                         + "blocks later messages: {Reason}",
                     stuck.Subscriber, TopicSuffix(stuck.Topic), stuck.Message is { } at
-                        ? Name(at) : "the same messages",
+                        ? DeadLetterQueues.Describe(at) : "the same messages",
                     stuck.Reason ?? "its handler has not returned");
                 break;
             case MessagesMissed gap:
@@ -81,10 +83,6 @@ internal static class EventLogging
     }
 
     private static string TopicSuffix(string? topic) => topic is null ? "" : $" of the topic '{topic}'";
-
-    private static string Name(FloodMessage message) => message.Position >= 0
-        ? $"the message {message.Id} at position {message.Position}"
-        : $"the value {message.Id} of the key {message.Key}";
 
     private static string HintSuffix(string? hint) => hint is null ? "" : $" ({hint})";
 

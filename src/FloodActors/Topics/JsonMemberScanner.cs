@@ -37,7 +37,10 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
 {
     private const int MaxStackItems = 64;
 
-    private readonly ConcurrentDictionary<Type, Shape> _shapes = new() { [contract.Type] = new Shape(contract) };
+    // The contract of a nullable struct lists no members, so ShapeOf takes them from the struct.
+    private readonly ConcurrentDictionary<Type, Shape> _shapes =
+        contract.Kind == JsonTypeInfoKind.Object && Nullable.GetUnderlyingType(contract.Type) is not null
+            ? [] : new() { [contract.Type] = new Shape(contract) };
 
     public JsonTypeInfo Contract => contract;
 
