@@ -1,7 +1,9 @@
+using System.Buffers;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FloodActors.Topics;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting.Tests;
@@ -101,7 +103,35 @@ public sealed partial class EventTypeFormatTests : EventTypeTest
         }
     }
 
-    private static T Decode<T>(string json) => FloodCodec.Json<T>().Decode(Encoding.UTF8.GetBytes(json));
+    [Theory, InlineData("refunded"), InlineData("card"), InlineData("Shop.Paid, Shop")]
+    public void Decode_ignores_inherited_discriminators_for_validators_and_wrapping_codecs(string type) => Assert.Equal(
+        new Paid(1), FloodCodec.Json<Paid>().Decode(Encoding.UTF8.GetBytes($$"""{"$type":"{{type}}","Id":1}""")));
+
+    [Fact]
+    public async Task Registered_codec_falls_back_for_a_derived_type_in_the_default_format()
+    {
+        var flood = await StartAsync(services => services.AddSingleton<IFloodCodec<Paid>, CamelCaseCodec>()
+            .AddFloodSubscriber<Recorder<Paid>, Paid>("events"));
+        await flood.Topic<OrderEvent>("events").PublishAsync(new PaidByCard(1, "4"));
+        await ExpectAsync(new Paid(1));
+    }
+
+    [Fact]
+    public async Task Topic_writes_the_derived_values_that_its_handlers_can_receive_and_refuses_others()
+    {
+        var flood = await StartAsync(services => services.AddFloodSubscriber<Recorder<Paid>, Paid>("events"));
+        var (topic, value) = (flood.Topic<Paid>("events"), new PaidByCard(1, "4"));
+        await topic.PublishAsync(value);
+        await topic.AppendAsync(value).OrThrow();
+        await ExpectAsync(value, value);
+        await Assert.ThrowsAsync<FloodRejectedException>(() => topic.PublishAsync(new PaidInCash(1, "EUR")));
+        await Assert.ThrowsAsync<FloodRejectedException>(
+            () => topic.PublishAsync(new PaidByCard(1, new string('4', flood.Settings.MaxMessageSize))));
+    }
+
+    /// <summary>Reads JSON as subscribers do.</summary>
+    private static T Decode<T>(string json) =>
+        ((JsonCodec<T>)FloodCodec.Json<T>()).Reader.Decode(Encoding.UTF8.GetBytes(json));
 
     [JsonPolymorphic(TypeDiscriminatorPropertyName = "kind")]
     [JsonDerivedType(typeof(Strict), 1), JsonDerivedType(typeof(Parent), 2), JsonDerivedType(typeof(Child), 3)]
@@ -119,6 +149,20 @@ public sealed partial class EventTypeFormatTests : EventTypeTest
     public sealed record Child(int Id) : Parent(Id);
 
     public sealed record Unlisted(int Id) : Paid(Id);
+
+    public sealed record PaidInCash(int Id, string Currency) : Paid(Id);
+
+    private sealed class CamelCaseCodec : IFloodCodec<Paid>
+    {
+        private readonly JsonSerializerOptions _options = new() { PropertyNamingPolicy = JsonNamingPolicy.CamelCase };
+
+        public string Name => "json";
+
+        public void Encode(Paid value, IBufferWriter<byte> into) =>
+            into.Write(JsonSerializer.SerializeToUtf8Bytes(value, _options));
+
+        public Paid Decode(ReadOnlyMemory<byte> body) => JsonSerializer.Deserialize<Paid>(body.Span, _options)!;
+    }
 
     [JsonSerializable(typeof(OrderEvent))]
     private sealed partial class WholeJson : JsonSerializerContext;

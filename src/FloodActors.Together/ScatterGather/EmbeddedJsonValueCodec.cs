@@ -5,6 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 using Akka.Event;
 using FloodActors.Payloads;
 using FloodActors.Together.Presence;
+using FloodActors.Topics;
 
 namespace FloodActors.Together.ScatterGather;
 
@@ -98,7 +99,11 @@ internal sealed class EmbeddedJsonValueCodec<T>
 
     /// <summary>Decodes a value. A missing body stands for the JSON value <c>null</c>.</summary>
     /// <exception cref="JsonException">The JSON does not match the type.</exception>
-    public T Decode(byte[]? body) => (_lossless ?? _plain).Decode(body ?? "null"u8.ToArray());
+    public T Decode(byte[]? body)
+    {
+        body ??= "null"u8.ToArray();
+        return _lossless is JsonCodec<T> codec ? codec.Reader.Decode(body) : _plain.Decode(body);
+    }
 
     private sealed class PlainCodec(JsonTypeInfo<T> type) : IFloodCodec<T>
     {

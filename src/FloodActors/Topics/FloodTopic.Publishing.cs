@@ -64,8 +64,13 @@ public sealed partial class FloodTopic<T>
         EncodedPayload encoded;
         try
         {
-            encoded = Codec is HyperionMarkerCodec<T>
-                ? Flood.EncodeObject(value) : new EncodedPayload(_kind, buffer.Encode(Codec, value));
+            encoded = Codec switch
+            {
+                HyperionMarkerCodec<T> => Flood.EncodeObject(value),
+                JsonCodec<T> { Hierarchy: { } types } when types.TryWriteDerived(value, out var json) =>
+                    new(_kind, json),
+                _ => new(_kind, buffer.Encode(Codec, value)),
+            };
             if (hierarchy is not null) encoded = new(_kind, hierarchy.AddDiscriminator(encoded.Body, value.GetType()));
         }
         // A codec is application code and may throw any exception.

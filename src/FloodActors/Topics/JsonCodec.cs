@@ -40,11 +40,11 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     /// <inheritdoc cref="JsonRoundTripRisks.AmbiguousBaseType"/>
     public Type? AmbiguousBaseType => _risks.AmbiguousBaseType;
 
-    public JsonValueReader<T> Reader => field ??= new JsonValueReader<T>(
-        _type, _isCaseSensitive || HasWebOptions, _isHandBuilt, _hasApplicationOptions)
-    {
-        AllowsRenaming = !_isCaseSensitive, Hierarchy = Hierarchy,
-    };
+    /// <summary>Reads the type that a message's discriminator names.</summary>
+    public JsonValueReader<T> Reader => field ??= CreateReader(Hierarchy);
+
+    /// <summary>Ignores inherited discriminators, as System.Text.Json does.</summary>
+    public JsonValueReader<T> DeclaredTypeReader => field ??= Hierarchy is null ? Reader : CreateReader(null);
 
     /// <summary>The discriminators that the type inherits; null if there are none.</summary>
     public JsonTypeHierarchy? Hierarchy { get; }
@@ -131,10 +131,12 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
         s_idleWriter = writer;
     }
 
-    public T Decode(ReadOnlyMemory<byte> body)
-    {
-        var value = Reader.Read(body.Span, out var scan);
-        Reader.ReadRenamed(body.Span, ref value, ref scan);
-        return value;
-    }
+    /// <summary>Does not refuse siblings, because a validator or a wrapping codec cannot pass over a message.</summary>
+    public T Decode(ReadOnlyMemory<byte> body) => DeclaredTypeReader.Decode(body.Span);
+
+    private JsonValueReader<T> CreateReader(JsonTypeHierarchy? hierarchy) =>
+        new(_type, _isCaseSensitive || HasWebOptions, _isHandBuilt, _hasApplicationOptions)
+        {
+            AllowsRenaming = !_isCaseSensitive, Hierarchy = hierarchy,
+        };
 }

@@ -66,7 +66,7 @@ internal static class JsonRoundTripValidator
         var (declared, actual) = (contract.Type, value.GetType());
         if (actual == declared) return;
         // An abstract type without derived types is supported only where readers do not set it.
-        var lost = Additions.GetOrAdd((declared, actual), static t => FindLostPart(t.Declared, t.Actual))
+        var lost = LostPartOf(declared, actual)
             ?? (declared.IsAbstract && contract.PolymorphismOptions is not null ? $"The type {actual.Name}" : null);
         if (lost is null) return;
         throw new NotSupportedException(
@@ -74,6 +74,10 @@ internal static class JsonRoundTripValidator
             + $"[JsonDerivedType(typeof({actual.Name}), \"{actual.Name}\")] to {declared.Name}, including the "
             + $"discriminator, or declare the value as {actual.Name}. {AkkaCodecHint}.");
     }
+
+    /// <summary>Describes what a value loses if it is written as its base type; null if it loses nothing.</summary>
+    public static string? LostPartOf(Type declared, Type actual) =>
+        Additions.GetOrAdd((declared, actual), static t => FindLostPart(t.Declared, t.Actual));
 
     /// <summary>True if a value of the type can be read back as it was written.</summary>
     public static bool IsReadable(Type type, JsonSerializerOptions options)

@@ -1,9 +1,12 @@
+using System.Buffers;
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using FloodActors.Payloads;
 
 namespace FloodActors.Topics;
 
@@ -15,6 +18,7 @@ internal sealed class JsonTypeHierarchy
 {
     private readonly JsonTypeInfo _contract;
     private readonly Entry[] _entries; // those of the most general base type come first
+    private readonly ConcurrentDictionary<Type, JsonTypeInfo?> _derivedContracts = [];
 
     private JsonTypeHierarchy(JsonTypeInfo contract, Entry[] entries) => (_contract, _entries) = (contract, entries);
 
@@ -84,6 +88,33 @@ internal sealed class JsonTypeHierarchy
         // Extension data can hold a discriminator already.
         if (json.Span.IndexOf(entry.Utf8Property) >= 0 && Find(json.Span) is not null) return json;
         return (byte[])[.. "{"u8, .. entry.Member, .. json.Span.SequenceEqual("{}"u8) ? [] : ","u8, .. json.Span[1..]];
+    }
+
+    /// <summary>
+    /// Writes a value of a listed derived type that adds members, with its discriminator, so that a handler can forward
+    /// what it has received. Returns false for other values, which the codec writes or refuses.
+    /// </summary>
+    public bool TryWriteDerived(object value, out ReadOnlyMemory<byte> json)
+    {
+        json = default;
+        var type = value.GetType();
+        if (type == _contract.Type || _derivedContracts.GetOrAdd(type, DerivedContractOf) is not { } derived)
+            return false;
+        var buffer = new ArrayBufferWriter<byte>();
+        using var writer = new Utf8JsonWriter(buffer, SurrogateCheckingEncoder.WriterOptions);
+        JsonSerializer.Serialize(writer, value, derived);
+        json = AddDiscriminator(buffer.WrittenMemory, type);
+        return true;
+    }
+
+    private JsonTypeInfo? DerivedContractOf(Type type)
+    {
+        if (RefusesDiscriminator || EntryOf(type) is null
+            || JsonRoundTripValidator.LostPartOf(_contract.Type, type) is null
+            || !_contract.Options.TryGetTypeInfo(type, out var derived) || derived.Kind != JsonTypeInfoKind.Object)
+            return null;
+        JsonRoundTripValidator.Check(derived, checksValues: false);
+        return derived;
     }
 
     /// <summary>A type that is not listed has no messages of its own, so it reads those of its base types.</summary>

@@ -70,6 +70,14 @@ internal sealed class JsonValueReader<T>
     public T Read(ReadOnlySpan<byte> json, out JsonMemberScan scan) =>
         ReaderFor(ref json).ReadMembers(json, out scan);
 
+    /// <summary>Deserializes a value that has no fallback, also if it uses another naming policy.</summary>
+    public T Decode(ReadOnlySpan<byte> json)
+    {
+        var value = Read(json, out var scan);
+        ReadRenamed(json, ref value, ref scan);
+        return value;
+    }
+
     /// <summary>Deserializes text, which counts as a value of the type only if it sets one of its members.</summary>
     /// <inheritdoc cref="Read"/>
     public T ReadText(ReadOnlySpan<byte> json, out JsonMemberScan scan)
