@@ -9,7 +9,9 @@ namespace FloodActors.Hosting;
 /// </summary>
 /// <remarks>
 /// The host has no hook at that point if it stops its services concurrently, so this class decorates the entries of the
-/// host's private list of lifecycle services. The services in the container stay as the application registered them.
+/// host's private list of lifecycle services. Decorating them in the container would miss later registrations, and
+/// hide their types from the application. A step in <c>StopAsync</c> would be too late: a durable handler could pass a
+/// message to a service that has stopped, and the message would be lost.
 /// </remarks>
 internal sealed class StoppingBarrier(Func<CancellationToken, Task> step)
 {

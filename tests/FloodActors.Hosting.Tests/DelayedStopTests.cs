@@ -1,6 +1,11 @@
 using System.Collections.Concurrent;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
+using Microsoft.AspNetCore.Hosting.Server;
+using Microsoft.AspNetCore.Hosting.Server.Features;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Http.Features;
+using Microsoft.AspNetCore.TestHost;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -113,6 +118,90 @@ public sealed class DelayedStopTests : IDisposable
         Assert.False(_wasSubscribedWhenServicesStopped);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Concurrent_service_after_the_web_server_does_not_stop_durable_handlers_early(bool hasDelay)
+    {
+        var (address, begun) = ("", new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously));
+        using var host = new HostBuilder()
+            .ConfigureWebHost(web => web.UseKestrelCore().UseUrls("http://127.0.0.1:0")
+                .Configure(app => app.Run(AnswerAsync)))
+            .ConfigureServices(services =>
+            {
+                AddNode(services, isConcurrent: true);
+                if (hasDelay) services.AddSingleton<IHostedService>(_delay);
+            })
+            .Build();
+        await host.StartAsync();
+        address = host.Services.GetRequiredService<IServer>().Features
+            .GetRequiredFeature<IServerAddressesFeature>().Addresses.Single();
+        var request = _http.GetStringAsync(address);
+        await begun.Task;
+        _delay.End.SetResult();
+
+        await host.StopAsync();
+
+        Assert.Equal("handled", await request);
+        Assert.False(_wasSubscribedWhenServicesStopped);
+
+        async Task AnswerAsync(HttpContext context)
+        {
+            begun.SetResult();
+            await Eventually.HoldsAsync(
+                async () => !await RequestShutdownTests.IsListeningAsync(address), "the server is stopping");
+            var services = context.RequestServices;
+            await context.Response.WriteAsync(
+                await HandleAsync(1, services.GetRequiredService<Flood>(), services.GetRequiredService<Recorder>()));
+        }
+    }
+
+    [Fact]
+    public async Task Custom_host_finishes_running_requests_and_listens_during_the_delay()
+    {
+        await using var app = Build(isConcurrent: true, hasCustomHost: true);
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        app.MapGet("/", async (Flood flood, Recorder recorder) =>
+        {
+            begun.SetResult();
+            await _log.ExpectAsync(nameof(StopDelay));
+            return await HandleAsync(1, flood, recorder);
+        });
+        await app.StartAsync();
+        var request = _http.GetStringAsync(app.Urls.Single());
+        await begun.Task;
+
+        var stopped = app.StopAsync();
+        var outcome = (await request, await RequestShutdownTests.IsListeningAsync(app.Urls.Single()));
+        _delay.End.SetResult();
+        await stopped;
+
+        Assert.Equal(("handled", true), outcome);
+        Assert.False(_wasSubscribedWhenServicesStopped);
+    }
+
+    [Fact]
+    public async Task Running_request_of_a_test_server_reaches_the_durable_handler()
+    {
+        await using var app = Build(isConcurrent: true, services => services.AddSingleton<IServer, TestServer>());
+        var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        app.MapGet("/", async (Flood flood, Recorder recorder) =>
+        {
+            begun.SetResult();
+            await _delay.Begun.Task;
+            for (var i = 1; i < 20; i++) await HandleAsync(i, flood, recorder); // outlasts a stop that does not wait
+            return await HandleAsync(20, flood, recorder);
+        });
+        await app.StartAsync();
+        using var client = app.GetTestClient();
+        var request = client.GetStringAsync("/");
+        await begun.Task;
+        _delay.End.SetResult();
+
+        await app.StopAsync();
+
+        Assert.Equal("handled", await request);
+    }
+
     private static async Task<string> HandleAsync(int number, Flood flood, Recorder recorder)
     {
         await flood.Topic<int>("numbers").PublishAsync(number);
@@ -121,20 +210,38 @@ public sealed class DelayedStopTests : IDisposable
         return recorder.Handled.Contains(number) ? "handled" : "stopped";
     }
 
-    private WebApplication Build(bool isConcurrent, Action<IServiceCollection>? add = null)
+    private WebApplication Build(bool isConcurrent, Action<IServiceCollection>? add = null, bool hasCustomHost = false)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
-        builder.Logging.AddProvider(_log);
-        builder.Services.AddRouting().AddSingleton<Recorder>()
+        if (hasCustomHost)
+        {
+            var create = builder.Services.Last(service => service.ServiceType == typeof(IHost)).ImplementationFactory!;
+            builder.Services.AddSingleton<IHost>(provider => new CustomHost((IHost)create(provider)));
+        }
+        AddNode(builder.Services, isConcurrent)
+            .Insert(isConcurrent ? builder.Services.Count : 0, ServiceDescriptor.Singleton<IHostedService>(_delay));
+        add?.Invoke(builder.Services);
+        return builder.Build();
+    }
+
+    private IServiceCollection AddNode(IServiceCollection services, bool isConcurrent) =>
+        services.AddLogging(logging => logging.AddProvider(_log)).AddRouting().AddSingleton<Recorder>()
             .Configure<HostOptions>(options => options.ServicesStopConcurrently = isConcurrent)
             .AddFloodNode(TestHostHelpers.Configuration(("Store:Path", Path.Combine(_folder.FullName, "flood.db"))))
             .AddFloodSubscriber<Recorder, int>("numbers", new() { DurableName = "audit" })
             .AddStep(stop: flood =>
-                Task.FromResult(_wasSubscribedWhenServicesStopped = !flood.DurableSubscriptions.IsEmpty))
-            .Insert(isConcurrent ? builder.Services.Count : 0, ServiceDescriptor.Singleton<IHostedService>(_delay));
-        add?.Invoke(builder.Services);
-        return builder.Build();
+                Task.FromResult(_wasSubscribedWhenServicesStopped = !flood.DurableSubscriptions.IsEmpty));
+
+    private sealed class CustomHost(IHost host) : IHost
+    {
+        public IServiceProvider Services => host.Services;
+
+        public Task StartAsync(CancellationToken cancellationToken = default) => host.StartAsync(cancellationToken);
+
+        public Task StopAsync(CancellationToken cancellationToken = default) => host.StopAsync(cancellationToken);
+
+        public void Dispose() => host.Dispose();
     }
 
     private sealed class StopDelay : BackgroundService, IHostedLifecycleService

@@ -58,10 +58,12 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     /// <summary>The host that <see cref="HandlerStoppingHost"/> decorates, or null.</summary>
     public IHost? Host { get; set; }
 
+    public bool ServicesStopConcurrently => HostOptionsReader.ServicesStopConcurrently(services);
+
     public IHostedService? WebServer =>
         HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);
 
-    /// <summary>One of the application's services that the host stops before the web server, or null.</summary>
+    /// <summary>One of the application's services that are registered after the web server, or null.</summary>
     public IHostedService? ServiceAfterWebServer =>
         HostedServices.SkipWhile(service => service != WebServer).Skip(1).FirstOrDefault(NeedsTimeToStop);
 
@@ -70,7 +72,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     /// <see cref="RequestDrainService"/>, or null.
     /// </summary>
     public IHostedService? ServiceStillStopping => HostedServices
-        .TakeWhile(each => each is not RequestDrainService || HostOptionsReader.ServicesStopConcurrently(services))
+        .TakeWhile(each => each is not RequestDrainService || ServicesStopConcurrently)
         .FirstOrDefault(each => each is IHostedLifecycleService && NeedsTimeToStop(each));
 
     private IHostedService[] HostedServices => field ??= [.. services.GetServices<IHostedService>()];

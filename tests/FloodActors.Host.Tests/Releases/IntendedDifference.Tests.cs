@@ -46,6 +46,8 @@ internal sealed partial record IntendedDifference
             "A stale address of the seed's name, at which no node ran, counted as a shared name."),
         new([Main5, Main6, Main7, Main8], "RestartTests.New_peer_that_skips_part", "reports the skipped messages",
             "A new store copied only part of a long log, and so lost unfinished jobs."),
+        new([Main8], "DelayedStopTests.Web_server_answers_during_the_delay", "StopDelay",
+            "Durable handlers stopped, with a warning, while the web server still took requests."),
 
         // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
         new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",
