@@ -11,44 +11,32 @@ namespace FloodActors.Durability;
 /// </summary>
 internal sealed class ColdHistoryPolicy(FloodSettings settings, FloodState state)
 {
-    // The syncs that bring cold messages, by the peer's log id. An interrupted one stays until any of them completes.
-    private readonly Dictionary<ulong, (InitialSyncState Sync, bool HasMarks)> _copies = [];
-    private long _copiedEnd; // the end of the log after the last complete copy
+    // The initial syncs that may complete a copy. An entry leaves when its sync or its link ends.
+    private readonly List<(Peer Peer, InitialSyncState Sync, bool IsEarlierRelease)> _syncs = [];
 
     public void OnConnected(Peer peer)
     {
-        UpdateCopies();
-        if (_copies.Count == 0 && HasShortLog(peer)) peer.History.ColdOfferEnd = peer.Cursor.OfferEnd;
-        if (peer.History.StoredBacklog > peer.DeduplicationDepth || _copies.ContainsKey(peer.LogId))
-            _copies[peer.LogId] = (peer.InitialSync, peer.CopiesWholeLog);
+        Update();
+        peer.History.HasShortLog = peer.Link?.Node?.Dropped < peer.DeduplicationDepth;
+        if (peer.CopiesWholeLog || (peer.LogId != 0 && !peer.History.HasShortLog))
+            _syncs.Add((peer, peer.InitialSync, !peer.CopiesWholeLog));
     }
 
-    /// <summary>Offers the recent history that was withheld from the peers that were linked during a copy.</summary>
-    public void Tick()
+    /// <summary>When a copy is complete, offers the recent history that was withheld while it ran.</summary>
+    public void Update()
     {
-        UpdateCopies();
-        if (_copies.Count > 0) return;
+        // A store that was itself still copying has supplied only the beginning of the log.
+        var isComplete = _syncs.Exists(one => one.Sync.IsDone && (one.IsEarlierRelease || one.Sync.HadPeerCaughtUp));
+        _syncs.RemoveAll(one => one.Sync.IsDone || !one.Peer.Connected || one.Peer.InitialSync != one.Sync);
+        if (!isComplete || state.StoredLog.Summary is not { RecentFrom: long.MaxValue } summary) return;
+        summary.OnCopyComplete(state.Log.Next, settings.SeenMaxCount / 2);
         foreach (var peer in state.Peers)
         {
-            var history = peer.History;
-            if (history.Withheld is not var (first, end)) continue;
-            history.Withheld = null;
+            if (peer.History is not { HasShortLog: true, Withheld: var (first, end) } history) continue;
             var depth = peer.LogId == 0 ? settings.Capacity : peer.DeduplicationDepth;
-            var from = Math.Max(first, Math.Max(_copiedEnd - depth, state.Log.Next - peer.DeduplicationDepth));
-            if (from >= Math.Min(end, _copiedEnd) || !HasShortLog(peer)) continue;
-            (history.OfferAgainFrom, history.ColdOfferEnd) = (from, _copiedEnd);
+            var from = Math.Max(first, Math.Max(summary.RecentFrom, state.Log.Next - depth));
+            if (from < end) history.OfferAgainFrom = from;
+            history.Withheld = null;
         }
-    }
-
-    private static bool HasShortLog(Peer peer) => peer.Link?.Node?.Dropped < peer.DeduplicationDepth;
-
-    private void UpdateCopies()
-    {
-        if (_copies.Count == 0 || !_copies.Values.Any(copy => copy.Sync.IsDone)) return;
-
-        // A store that was itself still copying has supplied only the beginning of the log.
-        if (_copies.Values.Any(copy => copy.Sync.IsDone && (copy.Sync.HadPeerCaughtUp || !copy.HasMarks)))
-            _copiedEnd = state.Log.Next;
-        _copies.Clear();
     }
 }

@@ -75,7 +75,7 @@ internal sealed class DurabilityCoordinator
     {
         foreach (var peer in _state.Peers) Checkpoints.SendIfDue(peer);
         PeerCopies.Tick();
-        if (_state.StoredLog.HasStore) _coldHistory.Tick();
+        _coldHistory.Update();
     }
 
     /// <summary>Returns store statistics, or null if the node has no store.</summary>

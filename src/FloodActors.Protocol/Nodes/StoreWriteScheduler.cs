@@ -187,6 +187,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
     public WriteBatch? FinalBatch()
     {
         if (!node.State.StoredLog.HasStore) return null;
+        node.State.StoredLog.Ages.Tick(node.At, node.State.Log.Next);
         var points = node.State.Subscribers.EncodeResumePoints();
         return node.Durability.WriteBuffer.BuildBatch(node.At, isFull: true) with
         {

@@ -22,8 +22,8 @@ internal sealed class PeerHistoryState
     /// </summary>
     public long StoredBacklog { get; set; }
 
-    /// <summary>Messages before this position are offered even if they are cold.</summary>
-    public long ColdOfferEnd { get; set; }
+    /// <summary>True if the peer's log was too short at the handshake for it to have forgotten an id.</summary>
+    public bool HasShortLog { get; set; }
 
     /// <summary>The range of the cold messages that have been withheld from the peer, if any.</summary>
     public (long First, long End)? Withheld { get; set; }

@@ -106,12 +106,12 @@ internal sealed class LogSender(
     /// Returns true for history that this node has copied but must not pass on: the peer either has had the message, or
     /// could not recognize it as a duplicate. In the second case, the peer is warned of a gap.
     /// </summary>
-    private static bool Withholds(FloodMessage message, Peer peer)
+    private bool Withholds(FloodMessage message, Peer peer)
     {
         var isHistory = message.PublishedBeforeStart || message.AgeOnArrival != default;
         if (isHistory && peer.History.Request?.Has(message) == true) return true;
         if (!message.AgeOnArrival.IsCold || peer.CopiesWholeLog || peer.IsStream) return false;
-        if (message.Position < peer.History.ColdOfferEnd) return false;
+        if (peer.History.HasShortLog && message.Position >= storedLog.Summary?.RecentFrom) return false;
         peer.History.Withheld = (peer.History.Withheld?.First ?? message.Position, message.Position + 1);
         peer.Gaps.OnHistoryWithheld(message.Position);
         peer.Gaps.UnsentUpToMs = Math.Max(peer.Gaps.UnsentUpToMs, message.PublishedAtMs);

@@ -11,9 +11,12 @@ namespace FloodActors.Storage;
 ///   check     8 bytes: XXH3 of all that follows
 ///   position  8 bytes: the end of the log
 ///   cold end  8 bytes: see ColdEnd
+///   recent    8 bytes and a zero byte: see RecentFrom
+///   warm      8 bytes and a zero byte: how many messages before the cold end are not cold
 ///   numbers   see MessageNumberSet.WriteTo
 /// </code>
-/// All fields are little-endian.
+/// All fields are little-endian. The two with a zero byte are optional: a release without them reads each as an origin
+/// that has no numbers.
 /// </summary>
 internal sealed class LogSummary(int maxOrigins)
 {
@@ -27,7 +30,9 @@ internal sealed class LogSummary(int maxOrigins)
 
     private long _unsavedBytes;
     private long _savingBytes;
-    private bool _hasSaved;
+    private long _warmCount;
+    private bool _isSnapshotDue = true;
+    private bool _isSaving;
 
     /// <summary>False if the store had no valid snapshot, as after an upgrade.</summary>
     public bool IsFromSnapshot { get; private set; }
@@ -36,6 +41,12 @@ internal sealed class LogSummary(int maxOrigins)
 
     /// <summary>The position after the last message that was <see cref="MessageAge.IsCold"/> on arrival.</summary>
     public long ColdEnd { get; private set; }
+
+    /// <summary>
+    /// The position from which messages have proved recent despite their cold marks. It is <see cref="long.MaxValue"/>
+    /// from the arrival of a cold message until a copy is complete.
+    /// </summary>
+    public long RecentFrom { get; private set; }
 
     /// <summary>Loads the summary. Without a valid snapshot, as after an upgrade, this reads the whole log.</summary>
     /// <param name="stored">The loaded state.</param>
@@ -67,9 +78,18 @@ internal sealed class LogSummary(int maxOrigins)
     public void Add(FloodMessage message)
     {
         if (message.Number > 0) Numbers.Add(message.Author.Incarnation, message.Number, message.Number);
-        if (message.AgeOnArrival.IsCold) ColdEnd = message.Position + 1;
         _unsavedBytes += message.AccountedSize;
+        if (!message.AgeOnArrival.IsCold) return;
+        _warmCount += Math.Max(0, message.Position - ColdEnd);
+        (ColdEnd, RecentFrom) = (message.Position + 1, long.MaxValue);
     }
+
+    /// <summary>
+    /// Finds the cold messages that are among the newest <c>depth</c>. A message that is not cold counts as newer than
+    /// all of them, even if it arrived first.
+    /// </summary>
+    public void OnCopyComplete(long logEnd, long depth) =>
+        (RecentFrom, _isSnapshotDue) = (logEnd - depth + _warmCount, true);
 
     /// <summary>
     /// Returns a snapshot for a write that ends at a position, or null if none is due. The first and the last write of
@@ -78,19 +98,37 @@ internal sealed class LogSummary(int maxOrigins)
     public byte[]? TakeSnapshot(long position, bool isFinal = false)
     {
         var intervalBytes = SnapshotIntervalBytes + (Numbers.RangeCount * IntervalBytesPerRange);
-        if (_hasSaved && !isFinal && _unsavedBytes < intervalBytes) return null;
-        _savingBytes = _unsavedBytes;
+        if (!_isSnapshotDue && !_isSaving && !isFinal && _unsavedBytes < intervalBytes) return null;
+        (_savingBytes, _isSnapshotDue, _isSaving) = (_unsavedBytes, false, true);
         using var stream = new MemoryStream { Position = sizeof(ulong) };
         using var writer = new BinaryWriter(stream);
         writer.Write(position);
         writer.Write(ColdEnd);
+        WriteOptional(writer, RecentFrom);
+        WriteOptional(writer, _warmCount);
         Numbers.WriteTo(writer);
         var snapshot = stream.ToArray();
         BinaryPrimitives.WriteUInt64LittleEndian(snapshot, ChecksumOf(snapshot));
         return snapshot;
     }
 
-    public void OnSnapshotSaved() => (_unsavedBytes, _hasSaved) = (_unsavedBytes - _savingBytes, true);
+    public void OnSnapshotSaved() => (_unsavedBytes, _isSaving) = (_unsavedBytes - _savingBytes, false);
+
+    private static void WriteOptional(BinaryWriter writer, long value)
+    {
+        writer.Write(value);
+        writer.Write((byte)0);
+    }
+
+    /// <summary>Returns the next optional field, or 0 if the snapshot lacks it.</summary>
+    private static long ReadOptional(BinaryReader reader, byte[] snapshot)
+    {
+        var marker = reader.BaseStream.Position + sizeof(long);
+        if (marker >= snapshot.Length || snapshot[marker] != 0) return 0;
+        var value = reader.ReadInt64();
+        reader.ReadByte();
+        return value;
+    }
 
     private static ulong ChecksumOf(byte[] snapshot) => XxHash3.HashToUInt64(snapshot.AsSpan(sizeof(ulong)));
 
@@ -102,6 +140,8 @@ internal sealed class LogSummary(int maxOrigins)
         if (reader.ReadUInt64() != ChecksumOf(snapshot)) return 0;
         var position = reader.ReadInt64();
         ColdEnd = reader.ReadInt64();
+        RecentFrom = ReadOptional(reader, snapshot);
+        _warmCount = ReadOptional(reader, snapshot);
         Numbers.ReadFrom(reader);
         IsFromSnapshot = true;
         return position;

@@ -15,7 +15,7 @@ namespace FloodActors.Storage;
 internal sealed class MessageAgeClock
 {
     /// <summary>The longest time by which a stored message can follow the last snapshot.</summary>
-    private const long SnapshotIntervalMs = 600_000;
+    private const long SnapshotIntervalMs = 60_000;
 
     private const long TicksPerMs = TimeSpan.TicksPerMillisecond;
 
@@ -23,17 +23,17 @@ internal sealed class MessageAgeClock
     private static readonly TimeSpan s_samplingPeriod = TimeSpan.FromSeconds(100);
 
     private readonly RetentionClock _clock;
-    private readonly long? _stoppedTicks; // the end of the previous run, if a peer's clock confirmed it
+    private readonly long? _stoppedTicks; // the time of the last snapshot, if a peer's clock confirmed it
     private long? _startedTicks; // the start of this run by the local clock
     private long? _startedTicksByPeer;
     private long _nextSnapshotUptimeMs;
+    private long _logEnd;
 
     public MessageAgeClock(RecoveredState? stored)
     {
         _clock = RetentionClock.Read(stored?.AgeClock ?? stored?.RetentionClockSnapshot, stored?.Next ?? 0);
-        if (stored?.AgeClock is not null && _clock.WallTicks > 0)
-            _stoppedTicks = Math.Max(_clock.WallTicks, stored.LastTicks);
-        _clock.IgnoreDowntime();
+        if (stored?.AgeClock is not null && _clock.WallTicks > 0) _stoppedTicks = _clock.WallTicks;
+        _clock.RequireConfirmation();
     }
 
     /// <summary>The wall-clock time of the last <see cref="Tick"/>.</summary>
@@ -43,6 +43,7 @@ internal sealed class MessageAgeClock
     public void Tick(MonotonicAndWallTime at, long logEnd)
     {
         _startedTicks ??= at.WallTicks;
+        _logEnd = logEnd;
         _clock.Advance(at);
         _clock.Record(logEnd, s_samplingPeriod);
     }
@@ -68,10 +69,8 @@ internal sealed class MessageAgeClock
     {
         if (!isFinal && uptimeMs < _nextSnapshotUptimeMs) return null;
         _nextSnapshotUptimeMs = uptimeMs + SnapshotIntervalMs;
-        if (_startedTicksByPeer is not { } started) return _clock.Write(stoppedTicks: 0);
-
-        // A node that is killed may have stored messages until the next snapshot was due.
-        var nowTicks = Math.Max(WallTicks, started + (uptimeMs * TicksPerMs));
-        return _clock.Write(stoppedTicks: nowTicks + (isFinal ? 0 : SnapshotIntervalMs * TicksPerMs));
+        _clock.Record(_logEnd, TimeSpan.Zero);
+        return _clock.Write(
+            _startedTicksByPeer is { } started ? Math.Max(WallTicks, started + (uptimeMs * TicksPerMs)) : 0);
     }
 }

@@ -43,6 +43,7 @@ internal sealed class RetentionClock
     private long _begin; // end of the log at startup
     private long _uncreditedDowntime; // downtime not yet credited
     private long _creditedDowntime;
+    private long _savedEnd; // end of the samples that were read
     private MonotonicAndWallTime? _last;
 
     /// <summary>True if the clock has changed enough to be saved again.</summary>
@@ -54,8 +55,11 @@ internal sealed class RetentionClock
     /// <summary>The wall-clock time of the last update. Until the first one, it is the saved time, or 0.</summary>
     public long WallTicks => _wallTicks;
 
-    /// <summary>Counts no downtime except through <see cref="ConfirmDowntime"/>. Call before any update.</summary>
-    public void IgnoreDowntime() => _wallTicks = 0;
+    /// <summary>
+    /// Counts no downtime except through <see cref="ConfirmDowntime"/>, and none for the messages that were stored
+    /// after the clock was saved. Call before any update.
+    /// </summary>
+    public void RequireConfirmation() => (_wallTicks, _begin) = (0, _savedEnd);
 
     /// <summary>Raises the downtime to at least <c>ticks</c>, of which up to <c>atOnce</c> count immediately.</summary>
     public void ConfirmDowntime(long ticks, long atOnce)
@@ -184,6 +188,7 @@ internal sealed class RetentionClock
         // release that does not track age.
         retentionClock._samples.RemoveAll(sample => sample.Before > end);
         (retentionClock._savedUptime, retentionClock._begin) = (retentionClock._uptime, end);
+        retentionClock._savedEnd = retentionClock._samples.LastOrDefault().Before;
         retentionClock.Record(end, TimeSpan.Zero);
         return retentionClock;
     }

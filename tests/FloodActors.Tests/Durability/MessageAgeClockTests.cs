@@ -64,31 +64,32 @@ public sealed class MessageAgeClockTests
         Assert.Equal(TimeSpan.FromHours(hours), AgeBy(clock));
     }
 
-    [Theory, InlineData(0, 590), InlineData(9, 60)]
-    public void Downtime_after_a_kill_begins_after_the_last_possible_write(int lastMessageHour, int minutes)
+    [Fact]
+    public void Message_that_follows_the_snapshot_gets_no_downtime()
     {
-        var clock = Start(Stop(isGraceful: false) with { LastTicks = TicksAt(lastMessageHour) }, Downtime);
+        // After a kill or a rollback, such a message may have arrived at any time.
+        var clock = Start(Stop(logEnd: 0), Downtime);
 
         clock.OnPeerClock(Reading(Downtime), uptimeMs: 0);
 
-        Assert.Equal(TimeSpan.FromMinutes(minutes), AgeBy(clock));
+        Assert.Equal(TimeSpan.Zero, AgeBy(clock));
     }
 
     [Theory, InlineData(0, 0), InlineData(long.MaxValue, 0), InlineData(1, -1), InlineData(1, long.MaxValue)]
     public void Impossible_reading_is_ignored(long wallTicks, long uptimeMs) => Assert.Null(ClockReading.Read(
         [.. new byte[WireReplicationCheckpoint.Size], .. new ClockReading(wallTicks, uptimeMs).ToBytes()]));
 
-    private static RecoveredState Stop(int ownHour = 0, int? peerHour = 0, bool isGraceful = true)
+    private static RecoveredState Stop(int ownHour = 0, int? peerHour = 0, long logEnd = 1)
     {
-        var clock = Start(stored: null, ownHour);
+        var clock = Start(stored: null, ownHour, logEnd);
         if (peerHour is { } hour) clock.OnPeerClock(Reading(hour), uptimeMs: 0);
-        return new RecoveredState(Log: 1, default, Next: 1) { AgeClock = clock.TakeSnapshot(uptimeMs: 0, isGraceful) };
+        return new RecoveredState(Log: 1, default, Next: 1) { AgeClock = clock.TakeSnapshot(0, isFinal: true) };
     }
 
-    private static MessageAgeClock Start(RecoveredState? stored, int hour)
+    private static MessageAgeClock Start(RecoveredState? stored, int hour, long logEnd = 1)
     {
         var clock = new MessageAgeClock(stored);
-        clock.Tick(new MonotonicAndWallTime(0, TicksAt(hour)), logEnd: 1);
+        clock.Tick(new MonotonicAndWallTime(0, TicksAt(hour)), logEnd);
         return clock;
     }
 

@@ -115,6 +115,36 @@ public sealed class StoreCopyTests
         Assert.Equal(offered, OfferedTo(peer).Count);
     }
 
+    [Theory, InlineData(10, 5), InlineData(Window / 2, 0)]
+    public void Live_messages_that_overtake_a_copy_count_as_newer_than_its_history(int live, int offered)
+    {
+        var (source, other) = (Link("source", stored: 5000, s_earlierRelease), Link("other", stored: 0));
+        var history = Enumerable.Range(1, 5).Select(number => Message(number)).ToArray();
+        for (var number = 6; number < 6 + live; number++) other.Receive(Message(number));
+        _node.Advance(6 * s_second);
+        source.Receive([.. history, s_caughtUp]);
+        Assert.Equal(live + 5, Log.Next);
+
+        var ids = OfferedTo(Link("later", stored: 0, s_earlierRelease));
+
+        Assert.Equal(offered, history.Count(record => ids.Contains(record.Message!.Id)));
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Restarted_node_knows_whether_its_copy_was_complete(bool isCopied)
+    {
+        var source = Link("source", stored: 5000, s_earlierRelease);
+        source.Receive(isCopied ? [Message(1), s_caughtUp] : [Message(1)]);
+        _node.Advance(s_second);
+        var snapshot = _node.Node.State.StoredLog.Summary!.TakeSnapshot(Log.Next, isFinal: true);
+
+        var stored = new RecoveredState(Log: 1, default, Log.Next) { SummarySnapshot = snapshot };
+        var summary = LogSummary.Load(stored, maxOrigins: 10, _ => throw new InvalidOperationException()).Summary!;
+
+        Assert.Equal(isCopied, summary.RecentFrom <= 0);
+        Assert.True(summary.Numbers.Contains(LinkSamples.Author.Incarnation, 1));
+    }
+
     [Fact]
     public void Peer_without_a_store_is_offered_only_the_newest_withheld_history()
     {
