@@ -1,8 +1,10 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Discovery;
+using FloodActors.Sections;
 
 namespace FloodActors.Hosting;
 
@@ -19,13 +21,16 @@ internal sealed class HostedDefaults : ExtensionIdProvider<HostedDefaults>, IExt
     /// <summary>Adds a package's defaults. Akka needs the serializers and shutdown phases before it starts.</summary>
     public static void AddTo(AkkaConfigurationBuilder builder, Config defaults) => builder
         .AddHocon(defaults.GetValue("akka").AtKey("akka"), HoconAddMode.Append)
-        // A setting such as akka.remote.use-dispatcher may name these, and Akka resolves it before any extension loads.
-        .AddHocon("flood.dispatcher {}\nflood.listener-dispatcher {}", HoconAddMode.Append)
+        .AddHocon(LibraryDefaults.Placeholders, HoconAddMode.Append)
         .WithExtension<HostedDefaults>();
 
     public override HostedDefaults CreateExtension(ExtendedActorSystem system)
     {
         system.Settings.InjectTopLevelFallback(Section().Root.AtKey("flood"));
+        // To add this extension, Akka.Hosting prepends a new list, and silently omits the types that it cannot find.
+        foreach (var name in system.Settings.Config.Fallback.GetStringList("akka.extensions", []))
+            if (!string.IsNullOrWhiteSpace(name) && Type.GetType(name.Trim()) is null)
+                system.Log.Error("The type '{Name}' in akka.extensions was not found, so it is not loaded", name);
         return this;
     }
 }

@@ -30,16 +30,23 @@ internal static class UnreadSectionCheck
         var unread = section.GetChildren().Where(child => IsSetting(child) && IsUnread(child)).ToList();
         if (unread.Count == 0) return;
 
-        bool[] files = [IsUnread(section.GetSection("Tls:Certificate")), IsUnread(section.GetSection("Tls:Authority"))];
-        // A section with foreign keys asks for TLS only if it names both files, and the node has no other section.
-        var asksForTls = section.GetChildren().All(IsSetting)
-            ? files.Contains(true) : !files.Contains(false) && registered.Count == 0;
-        if (asksForTls && TlsChecks.ListensInClearText(system))
+        var tls = section.GetSection("Instances").GetChildren().Prepend(section)
+            .Select(flood => flood.GetSection("Tls")).FirstOrDefault(AsksForTls);
+        if (tls is not null && TlsChecks.ListensInClearText(system))
             throw new FloodConfigurationException(
-                $"{Name}:Tls is set, but no registration reads it, so the node would run without TLS. {Advice}.");
+                $"{tls.Path} is set, but no registration reads it, so the node would run without TLS. {Advice}.");
         EscapingLogger.For(system, typeof(Flood)).Warning(
             "No registration reads {Keys}, so the node ignores these settings. " + Advice,
             string.Join(", ", unread.Select(child => child.Path)));
+
+        // Beside foreign keys, both files must be named, and the node's own settings must not be somewhere else.
+        bool AsksForTls(IConfigurationSection files)
+        {
+            bool[] named = [IsUnread(files.GetSection("Certificate")), IsUnread(files.GetSection("Authority"))];
+            return section.GetChildren().All(IsSetting) ? named.Contains(true)
+                : !named.Contains(false)
+                    && (registered.Count == 0 || section.GetChildren().Any(child => read.Contains(child.Path)));
+        }
 
         bool IsSetting(IConfigurationSection child) => known.Any(key => IsKey(child, key));
 

@@ -25,7 +25,7 @@ public sealed class FloodPubSub : IExtension
     internal FloodPubSub(ExtendedActorSystem system)
     {
         // A member without the mediator's role starts no flood, but it has a port all the same.
-        TlsChecks.ThrowIfIneffective(system, Flood.DefaultName);
+        if (TlsChecks.ListensInClearText(system)) TlsChecks.ThrowIfIneffective(system, Flood.DefaultName);
         var settings = MediatorSettings.Read(system.Settings.Config.WithFallback(DefaultConfig()));
         var serializer = FloodCodec.Akka<object>(system);
         _akka = DistributedPubSub.Get(system);

@@ -132,12 +132,47 @@ public sealed class RegistrationTableTests : IAsyncLifetime
     [InlineData("WithFloodPubSub"), InlineData("WithClusteredFlood")]
     public async Task Node_with_the_TLS_settings_of_Akka_starts_despite_an_unread_section(string registration)
     {
-        File.WriteAllBytes($"{_folder}/node.pfx", _authority.Issue("node").Export(X509ContentType.Pfx, "sesame"));
-        var system = await StartAsync(registration, Unread, Tls, $$"""
-            akka.remote.dot-netty.tcp.enable-ssl = on
-            akka.remote.dot-netty.tcp.ssl.certificate { path = "{{_folder}}/node.pfx", password = sesame }
-            """);
+        var system = await StartAsync(registration, Unread, Tls, WriteAkkaTls());
         Assert.Equal(1, await CountWarningsAsync(system, UnreadWarning));
+    }
+
+    [Theory]
+    [InlineData("WithFloodPubSub"), InlineData("WithFlood")]
+    public async Task Node_with_the_TLS_settings_of_Akka_starts_on_DotNetty_despite_appended_TLS(string registration)
+    {
+        var hocon = $"{WriteAkkaTls()}\nakka.remote.dot-netty.tcp.flood.sockets = off";
+        var system = await StartAsync(registration, "Append after", Tls, hocon);
+        Assert.Equal(1, await CountWarningsAsync(system, "Only Akka's TLS settings apply"));
+        foreach (var source in new[] { "Append before", "Prepend after" })
+            await Assert.ThrowsAsync<FloodConfigurationException>(() => StartAsync(registration, source, Tls, hocon));
+    }
+
+    [Fact]
+    public void Defaults_that_override_TLS_fail_the_start()
+    {
+        using var system = ActorSystem.Create("table", FloodExtension.DefaultConfig()
+            .WithFallback(FloodRemoting.Config())
+            .WithFallback($"akka.actor.provider = remote\n{Common}\n{HoconOf(Tls)}"));
+        Assert.Contains("DefaultConfig()", Assert.Throws<FloodConfigurationException>(() => Flood.Get(system)).Message);
+    }
+
+    [Theory]
+    [InlineData("Flood:"), InlineData("Flood:Instances:prices:")]
+    public async Task Unread_TLS_beside_the_section_of_the_node_fails_the_start(string prefix)
+    {
+        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        builder.Configuration.AddCommandLine(["Flood:Node:Capacity=77", .. Tls.Select(setting => prefix + setting)]);
+        builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood:Node"));
+        _hosts.Add(builder.Build());
+        var error = await Assert.ThrowsAsync<FloodConfigurationException>(() => _hosts[0].StartAsync());
+        Assert.StartsWith($"{prefix}Tls is set", error.Message);
+    }
+
+    [Fact]
+    public async Task Misspelled_extension_is_reported()
+    {
+        await StartAsync("WithFlood", Section, [], "akka.extensions = [Misspelled]");
+        await _log.ExpectAsync("'Misspelled' in akka.extensions");
     }
 
     [Theory]
@@ -226,6 +261,16 @@ public sealed class RegistrationTableTests : IAsyncLifetime
         }).WaitAsync(Eventually.DefaultTimeout);
         Assert.Equal("CN=node", presented);
         Assert.True(refusal is IOException or AuthenticationException, $"{refusal}");
+    }
+
+    /// <summary>Writes a PFX file, and returns Akka's settings for it.</summary>
+    private string WriteAkkaTls()
+    {
+        File.WriteAllBytes($"{_folder}/node.pfx", _authority.Issue("node").Export(X509ContentType.Pfx, "sesame"));
+        return $$"""
+            akka.remote.dot-netty.tcp.enable-ssl = on
+            akka.remote.dot-netty.tcp.ssl.certificate { path = "{{_folder}}/node.pfx", password = sesame }
+            """;
     }
 
     private async Task<int> CountWarningsAsync(ActorSystem system, string text)

@@ -12,6 +12,12 @@ internal static class LibraryDefaults
     private static readonly Config s_config =
         ConfigurationFactory.FromResource("FloodActors.reference.conf", typeof(LibraryDefaults).Assembly);
 
+    /// <summary>
+    /// What a registration with Akka.Hosting appends in place of the section <c>flood</c>. A setting such as
+    /// <c>akka.remote.use-dispatcher</c> may name these dispatchers, and Akka resolves it before any extension loads.
+    /// </summary>
+    public static Config Placeholders { get; } = "flood.dispatcher {}\nflood.listener-dispatcher {}";
+
     /// <summary>Returns a copy, in which the caller may add, replace and remove values.</summary>
     public static Config Copy() => new(new HoconRoot(Copy(s_config.Root)));
 

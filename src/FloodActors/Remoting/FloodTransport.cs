@@ -61,10 +61,12 @@ internal sealed class FloodTransport : Transport
         };
         _inbound = new InboundConnectionLimiter(config.GetInt("flood.max-connections", 0), _log);
         _onlyDialled = config.GetBoolean("flood.only-dialled", false);
-        _tcp = config.GetBoolean("flood.sockets", true)
-            ? new SocketTransport(system, config)
-            : TlsFiles.Read(system.Settings.Config) is null ? new DotNettyTransport(system, config)
-            : throw new FloodConfigurationException($"flood.tls needs {SocketSettings.Section}.flood.sockets = on.");
+        var usesSockets = config.GetBoolean("flood.sockets", true);
+        if (!usesSockets && TlsFiles.Read(system.Settings.Config) is not null)
+            TlsChecks.ReportUnsupported(
+                system, hasAkkaTls: config.GetBoolean("enable-ssl", false),
+                $"flood.tls needs {SocketSettings.Section}.flood.sockets = on.");
+        _tcp = usesSockets ? new SocketTransport(system, config) : new DotNettyTransport(system, config);
         TlsChecks.CheckClusterSeeds(system.Settings, _tcp.SchemeIdentifier, _log);
         if (_tcp is not SocketTransport sockets) return;
         fastPath.CertificateExpiry = sockets.Expiry;

@@ -51,7 +51,8 @@ internal sealed class SocketTransport : Transport
             config, system.Settings.Config.GetConfig("akka.remote"), all: system.Settings.Config);
         _log = new SocketLog(log, _settings.LogTransport);
         if (_settings.UsesPollerThreads && !isClient) _poller = SocketPoller.Shared;
-        if (TlsFiles.Read(system.Settings.Config) is { } files) _tls = TlsHandshaker.Read(files, config, log);
+        if (!isClient && TlsFiles.Read(system.Settings.Config) is { } files)
+            _tls = TlsHandshaker.Read(files, config, log);
         else if (_settings.HasTls) _tls = TlsHandshaker.Read(system, config, log);
         SchemeIdentifier = HasTls ? "ssl.tcp" : "tcp";
         MaximumPayloadBytes = _settings.MaxFrameBytes;
