@@ -27,7 +27,7 @@ internal sealed class AppendBackpressure(
     public long RetentionBytes { get; private set; } = settings.MaxLag;
 
     /// <summary>The readers that have exceeded <c>lag-timeout</c>. <c>FlowController</c> maintains the set.</summary>
-    public HashSet<object> TimedOut { get; } = [];
+    public HashSet<ILogReader> TimedOut { get; } = [];
 
     /// <summary>
     /// True if an append of this accounted size, in bytes, must wait for a connected peer or a subscriber.
@@ -70,5 +70,5 @@ internal sealed class AppendBackpressure(
 
     private long LagOfSubscribers => log.BytesBetween(Math.Max(log.First, subscribers.Slowest), log.DataStart);
 
-    private bool IsWaitedFor(object reader) => !TimedOut.Contains(reader);
+    private bool IsWaitedFor(ILogReader reader) => !TimedOut.Contains(reader);
 }

@@ -1,5 +1,6 @@
 using System.Text;
 using FloodActors.Keys;
+using FloodActors.Log;
 using FloodActors.Storage;
 
 namespace FloodActors.Subscriptions;
@@ -10,10 +11,14 @@ namespace FloodActors.Subscriptions;
 /// </summary>
 /// <param name="driver">Delivers the batches; null for a subscriber that is read by pulling.</param>
 /// <param name="wantsDrops">Whether the subscriber is also notified of messages that leave the log.</param>
-internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops)
+internal sealed class Subscriber(ISubscriberDriver? driver, bool wantsDrops) : ILogReader
 {
     /// <summary>A subscriber that spends this long on one message is stalled.</summary>
     internal const long StallTimeoutMs = 60_000;
+
+    string ILogReader.Description => Name is not null ? $"the subscriber '{Name}'"
+        : Topic is not null ? $"a subscriber of the topic '{Encoding.UTF8.GetString(Topic.Name)}'"
+        : "a subscriber of all topics";
 
     private SubscriberBatchDemand? _latest;
     private long _demandCount;

@@ -1,8 +1,7 @@
 using System.Runtime.CompilerServices;
-using System.Text;
 using FloodActors.Core;
+using FloodActors.Log;
 using FloodActors.Peers;
-using FloodActors.Storage;
 using FloodActors.Subscriptions;
 using FloodActors.Wire;
 
@@ -62,13 +61,13 @@ internal sealed class FlowController
 
     private readonly NodeContext _node;
     private readonly FloodState _state;
-    private Dictionary<object, ReaderProgress> _readers = [];
-    private Dictionary<object, ReaderProgress> _previousReaders = [];
+    private Dictionary<ILogReader, ReaderProgress> _readers = [];
+    private Dictionary<ILogReader, ReaderProgress> _previousReaders = [];
     private long _scannedBytes; // the log's TotalBytes at the last scan
     private long _nextScanAt;
     private long _nextBlockingCheckAt;
     private bool _isAnyBehind;
-    private object? _pacedFor; // a reader on this node that needs pacing
+    private ILogReader? _pacedFor; // a reader on this node that needs pacing
     private bool _mayAnyBlock;
     private long _tokens; // in bytes; negative during a pause
     private long _refilledAt = int.MinValue; // the bucket starts full
@@ -98,7 +97,7 @@ internal sealed class FlowController
     /// <summary>Logs a warning about a reader that has blocked appends for a long time.</summary>
     public Action<string>? LogWarning { get; set; }
 
-    private long MaxLag => _state.Call.MaxLag;
+    private FlowThresholds Limits => new(_state.Call.MaxLag);
 
     private long Now => _node.At.Now;
 
@@ -125,9 +124,11 @@ internal sealed class FlowController
         PauseBulk();
         if (Requests.MustPace) Pace(count, bytes);
         if (Math.Max(_pacedUntil, _bulkUntil) <= Now || Now < _nextPauseLogAt) return;
-        if ((Overload.SlowReader ?? _pacedFor ?? Requests.Requester) is not { } reader) return;
+        var reader = Overload.SlowReader ?? _pacedFor ?? Requests.Requester;
+        var readers = Overload.Reason == PacingReason.Store ? "this node's store"
+            : reader is Peer ? $"{reader.Description}, or a reader that it serves," : reader?.Description;
+        if (readers is null) return;
         _nextPauseLogAt = Now + PauseLogIntervalMs;
-        var readers = reader is Peer ? $"{Describe(reader)}, or a reader that it serves," : Describe(reader);
         LogInformation?.Invoke(
             $"Publishers are being slowed, because {readers} is falling behind. The metric flood.publish.wait_time "
             + "counts their waiting time");
@@ -135,7 +136,7 @@ internal sealed class FlowController
 
     private void Pace(int count, long bytes)
     {
-        var (cost, bucket) = (PacingFloor.CostOf(count, bytes), PacingFloor.BurstOf(count, bytes, MaxLag));
+        var (cost, bucket) = (PacingFloor.CostOf(count, bytes), PacingFloor.BurstOf(count, bytes, Limits));
         _tokens = Math.Min(bucket, _tokens + ((Now - _refilledAt) * PacingFloor.CostPerMs));
         _refilledAt = Now;
         // A caller can miss the start of a pause, and then pays for two large messages at once.
@@ -149,7 +150,7 @@ internal sealed class FlowController
     public bool Update()
     {
         // Readers that keep up are examined only as the log grows, so a message's cost is independent of their number.
-        if (_state.Log.TotalBytes - _scannedBytes >= Math.Max(MaxLag / 64, PauseRequests.MinBytes)
+        if (_state.Log.TotalBytes - _scannedBytes >= Limits.ScanInterval
             || (Now >= _nextScanAt && (_isAnyBehind || _bulkUntil > Now)) || (Now > _nextScanAt && !IsIdle))
             Scan();
         var hasRecords = Requests.Update(_pacedFor is not null) | Overload.Reports.Send();
@@ -173,7 +174,7 @@ internal sealed class FlowController
         timedOut.IntersectWith(_readers.Keys);
         foreach (var (reader, progress) in _readers)
         {
-            if (log.BytesBetween(progress.Needed, log.DataStart) <= MaxLag / 2)
+            if (log.BytesBetween(progress.Needed, log.DataStart) <= Limits.Tolerated)
             {
                 progress.BlockingSince = null;
                 timedOut.Remove(reader);
@@ -185,7 +186,7 @@ internal sealed class FlowController
         }
     }
 
-    private void OnBlocking(object reader, ReaderProgress progress, long stalledMs)
+    private void OnBlocking(ILogReader reader, ReaderProgress progress, long stalledMs)
     {
         if (_node.Settings.LagTimeoutMs > 0 && stalledMs >= _node.Settings.LagTimeoutMs)
         {
@@ -196,19 +197,10 @@ internal sealed class FlowController
         {
             progress.WarnAfterMs = 2 * stalledMs;
             LogWarning?.Invoke(
-                $"With on-lag = wait, appends are blocked, and {Describe(reader)} has made no progress for "
+                $"With on-lag = wait, appends are blocked, and {reader.Description} has made no progress for "
                 + $"{stalledMs / 1000} s. Resume or end it, or set flood.lag-timeout to let it skip messages");
         }
     }
-
-    private static string Describe(object reader) => reader switch
-    {
-        Peer peer => $"the peer {peer.Id}",
-        StoredLog => "this node's store",
-        Subscriber { Name: { } name } => $"the subscriber '{name}'",
-        Subscriber { Topic: { } topic } => $"a subscriber of the topic '{Encoding.UTF8.GetString(topic.Name)}'",
-        _ => "a subscriber of all topics",
-    };
 
     /// <summary>Examines every connected peer and every subscriber with a backlog.</summary>
     [MethodImpl(Compilation.Untiered)]
@@ -242,7 +234,7 @@ internal sealed class FlowController
         Pause(PublisherKind.Bulk, ref _bulkUntil, Math.Min(Overload.PausedUntil, Now + MaxBulkPauseMs));
 
     [MethodImpl(Compilation.Untiered)]
-    private ReaderProgress Examine(object reader, long position, (long, long) handled)
+    private ReaderProgress Examine(ILogReader reader, long position, (long, long) handled)
     {
         var log = _state.Log;
         // A reader of messages that have left the log is catching up, and no pause helps it.
@@ -251,15 +243,14 @@ internal sealed class FlowController
             ?? new ReaderProgress(initialLag: Math.Max(0, lag - (log.TotalBytes - _scannedBytes)));
         var (frames, skipped) = reader is Peer peer
             ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore) : default;
-        progress.Update(lag, handled, frames, skipped, MaxLag, Now);
+        progress.Update(lag, handled, frames, skipped, Limits, Now);
         var isDurable = reader is Subscriber { Name: not null };
         progress.MayLoseMessages = !_state.StoredLog.HasStore || (_state.Retention.HasUnstoredTopics && !isDurable);
         // The store limits a publisher to the rate that one node can write. Several publishers together exceed that
         // rate, so their backlog would grow until retention deletes it.
         progress.SlowsPublishers = progress.MayLoseMessages || (Overload.Rates.HasSeveralPublishers && !isDurable);
-        if (progress.BehindSince is null) return progress;
-        _isAnyBehind = true;
-        if (Now - progress.ActiveAt < PacingTimeoutMs && progress.SlowsPublishers) _pacedFor = reader;
+        _isAnyBehind |= progress.BehindSince is not null;
+        if (progress.Classify(Limits, Overload.Rates.Shares, Now) == LagState.Behind) _pacedFor = reader;
         return progress;
     }
 

@@ -16,9 +16,9 @@ internal static class PacingFloor
     public static long CostOf(long count, long bytes) => Math.Max(bytes, count * MinMessageCost);
 
     /// <summary>
-    /// The size of a token bucket, which allows a burst of <c>max-lag</c> / 16 in messages like these. A brief backlog,
-    /// such as that of a subscriber whose node has just caught up, therefore does not pause a steady publisher.
+    /// The size of a token bucket, which allows <see cref="FlowThresholds.Burst"/> in messages like these. A brief
+    /// backlog, such as that of a subscriber whose node has just caught up, therefore pauses no steady publisher.
     /// </summary>
-    public static long BurstOf(long count, long bytes, long maxLag) =>
-        Math.Max(maxLag / 16 * (CostOf(count, bytes) / bytes), 20 * CostPerMs);
+    public static long BurstOf(long count, long bytes, FlowThresholds limits) =>
+        Math.Max(limits.Burst * (CostOf(count, bytes) / bytes), 20 * CostPerMs);
 }

@@ -21,15 +21,13 @@ internal sealed class ReaderProgress(long initialLag)
 
     private long _toleratedLag = initialLag;
     private (long, long)? _handled;
+    private long _newLag; // the lag that counts as falling behind; 0 while the reader is ignored
     private long _frames;
     private long? _skippedBeforeNearLoss;
     private bool _wasIdle;
 
     /// <summary>The accounted bytes that wait, or <see cref="long.MaxValue"/> if some have left the log.</summary>
     public long Lag { get; private set; }
-
-    /// <summary>The part of <see cref="Lag"/> that counts as falling behind; 0 while the reader is ignored.</summary>
-    public long NewLag { get; private set; }
 
     /// <summary>False if the store serves the reader once it is <c>max-lag</c> behind.</summary>
     public bool MayLoseMessages { get; set; }
@@ -68,22 +66,28 @@ internal sealed class ReaderProgress(long initialLag)
     /// <param name="handled">A value that changes whenever the reader finishes a message or a batch.</param>
     /// <param name="frames">The number of frames that a peer has received. One batch can take seconds.</param>
     /// <param name="skipped">A value that changes whenever messages are skipped for a peer.</param>
-    /// <param name="maxLag">The value of <c>max-lag</c>.</param>
+    /// <param name="limits">The thresholds.</param>
     /// <param name="now">The current time.</param>
     [MethodImpl(Compilation.Untiered)]
-    public void Update(long lag, (long, long) handled, long frames, long skipped, long maxLag, long now)
+    public void Update(long lag, (long, long) handled, long frames, long skipped, FlowThresholds limits, long now)
     {
         if (handled != _handled) (AdvancedAt, WarnAfterMs) = (now, FirstWarningMs);
         if (handled != _handled || frames != _frames || _wasIdle) ActiveAt = now;
-        var isNearLoss = lag >= maxLag / 8 * 7 && lag != long.MaxValue;
+        var isNearLoss = lag >= limits.NearLoss && lag != long.MaxValue;
         _skippedBeforeNearLoss = isNearLoss ? _skippedBeforeNearLoss ?? skipped : null;
         var isRecovering = frames != _frames && skipped == _skippedBeforeNearLoss;
         NearLossSince = !isNearLoss ? null : isRecovering ? now : NearLossSince ?? now;
         (_handled, _frames, _wasIdle) = (handled, frames, lag == 0);
-        var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= maxLag / 4 * 3;
-        _toleratedLag = Math.Min(maxLag / 2, isIgnored ? lag : Math.Min(lag, _toleratedLag));
-        (Lag, NewLag) = (lag, isIgnored ? 0 : lag - _toleratedLag);
-        var isBehind = NewLag > maxLag / (BehindSince is null ? 8 : 16);
+        var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= limits.FarBehind;
+        _toleratedLag = Math.Min(limits.Tolerated, isIgnored ? lag : Math.Min(lag, _toleratedLag));
+        (Lag, _newLag) = (lag, isIgnored ? 0 : lag - _toleratedLag);
+        var isBehind = _newLag > limits.Behind / (BehindSince is null ? 1 : 2);
         BehindSince = isBehind ? BehindSince ?? now : null;
     }
+
+    /// <summary>Returns whether the reader needs pacing, if this many nodes share the floor.</summary>
+    public LagState Classify(FlowThresholds limits, int shares, long now) =>
+        !SlowsPublishers || now - ActiveAt >= FlowController.PacingTimeoutMs ? LagState.Unpaced
+        : BehindSince is not null ? LagState.Behind
+        : _newLag > limits.Behind / shares ? LagState.Backlogged : LagState.Unpaced;
 }

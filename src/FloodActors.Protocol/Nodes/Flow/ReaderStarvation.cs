@@ -23,19 +23,18 @@ internal sealed class ReaderStarvation
     private long _targetBytes;
     private long _slowUntil;
 
-    public bool HasBacklog => _periodStart is not null;
-
-    public bool IsStarved { get; private set; }
+    public StarvationState State { get; private set; }
 
     /// <param name="backlog">The accounted bytes that wait for the reader.</param>
+    /// <param name="lag">The part of the backlog that has not been sent.</param>
     /// <param name="threshold">A backlog begins at this size, and ends at half of it.</param>
-    /// <param name="maxLag">The value of <c>max-lag</c>.</param>
+    /// <param name="limits">The thresholds.</param>
     /// <param name="sample">The reader's progress.</param>
-    public void Update(long backlog, long threshold, long maxLag, ReaderSample sample)
+    public void Update(long backlog, long lag, long threshold, FlowThresholds limits, ReaderSample sample)
     {
         // Publishers at the floor must add only a small part of max-lag while the rate is measured.
-        var periodMs = Math.Clamp(maxLag / 8 / PacingFloor.CostPerMs, 50, 500);
-        _periodStart = backlog > (HasBacklog ? threshold / 2 : threshold) ? _periodStart ?? sample : null;
+        var periodMs = Math.Clamp(limits.Behind / PacingFloor.CostPerMs, 50, 500);
+        _periodStart = backlog > (_periodStart is null ? threshold : threshold / 2) ? _periodStart ?? sample : null;
         if (_periodStart is { } start && sample.At - start.At is var elapsedMs && elapsedMs >= periodMs)
         {
             var cost = PacingFloor.CostOf(sample.Position - start.Position, sample.Bytes - start.Bytes);
@@ -43,9 +42,11 @@ internal sealed class ReaderStarvation
             // The result also applies to a backlog that soon returns, which would otherwise grow for another period.
             _slowUntil = cost < elapsedMs * PacingFloor.CostPerMs && !isHandlerSlow
                 ? sample.At + StarvedNodes.MemoryMs : 0;
-            _targetBytes = Math.Min(maxLag / 8, (sample.Bytes - start.Bytes) * TargetBacklogMs / elapsedMs);
+            _targetBytes = Math.Min(limits.Behind, (sample.Bytes - start.Bytes) * TargetBacklogMs / elapsedMs);
             _periodStart = sample;
         }
-        IsStarved = HasBacklog && backlog > _targetBytes && sample.At < _slowUntil;
+        State = _periodStart is null ? StarvationState.None
+            : backlog <= _targetBytes || sample.At >= _slowUntil ? StarvationState.Measured
+            : lag < limits.FarBehind ? StarvationState.Starved : StarvationState.FarBehind;
     }
 }
