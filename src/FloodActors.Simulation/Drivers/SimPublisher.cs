@@ -18,6 +18,9 @@ internal sealed class SimPublisher(SimNode node)
 
     public void Pause(PublisherKind publishers, long durationMs) => _pausedUntil[publishers] = node.Now + durationMs;
 
+    /// <summary>The remaining milliseconds of a pause, or 0.</summary>
+    public long PauseOf(PublisherKind publishers) => Math.Max(0, _pausedUntil.GetValueOrDefault(publishers) - node.Now);
+
     public void Publish(SimulatedAppend append)
     {
         _waiting.Enqueue(append);
@@ -36,5 +39,5 @@ internal sealed class SimPublisher(SimNode node)
         if (_waiting.Count > 0) node.World.Later(1000, Step);
     }
 
-    private bool IsPaused(PublisherKind publishers) => node.Now < _pausedUntil.GetValueOrDefault(publishers);
+    private bool IsPaused(PublisherKind publishers) => PauseOf(publishers) > 0;
 }

@@ -23,11 +23,18 @@ internal sealed class BudgetedSubscriber : SimSubscriber
 
     public long Received { get; private set; }
 
+    /// <summary>The accounted size of the received messages.</summary>
+    public long ReceivedBytes { get; private set; }
+
+    public int LossNotices { get; private set; }
+
     public override void Deliver(SubscriberBatchDemand demand)
     {
         Owner.World.Oracle.Subscribers.OnDelivered(Owner, this, demand.Notices);
         var count = demand.Notices.Count(notice => notice.Message is { Position: >= 0 });
         Received += count;
+        ReceivedBytes += demand.Notices.Sum(notice => notice.Message?.AccountedSize ?? 0);
+        LossNotices += demand.Notices.Count(notice => notice.Event is MessagesMissed);
         _cpu.Charge(Owner, count * DecodingFactor * _cpu.MicrosPerCopy);
         if (!WaitsInCodec) _batch.Handle(count * HandlerMicros);
         Owner.World.Later(count * HandlerMicros, SignalDemand);

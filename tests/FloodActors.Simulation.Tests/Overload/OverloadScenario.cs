@@ -10,9 +10,11 @@ namespace FloodActors.Simulation.Tests;
 /// <param name="Fairness">The progress of the slowest publisher when the fastest had finished, from 0 to 1.</param>
 /// <param name="Duplicates">The surplus copies for each delivery.</param>
 /// <param name="LongestSilenceSeconds">The longest time in which a node that lacked messages received none.</param>
+/// <param name="LossNotices">The number of <see cref="MessagesMissed"/> notices that subscribers received.</param>
+/// <param name="TraceHash">Identifies the run's events, which a refactoring must not change.</param>
 internal sealed record OverloadResult(
     long Lost, double PublishSeconds, double DrainSeconds, double DeliveredPerSecond, double Fairness,
-    double Duplicates, double LongestSilenceSeconds);
+    double Duplicates, double LongestSilenceSeconds, int LossNotices, ulong TraceHash);
 
 /// <summary>
 /// A burst of four times <c>max-lag</c> from publishers that await each call, on nodes with CPU budgets.
@@ -93,12 +95,14 @@ internal sealed record OverloadScenario(string Shape, int Nodes, int Publishers)
         var last = new (long Received, double At)[Nodes];
         world.Later(SimWorld.Micros(Start), Sample);
         prepare?.Invoke(world);
-        world.Run().Verify();
+        var report = world.Run();
+        report.Verify();
         var received = subscribers.Sum(subscriber => subscriber.Received);
         return new OverloadResult(
             ((long)world.Options.Appends.Count * Nodes) - received, publishedAt, busyAt - publishedAt,
             received / deliveredAt / Nodes, fairness,
-            world.Alive.Sum(node => node.Node.State.Counters.Duplicates) / (double)received, silence);
+            world.Alive.Sum(node => node.Node.State.Counters.Duplicates) / (double)received, silence,
+            subscribers.Sum(subscriber => subscriber.LossNotices), report.TraceHash);
 
         void Sample()
         {

@@ -143,7 +143,7 @@ public sealed class OverloadTests
 
     private static void AssertLossless(OverloadResult result)
     {
-        Assert.Equal(0, result.Lost);
+        Assert.Equal((0, 0), (result.Lost, result.LossNotices));
         Assert.InRange(result.DrainSeconds, 0, 10);
     }
 
