@@ -132,7 +132,8 @@ internal enum RecordType : byte
 
     /// <summary>
     /// Lists the nodes that are starved of CPU time or bandwidth, and replaces the previous list. Each entry has 9
-    /// bytes: a node's incarnation, and the number of links that the entry may cross, including this one.
+    /// bytes: a node's incarnation, and the number of links that the entry may cross, including this one. That number
+    /// is 0 if the node is not at risk of a loss.
     /// </summary>
     Starved = 61,
 

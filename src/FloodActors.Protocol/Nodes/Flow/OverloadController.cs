@@ -18,12 +18,14 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
 
     private readonly StarvedNodes _starved = new();
     private readonly BulkRateLimiter _limiter = new();
-    private readonly HashSet<ulong> _foundHere = []; // the nodes that this node's own measurements show to be starved
+    private readonly Dictionary<ulong, bool> _foundHere = []; // the nodes measured as starved; true if at risk
     private ILogReader? _backlogged; // a reader for which the publishers share the floor
     private ILogReader? _awaited; // a reader for which the publishers wait
     private bool _awaitsStore;
     private int _ownRoute;
     private OverloadState _overload;
+    private long _recoveredAt;
+    private long _unlimitedCost; // of the latest appends, if no limit applied to them
 
     public PublisherRates Rates { get; } = new();
 
@@ -47,9 +49,10 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     {
         var cost = PacingFloor.CostOf(count, bytes);
         if (state.Routes.TryFind(state.Self.Incarnation, out _ownRoute)) Rates.Add(_ownRoute, cost, Now);
-        if (Decide().Reason == PacingReason.None) return;
+        _unlimitedCost = Decide().Reason == PacingReason.None ? cost : 0;
+        if (_unlimitedCost > 0) return;
         UpdateRate();
-        var burstShares = Rates.Shares * (_starved.IsOverloaded ? 8 : 1);
+        var burstShares = Rates.Shares * (_overload == OverloadState.None ? 1 : 8);
         _limiter.Take(cost, PacingFloor.BurstOf(count, bytes, Limits) / burstShares);
     }
 
@@ -62,15 +65,10 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         _foundHere.Clear();
         (_backlogged, _awaited, IsIdle) = (null, null, true);
         ILogReader? ignored = null;
-        ulong? activePeer = null;
-        var (self, peers) = (state.Self.Incarnation, 0);
+        var (self, lastPeer, peers, atRisk) = (state.Self.Incarnation, 0UL, 0, 0);
         foreach (var (reader, progress) in readers)
         {
-            if (reader is Peer { IsStream: false } peer)
-            {
-                peers++;
-                if (SilentMs(peer, progress) < FlowController.PacingTimeoutMs) activePeer = peer.Incarnation;
-            }
+            if (reader is Peer { IsStream: false } peer) (lastPeer, peers) = (peer.Incarnation, peers + 1);
             var starvation = Measure(reader, progress);
             if (starvation == StarvationState.None) continue;
             IsIdle = false;
@@ -79,54 +77,52 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             var node = (reader as Peer)?.Incarnation ?? self;
             _starved.Add(node);
             if (starvation == StarvationState.FarBehind) ignored = reader;
-            else _awaited = reader;
-            if (_awaited == reader) _foundHere.Add(node);
+            else _foundHere.TryAdd(node, false);
+            if (starvation == StarvationState.AtRisk && !_foundHere[node])
+                (_awaited, _foundHere[node], atRisk) = (reader, true, atRisk + 1);
         }
         _awaited = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? _awaited;
-        // With several publishers, this node stands for the whole flood. So does its only peer, unless that is silent.
-        ReadOnlySpan<ulong> essential = peers == 1 && activePeer is { } onlyPeer ? [self, onlyPeer] : [self];
+        // With several publishers, this node or its only peer is enough: two nodes rarely starve at the same time.
+        ReadOnlySpan<ulong> essential = peers == 1 ? [self, lastPeer] : [self];
         var quorum = Math.Max(2, (peers + 1) / 2);
         _starved.Evaluate(quorum, Rates.HasSeveralPublishers ? essential : [], Now);
         // A single publishing node waits only while a quorum is starved at the same time, so that one slow reader never
         // holds it below the floor.
         if (_starved.IsQuorumStarved) _awaited ??= ignored;
         else if (!_starved.IsOverloaded || !Rates.HasSeveralPublishers) _awaited = null;
-        _overload = !_starved.IsOverloaded ? OverloadState.None
+        if (_awaited is not null) _recoveredAt = Now + StarvedNodes.MemoryMs;
+        _overload = Now >= _recoveredAt ? OverloadState.None
             : _awaited is null ? OverloadState.Recovering
-            : _foundHere.Count < quorum ? OverloadState.Acute : OverloadState.Congested;
+            : atRisk < quorum ? OverloadState.Acute : OverloadState.Congested;
         // A small backlog only waits for the write interval.
         _awaitsStore = state.Retention.UnwrittenBytes
             > Math.Max(Limits.AtRisk, 2 * StoreWriteScheduler.ImmediateWriteBytes);
-        if (_starved.IsOverloaded || _awaitsStore) IsIdle = false;
+        if (_overload != OverloadState.None || _awaitsStore) IsIdle = false;
         UpdateRate();
     }
 
     private StarvationState Measure(ILogReader reader, ReaderProgress progress)
     {
-        var (log, starvation, peer) = (state.Log, progress.Starvation, reader as Peer);
-        var silentMs = SilentMs(peer, progress);
-        // Use the longer timeout for a reader with a large lag, which risks losing messages, and for a starved reader
-        // in an overload, whose process may not have been scheduled.
-        var isAtRisk = progress.Lag > Limits.Behind
-            || (starvation.State >= StarvationState.Starved && _starved.IsOverloaded);
-        var isFrozen = silentMs >= (isAtRisk ? FrozenAfterMs : ReaderProgress.StallTimeoutMs);
+        var (log, peer) = (state.Log, reader as Peer);
+        // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
+        var isFrozen = Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0) >= FrozenAfterMs;
         // A stream is exempt, because it may lead to a slow application. So is a new peer that still reads history.
-        var isExempt = isFrozen || !progress.SlowsPublishers || progress.Lag == long.MaxValue
-            || peer is { IsStream: true } || progress.Needed < peer?.Cursor.OfferEnd;
-        var threshold = peer is null ? Limits.MeasuredSubscriber : Limits.MeasuredPeer;
+        if (isFrozen || !progress.SlowsPublishers || progress.Lag == long.MaxValue || peer is { IsStream: true }
+            || progress.Needed < peer?.Cursor.OfferEnd) return progress.Starvation.Reset();
         var handlerMs = reader is Subscriber subscriber ? subscriber.HandlerMs ?? Now : 0;
         var position = Math.Clamp(progress.Needed, log.First, log.Next);
-        // A link's window does not limit how much a peer lacks, because a few ids can stand for many bytes.
-        var excessInFlight = Math.Max(0, log.BytesBetween(position, peer?.Cursor.Sent ?? position) - Limits.AtRisk);
-        starvation.Update(
-            isExempt ? 0 : progress.Lag + excessInFlight, progress.Lag, threshold, Limits,
-            new ReaderSample(Now, position, log.TotalBytes - log.BytesBetween(position, log.Next), handlerMs));
-        return starvation.State;
+        var backlog = log.BytesBetween(position, log.Next);
+        var sample = new ReaderSample(Now, position, log.TotalBytes - backlog, handlerMs, backlog);
+        return progress.Starvation.Classify(sample, progress.Lag, BacklogWeight(), Limits);
     }
 
-    // A peer that still sends is not silent, although it may hold this link back for messages on other links.
-    private long SilentMs(Peer? peer, ReaderProgress progress) =>
-        Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0);
+    /// <summary>
+    /// Estimates a reader's total backlog as a multiple of the part in this node's log. The other publishing nodes may
+    /// each hold as many unsent messages as this one, and those all need room when they arrive. Once a loss has
+    /// threatened, the estimate assumes the worst, so that the backlogs stay small until the overload ends.
+    /// </summary>
+    private double BacklogWeight() => Math.Max(
+        1, Rates.BackloggedExcept(_ownRoute) * (_overload == OverloadState.None ? Rates.FractionOf(_ownRoute) : 1));
 
     private (int Divisor, PacingReason Reason) Decide() => PacingPolicy.Decide(
         _overload, _backlogged is not null || requests.MustPace, _awaitsStore, Rates.Shares,
@@ -137,5 +133,9 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         (var divisor, Reason) = Decide();
         _limiter.SetRate(divisor, Now);
         if (Reason == PacingReason.None) _limiter.ForgiveDebt();
+        if (Reason != PacingReason.StarvedReader || _unlimitedCost == 0) return;
+        // Start the wait now. Otherwise the callers would first fill the append queue again.
+        _limiter.Take(_unlimitedCost, bucketSize: 0);
+        _unlimitedCost = 0;
     }
 }

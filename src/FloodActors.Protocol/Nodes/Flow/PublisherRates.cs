@@ -15,10 +15,19 @@ internal sealed class PublisherRates
     /// <summary>The recent cost of about 100 small messages a second. Less than that is not a bulk load.</summary>
     private const long MinBulkCost = 150 * PacingFloor.MinMessageCost;
 
+    /// <summary>Messages of this cost arrive together only if they have waited at their origin.</summary>
+    private const long MinBurstCost = 24 * PacingFloor.MinMessageCost;
+
+    private const long BurstMemoryMs = 5000;
+
+    // When each origin's latest burst arrived. An entry is removed after BurstMemoryMs.
+    private readonly Dictionary<int, long> _burstAt = [];
+
     // The recent cost of each origin, by its route number. An entry is removed when its cost has decayed to 0.
     private readonly Dictionary<int, long> _costs = [];
     private long _halvedAt;
     private long _highest;
+    private long _total;
 
     /// <summary>
     /// The number of shares into which the rate limit is divided: the total publish rate divided by the highest rate of
@@ -28,6 +37,15 @@ internal sealed class PublisherRates
 
     /// <summary>True unless nearly all of the load comes from one node.</summary>
     public bool HasSeveralPublishers { get; private set; }
+
+    /// <summary>
+    /// Counts the other origins whose messages arrive in bursts. Their rates say little about their backlogs, because a
+    /// starved node receives only a small part of what they publish.
+    /// </summary>
+    public int BackloggedExcept(int route) => _burstAt.Count - (_burstAt.ContainsKey(route) ? 1 : 0);
+
+    /// <summary>An origin's part of the recent load, from 0 to 1.</summary>
+    public double FractionOf(int route) => _costs.GetValueOrDefault(route) / (_total + 1.0);
 
     /// <summary>True if an origin publishes at least half as much as any other.</summary>
     public bool IsAmongHighest(int route) => _costs.GetValueOrDefault(route) >= _highest / 2;
@@ -53,12 +71,15 @@ internal sealed class PublisherRates
                 if (recent >> (int)Math.Min(halvings, 63) is > 0 and var decayed) _costs[origin] = decayed;
                 else _costs.Remove(origin);
             }
+            foreach (var (origin, at) in _burstAt)
+                if (now - at >= BurstMemoryMs) _burstAt.Remove(origin);
             _halvedAt = now;
         }
+        if (cost >= MinBurstCost) _burstAt[route] = now;
         CollectionsMarshal.GetValueRefOrAddDefault(_costs, route, out _) += cost;
     }
 
-    /// <summary>Recomputes <see cref="Shares"/> and <see cref="HasSeveralPublishers"/>.</summary>
+    /// <summary>Recomputes the estimates.</summary>
     [MethodImpl(Compilation.Untiered)]
     public void Update()
     {
@@ -66,5 +87,6 @@ internal sealed class PublisherRates
         foreach (var cost in _costs.Values) (total, highest) = (total + cost, Math.Max(highest, cost));
         (_highest, HasSeveralPublishers) = (highest, total - highest > Math.Max(MinBulkCost, highest / 8));
         Shares = HasSeveralPublishers ? (int)((total + (highest / 2)) / highest) : 1;
+        _total = total;
     }
 }

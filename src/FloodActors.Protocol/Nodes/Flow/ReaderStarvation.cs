@@ -1,52 +1,73 @@
 namespace FloodActors.Nodes;
 
-/// <summary>How far a reader has come, as totals that only grow.</summary>
+/// <summary>How far a reader has come.</summary>
 /// <param name="At">The time, in milliseconds of the monotonic clock.</param>
 /// <param name="Position">The reader's log position.</param>
 /// <param name="Bytes">The accounted size of the log before that position.</param>
 /// <param name="HandlerMs">The time that the reader has spent in the application's code; 0 for a peer.</param>
-internal readonly record struct ReaderSample(long At, long Position, long Bytes, long HandlerMs);
+/// <param name="Backlog">The accounted size of the log from that position on.</param>
+internal readonly record struct ReaderSample(long At, long Position, long Bytes, long HandlerMs, long Backlog);
 
 /// <summary>
-/// Detects that a reader is starved of CPU time or bandwidth: it has a backlog, it reads more slowly than the
-/// <see cref="PacingFloor"/>, and the application's handler is not the cause.
+/// Finds a reader's <see cref="StarvationState"/>. A backlog threatens a loss if it exceeds
+/// <see cref="FlowThresholds.AtRisk"/>, and its growth would soon take it beyond
+/// <see cref="FlowThresholds.Tolerated"/>.
 /// </summary>
 internal sealed class ReaderStarvation
 {
+    /// <summary>How far ahead the growth of a backlog is projected.</summary>
+    private const long HorizonMs = 10_000;
+
     /// <summary>
-    /// A reader is starved only if its backlog exceeds this much reading time, or an eighth of <c>max-lag</c>. The
-    /// remaining backlog keeps the reader busy until paused publishers resume.
+    /// A reader is not at risk with less than this much to read, up to <see cref="FlowThresholds.Behind"/>. That
+    /// backlog keeps the reader busy until paused publishers resume.
     /// </summary>
     private const long TargetBacklogMs = 500;
 
     private ReaderSample? _periodStart;
     private long _targetBytes;
     private long _slowUntil;
+    private long _growingUntil;
 
     public StarvationState State { get; private set; }
 
-    /// <param name="backlog">The accounted bytes that wait for the reader.</param>
-    /// <param name="lag">The part of the backlog that has not been sent.</param>
-    /// <param name="threshold">A backlog begins at this size, and ends at half of it.</param>
-    /// <param name="limits">The thresholds.</param>
+    /// <summary>Stops measuring a reader that is frozen or exempt.</summary>
+    public StarvationState Reset()
+    {
+        _periodStart = null;
+        return State = StarvationState.None;
+    }
+
     /// <param name="sample">The reader's progress.</param>
-    public void Update(long backlog, long lag, long threshold, FlowThresholds limits, ReaderSample sample)
+    /// <param name="lag">The part of the backlog that is not in flight.</param>
+    /// <param name="weight">The reader's estimated backlog on all nodes, as a multiple of the sample's.</param>
+    /// <param name="limits">The reader's thresholds.</param>
+    public StarvationState Classify(ReaderSample sample, long lag, double weight, FlowThresholds limits)
+    {
+        // A link's window does not limit how much a peer lacks, because a few ids can stand for many bytes.
+        if (sample.Backlog <= limits.AtRisk && lag <= limits.Measured / (_periodStart is null ? 1 : 2)) return Reset();
+        Measure(_periodStart ??= sample, sample, weight, limits);
+        // The pause itself stops the growth, so only a smaller backlog ends the risk.
+        if (State >= StarvationState.AtRisk) _growingUntil = sample.At + StarvedNodes.MemoryMs;
+        var isLarge = sample.Backlog > Math.Max(_targetBytes, limits.AtRisk / weight);
+        return State = sample.At >= _slowUntil ? StarvationState.Measured
+            : !isLarge || sample.At >= _growingUntil ? StarvationState.Starved
+            : lag < limits.FarBehind ? StarvationState.AtRisk : StarvationState.FarBehind;
+    }
+
+    private void Measure(ReaderSample start, ReaderSample end, double weight, FlowThresholds limits)
     {
         // Publishers at the floor must add only a small part of max-lag while the rate is measured.
-        var periodMs = Math.Clamp(limits.Behind / PacingFloor.CostPerMs, 50, 500);
-        _periodStart = backlog > (_periodStart is null ? threshold : threshold / 2) ? _periodStart ?? sample : null;
-        if (_periodStart is { } start && sample.At - start.At is var elapsedMs && elapsedMs >= periodMs)
-        {
-            var cost = PacingFloor.CostOf(sample.Position - start.Position, sample.Bytes - start.Bytes);
-            var isHandlerSlow = sample.HandlerMs - start.HandlerMs >= elapsedMs / 2;
-            // The result also applies to a backlog that soon returns, which would otherwise grow for another period.
-            _slowUntil = cost < elapsedMs * PacingFloor.CostPerMs && !isHandlerSlow
-                ? sample.At + StarvedNodes.MemoryMs : 0;
-            _targetBytes = Math.Min(limits.Behind, (sample.Bytes - start.Bytes) * TargetBacklogMs / elapsedMs);
-            _periodStart = sample;
-        }
-        State = _periodStart is null ? StarvationState.None
-            : backlog <= _targetBytes || sample.At >= _slowUntil ? StarvationState.Measured
-            : lag < limits.FarBehind ? StarvationState.Starved : StarvationState.FarBehind;
+        var elapsedMs = end.At - start.At;
+        if (elapsedMs < Math.Clamp(limits.Behind / PacingFloor.CostPerMs, 50, 500)) return;
+        var cost = PacingFloor.CostOf(end.Position - start.Position, end.Bytes - start.Bytes);
+        var isHandlerSlow = end.HandlerMs - start.HandlerMs >= elapsedMs / 2;
+        // The results also apply to a backlog that soon returns, which would otherwise grow for another period.
+        var validUntil = end.At + StarvedNodes.MemoryMs;
+        _slowUntil = cost < elapsedMs * PacingFloor.CostPerMs && !isHandlerSlow ? validUntil : 0;
+        if (weight * (end.Backlog + ((end.Backlog - start.Backlog) * HorizonMs / elapsedMs)) > limits.Tolerated)
+            _growingUntil = validUntil;
+        _targetBytes = Math.Min(limits.Behind, (end.Bytes - start.Bytes) * TargetBacklogMs / elapsedMs);
+        _periodStart = end;
     }
 }

@@ -22,8 +22,14 @@ internal enum StarvationState
     /// <summary>The reader has a backlog, so its rate is being measured.</summary>
     Measured,
 
-    /// <summary>The reader is slower than the floor, and the application's handler is not the cause.</summary>
+    /// <summary>
+    /// The reader is slower than the floor, and the application's handler is not the cause. This state is evidence of
+    /// an overload, but holds nobody.
+    /// </summary>
     Starved,
+
+    /// <summary>The starved reader's backlog threatens a loss.</summary>
+    AtRisk,
 
     /// <summary>The starved reader is much slower than the others, and is awaited only together with them.</summary>
     FarBehind,

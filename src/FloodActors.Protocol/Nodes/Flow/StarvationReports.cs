@@ -10,6 +10,10 @@ namespace FloodActors.Nodes;
 /// Tells the publishers which nodes are starved. Like <see cref="PauseRequests"/>, a report goes to each peer that
 /// sends new messages, and travels back only as many links as they have crossed. Unlike a request, it is renewed even
 /// if no message arrives, because the publishers may have stopped for it.
+/// <para>
+/// An entry with a reach of 0 names a starved node that is not at risk. It counts toward an overload, but nobody waits
+/// for it, and only that node's peers forward it.
+/// </para>
 /// </summary>
 internal sealed class StarvationReports(FloodState state)
 {
@@ -20,6 +24,7 @@ internal sealed class StarvationReports(FloodState state)
     private readonly Dictionary<Peer, ReceivedReport> _received = [];
     private readonly Dictionary<Peer, SentReport> _sent = [];
     private readonly Dictionary<ulong, long> _reach = []; // how many links each reported node's entry may cross
+    private bool _isAnyAtRisk;
 
     public bool IsIdle => _received.Count + _sent.Count + _reach.Count == 0;
 
@@ -48,14 +53,14 @@ internal sealed class StarvationReports(FloodState state)
         for (; position < log.Next; position++) sent.Hops = Math.Max(sent.Hops, log[position].Hops);
     }
 
-    /// <summary>Composes this node's report, and returns a peer that reports a starved node, or null.</summary>
-    /// <param name="foundHere">The nodes that this node has found starved.</param>
+    /// <summary>Composes this node's report, and returns a peer that reports a node at risk, or null.</summary>
+    /// <param name="foundHere">The nodes that this node has found starved, and whether each is at risk.</param>
     /// <param name="evidence">Receives the reported nodes that count toward an overload.</param>
     /// <param name="hasOnePeer">Whether the node has no other peer to compare a report with.</param>
-    public Peer? Merge(HashSet<ulong> foundHere, StarvedNodes evidence, bool hasOnePeer)
+    public Peer? Merge(Dictionary<ulong, bool> foundHere, StarvedNodes evidence, bool hasOnePeer)
     {
         _reach.Clear();
-        foreach (var node in foundHere) _reach[node] = byte.MaxValue;
+        foreach (var (node, isAtRisk) in foundHere) _reach[node] = isAtRisk ? byte.MaxValue : 0;
         Peer? reporter = null;
         foreach (var (peer, (entries, expiresAt)) in _received)
         {
@@ -64,16 +69,18 @@ internal sealed class StarvationReports(FloodState state)
                 _received.Remove(peer);
                 continue;
             }
-            reporter = peer;
             for (var entry = entries.AsSpan(); entry.Length >= EntrySize; entry = entry[EntrySize..])
             {
                 var (node, reach) = (BinaryPrimitives.ReadUInt64BigEndian(entry), entry[EntrySize - 1] - 1);
                 if (reach > _reach.GetValueOrDefault(node)) _reach[node] = reach;
+                if (reach >= 0) reporter = peer;
+                else if (node == peer.Incarnation) _reach.TryAdd(node, 0);
                 // Ignore a peer's report about this node or its other peers, unless the reporter is the only peer. A
                 // reporter with a slow uplink sees all its peers as starved.
                 if (node == peer.Incarnation || hasOnePeer || !IsSelfOrPeer(node)) evidence.Add(node);
             }
         }
+        _isAnyAtRisk = _reach.Count > 0 && _reach.Values.Max() > 0;
         return reporter;
     }
 
@@ -85,10 +92,10 @@ internal sealed class StarvationReports(FloodState state)
         foreach (var (peer, sent) in _sent)
         {
             if (_reach.Count == 0 || !peer.Connected) _sent.Remove(peer);
-            else if (state.Call.Now < sent.RenewAt) continue;
+            else if (state.Call.Now < sent.RenewAt && sent.IsAnyAtRisk == _isAnyAtRisk) continue;
             if (!peer.Connected) continue;
             peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Starved, null, Encode(sent.Hops)));
-            (sent.RenewAt, hasQueued) = (state.Call.Now + RenewalMs, true);
+            (sent.RenewAt, sent.IsAnyAtRisk, hasQueued) = (state.Call.Now + RenewalMs, _isAnyAtRisk, true);
         }
         return hasQueued;
     }
@@ -100,7 +107,7 @@ internal sealed class StarvationReports(FloodState state)
     {
         var body = new byte[Math.Min(_reach.Count, MaxEntries) * EntrySize];
         var entry = body.AsSpan();
-        foreach (var (node, reach) in _reach)
+        foreach (var (node, reach) in _reach.OrderByDescending(static pair => pair.Value))
         {
             if (entry.IsEmpty) break;
             BinaryPrimitives.WriteUInt64BigEndian(entry, node);
@@ -118,5 +125,8 @@ internal sealed class StarvationReports(FloodState state)
         public int Hops { get; set; } = 1;
 
         public long RenewAt { get; set; }
+
+        /// <summary>A change of this value starts or ends a wait, so it is reported at once.</summary>
+        public bool IsAnyAtRisk { get; set; }
     }
 }
