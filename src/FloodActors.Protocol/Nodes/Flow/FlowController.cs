@@ -61,6 +61,7 @@ internal sealed class FlowController
 
     private readonly NodeContext _node;
     private readonly FloodState _state;
+    private readonly StoreRoom _storeRoom;
     private Dictionary<ILogReader, ReaderProgress> _readers = [];
     private Dictionary<ILogReader, ReaderProgress> _previousReaders = [];
     private long _scannedBytes; // the log's TotalBytes at the last scan
@@ -79,6 +80,7 @@ internal sealed class FlowController
     public FlowController(NodeContext node)
     {
         (_node, _state) = (node, node.State);
+        _storeRoom = new StoreRoom(node.Settings, _state);
         Requests = new PauseRequests(_state);
         Overload = new OverloadController(_state, Requests);
         _state.Deadlines.TickWhile(() => !IsIdle);
@@ -236,14 +238,21 @@ internal sealed class FlowController
     [MethodImpl(Compilation.Untiered)]
     private ReaderProgress Examine(ILogReader reader, long position, (long, long) handled)
     {
-        var log = _state.Log;
-        // A reader of messages that have left the log is catching up, and no pause helps it.
-        var lag = position < log.First ? long.MaxValue : log.BytesBetween(position, log.Next);
-        var progress = _readers[reader] = _previousReaders.GetValueOrDefault(reader)
-            ?? new ReaderProgress(initialLag: Math.Max(0, lag - (log.TotalBytes - _scannedBytes)));
+        var (log, previous) = (_state.Log, _previousReaders.GetValueOrDefault(reader));
+        var limits = Limits with { Room = Math.Max(Limits.MaxLag, _storeRoom.Of(reader)) };
+        var (hasStoreRoom, appended) = (limits.Room > limits.MaxLag, log.TotalBytes - _scannedBytes);
+        if (hasStoreRoom && reader is Subscriber subscriber) position = subscriber.Next;
+        // The store offers ids, so the scanned position can be far ahead of what the peer has received.
+        if (hasStoreRoom && reader is Peer { Cursor.Acked: var acked } && acked < log.First) position = acked;
+        // A reader that began with messages that have left memory is catching up, and no pause helps it.
+        var lag = position >= log.First ? log.BytesBetween(position, log.Next)
+            : hasStoreRoom && previous is not null && !(position < (reader as Peer)?.Cursor.OfferEnd)
+                ? previous.EstimateLag(position, appended) : long.MaxValue;
+        var progress = _readers[reader] = previous ?? new ReaderProgress(initialLag: Math.Max(0, lag - appended));
+        progress.Unread = (position, log.Next);
         var (frames, skipped) = reader is Peer peer
             ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore) : default;
-        progress.Update(lag, handled, frames, skipped, Limits, Now);
+        progress.Update(lag, handled, frames, skipped, limits, Now);
         var isDurable = reader is Subscriber { Name: not null };
         progress.MayLoseMessages = !_state.StoredLog.HasStore || (_state.Retention.HasUnstoredTopics && !isDurable);
         // The store limits a publisher to the rate that one node can write. Several publishers together exceed that

@@ -4,6 +4,9 @@ namespace FloodActors.Nodes;
 /// <param name="MaxLag">The value of <c>max-lag</c>.</param>
 internal readonly record struct FlowThresholds(long MaxLag)
 {
+    /// <summary>The backlog at which a reader loses messages. A store extends it (<see cref="StoreRoom"/>).</summary>
+    public long Room { get; init; } = MaxLag;
+
     /// <summary>The growth of the log after which the readers are examined.</summary>
     public long ScanInterval => Math.Max(MaxLag / 64, PauseRequests.MinBytes);
 
@@ -17,15 +20,15 @@ internal readonly record struct FlowThresholds(long MaxLag)
     public long Behind => MaxLag / 8;
 
     /// <summary>No smaller total backlog slows a publisher below the floor.</summary>
-    public long AtRisk => MaxLag / 4;
+    public long AtRisk => Room / 4;
 
     /// <summary>
     /// A reader may join or return with this lag, and a backlog may slowly grow to this size, without holding anybody.
     /// </summary>
-    public long Tolerated => MaxLag / 2;
+    public long Tolerated => Room / 2;
 
     /// <summary>A reader with this lag cannot keep up even with paced publishers.</summary>
-    public long FarBehind => MaxLag / 4 * 3;
+    public long FarBehind => Room / 4 * 3;
 
     /// <summary>The lag at which adapters wait even for a stalled link.</summary>
     public long NearLoss => MaxLag / 8 * 7;
