@@ -1,3 +1,5 @@
+using FloodActors.Nodes;
+
 namespace FloodActors.Actors;
 
 /// <summary>
@@ -21,6 +23,17 @@ internal sealed class PublisherGate
     public Task WaitOnePauseAsync(CancellationToken cancellation) => Volatile.Read(ref _opened) is { } opened
         ? opened.Task.WaitAsync(TimeSpan.FromMilliseconds(Volatile.Read(ref _durationMs)), cancellation)
         : Task.CompletedTask;
+
+    /// <summary>
+    /// Waits until the gate opens, or for one pause if that is brief (see <see cref="FlowController.BriefPauseMs"/>).
+    /// The task never fails.
+    /// </summary>
+    public Task WaitAsync()
+    {
+        var (opened, durationMs) = (Opened, Volatile.Read(ref _durationMs));
+        return opened.IsCompleted || durationMs > FlowController.BriefPauseMs
+            ? opened : Task.WhenAny(opened, Task.Delay((int)durationMs));
+    }
 
     /// <summary>Replaces the current pause; 0 opens the gate. Only the node's actor calls this method.</summary>
     public void CloseFor(long durationMs)

@@ -25,15 +25,16 @@ internal sealed class PublisherThrottle
     public async Task WaitAsync(AppendRequest request, CancellationToken cancellation)
     {
         var startedAt = Stopwatch.GetTimestamp();
-        await GateOf(PublisherKind.Paced).WaitOnePauseAsync(cancellation)
-            .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        var paced = GateOf(PublisherKind.Paced).WaitOnePauseAsync(cancellation);
         if (!BulkPause.IsCompleted && HandlerCall.Current?.TryCountReaction() != true
             && !_lightPublishers.TryPass(
                 MessageHeader.TopicOf(request.Header), request.AccountedSize, Environment.TickCount64))
         {
-            await BulkPause.WaitAsync(TimeSpan.FromMilliseconds(FlowController.MaxBulkPauseMs), cancellation)
+            await GateOf(PublisherKind.Bulk).WaitAsync()
+                .WaitAsync(TimeSpan.FromMilliseconds(FlowController.MaxBulkPauseMs), cancellation)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+        await paced.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Interlocked.Add(ref _waitedTicks, Stopwatch.GetElapsedTime(startedAt).Ticks);
     }
 }

@@ -21,7 +21,7 @@ public sealed partial class Flood
     /// Completes when no link is falling behind. An adapter awaits this after each publish, so that its bursts also
     /// arrive whole over a link that is slower than a paced publisher.
     /// </summary>
-    internal Task LinkPause => Throttle.GateOf(PublisherKind.LinkBound).Opened;
+    internal Task LinkPause => Throttle.GateOf(PublisherKind.LinkBound).WaitAsync();
 
     /// <summary>Returns the point at which a subscription starts that is requested now.</summary>
     internal SubscriptionStartPoint CreateStartPoint()

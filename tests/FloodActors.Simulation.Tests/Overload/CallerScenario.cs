@@ -94,10 +94,11 @@ internal sealed record CallerScenario(int Nodes, params Callers[] Loads)
             backlog = Math.Max(backlog, published - subscribers.Min(subscriber => subscriber.ReceivedBytes));
             backlog = Math.Max(backlog, node.Node.State.Retention.LagBytes);
             Wait(node, PublisherKind.Paced, node.Publisher.PauseOf(PublisherKind.Paced));
-            if (load.UseAdapter) Wait(node, PublisherKind.LinkBound, long.MaxValue);
+            if (load.UseAdapter)
+                Wait(node, PublisherKind.LinkBound, node.Publisher.WaitLimitOf(PublisherKind.LinkBound));
             if (node.Publisher.PauseOf(PublisherKind.Bulk) > 0
                 && !filters[load.Node].TryPass(Encoding.UTF8.GetBytes(topic), load.Bytes, node.Now))
-                Wait(node, PublisherKind.Bulk, FlowController.MaxBulkPauseMs);
+                Wait(node, PublisherKind.Bulk, node.Publisher.WaitLimitOf(PublisherKind.Bulk));
         }
 
         void Wait(SimNode node, PublisherKind kind, long limitMs, long waitedMs = 0)

@@ -28,7 +28,7 @@ internal enum PublisherKind
 /// other nodes count too, through <see cref="PauseRequests"/>.</item>
 /// <item>Several publishing nodes share that floor, and an overload suspends it (see
 /// <see cref="OverloadController"/>).</item>
-/// <item>Adapters wait for a slow link without that floor, and for a stalled one that would lose messages.</item>
+/// <item>Adapters wait for a link at risk without that floor, and for a stalled one that would lose messages.</item>
 /// <item>With <c>on-lag = wait</c>, appends wait for a reader until it exceeds <c>lag-timeout</c>.</item>
 /// </list>
 /// The first three delay only the caller, never the message. They otherwise ignore a reader that makes no progress, and
@@ -51,8 +51,14 @@ internal sealed class FlowController
 
     internal const long PauseLogIntervalMs = 60_000;
 
-    /// <summary>The longest pause for small messages. Appends that are not paced must not add to it forever.</summary>
-    private const long MaxPauseMs = 100;
+    /// <summary>
+    /// The longest pause for small messages while no loss threatens. Appends that are not paced must not add to it
+    /// forever. A caller waits for one such pause, even if the node extends it.
+    /// </summary>
+    internal const long BriefPauseMs = 100;
+
+    /// <summary>The delay of each send of an adapter, for a link that is behind but not at risk.</summary>
+    private const long BriefLinkPauseMs = 10;
 
     /// <summary>While a reader is behind, scans are spaced by one millisecond for this many readers.</summary>
     private const int ReadersPerMs = 16;
@@ -142,7 +148,7 @@ internal sealed class FlowController
         _tokens = Math.Min(bucket, _tokens + ((Now - _refilledAt) * PacingFloor.CostPerMs));
         _refilledAt = Now;
         // A caller can miss the start of a pause, and then pays for two large messages at once.
-        var maxDebt = (MaxPauseMs * PacingFloor.CostPerMs) + (2 * bytes / count);
+        var maxDebt = (BriefPauseMs * PacingFloor.CostPerMs) + (2 * bytes / count);
         _tokens = Math.Max(-maxDebt, _tokens - cost);
         Pause(PublisherKind.Paced, ref _pacedUntil, Now - (_tokens / PacingFloor.CostPerMs));
     }
@@ -218,8 +224,12 @@ internal sealed class FlowController
             var cursor = peer.Cursor;
             var progress = Examine(peer, cursor.Scanned, (cursor.Acked, 0));
             progress.Needed = _state.Retention.Backpressure.NeededBy(peer);
-            if (Now - progress.BehindSince < LinkTimeoutMs)
-                linkBoundUntil = Math.Max(linkBoundUntil, progress.ActiveAt + ReaderProgress.StallTimeoutMs);
+            if (Now - (progress.AtRiskSince ?? progress.BehindSince) < LinkTimeoutMs)
+            {
+                var until = progress.ActiveAt + ReaderProgress.StallTimeoutMs;
+                if (progress.AtRiskSince is null) until = Math.Min(until, Now + BriefLinkPauseMs);
+                linkBoundUntil = Math.Max(linkBoundUntil, until);
+            }
             if (Now - progress.NearLossSince < LinkTimeoutMs && progress.MayLoseMessages)
                 (_isAnyBehind, linkBoundUntil) = (true, Now + ReaderProgress.StallTimeoutMs);
         }
@@ -232,8 +242,14 @@ internal sealed class FlowController
         PauseBulk();
     }
 
-    private void PauseBulk() =>
-        Pause(PublisherKind.Bulk, ref _bulkUntil, Math.Min(Overload.PausedUntil, Now + MaxBulkPauseMs));
+    private void PauseBulk()
+    {
+        // A burst above the shared floor threatens no loss until the excess could put a reader at risk.
+        var isBrief = Overload.Reason == PacingReason.SharedFloor
+            && Overload.PausedUntil - Now <= Limits.AtRisk / PacingFloor.CostPerMs;
+        var latest = Now + (isBrief ? BriefPauseMs : MaxBulkPauseMs);
+        Pause(PublisherKind.Bulk, ref _bulkUntil, Math.Min(Overload.PausedUntil, latest));
+    }
 
     [MethodImpl(Compilation.Untiered)]
     private ReaderProgress Examine(ILogReader reader, long position, (long, long) handled)

@@ -52,6 +52,9 @@ internal sealed class ReaderProgress(long initialLag)
     /// <summary>When the reader began to fall behind; null if it keeps up or is ignored.</summary>
     public long? BehindSince { get; private set; }
 
+    /// <summary>When the lag passed <see cref="FlowThresholds.AtRisk"/>; null unless the reader is behind.</summary>
+    public long? AtRiskSince { get; private set; }
+
     /// <summary>
     /// Since when a peer has been at least seven eighths of <c>max-lag</c> behind without receiving a frame; otherwise
     /// null. <see cref="ActiveAt"/> cannot tell that, because skipped messages also advance the peer's cursor. Once the
@@ -89,6 +92,7 @@ internal sealed class ReaderProgress(long initialLag)
         (Limits, Lag, _newLag) = (limits, lag, isIgnored ? 0 : lag - _toleratedLag);
         var isBehind = _newLag > limits.Behind / (BehindSince is null ? 1 : 2);
         BehindSince = isBehind ? BehindSince ?? now : null;
+        AtRiskSince = !isBehind ? null : lag > limits.AtRisk ? AtRiskSince ?? now : AtRiskSince;
     }
 
     /// <summary>
