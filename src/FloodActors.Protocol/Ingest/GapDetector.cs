@@ -29,7 +29,7 @@ internal sealed partial class GapDetector(
 
     /// <summary>
     /// The longest delay before missing messages are reported. The report is delayed while some of them are still
-    /// arriving or an initial sync is running. Only the copying of a store can delay it further.
+    /// arriving or an initial sync is running. Only the copying of a store or a link's backlog can delay it further.
     /// </summary>
     internal const long MaxSettleMs = 10_000;
 
@@ -194,7 +194,7 @@ internal sealed partial class GapDetector(
             var completeMs = orderedBy.Gaps.InboundCompleteMs;
             if (mayBeOtherAppend && completeMs > 0) (progress.UnconfirmedHistoryEnd, completeMs) = (number - 1, 0);
             SkipTo(progress, number - 1, orderedBy, mayBeLoss, completeMs, publishedAtMs);
-            if (isMissed) AddHole(progress, number, number);
+            if (isMissed) AddHole(progress, number, progress.RefusedEnd = number);
             Advance(progress, number, publishedAtMs);
         }
         else if (!isMissed)
@@ -228,6 +228,7 @@ internal sealed partial class GapDetector(
                 SkipTo(progress, number, from, gaps.InboundMayHaveGaps, gaps.InboundCompleteMs, publishedAtMs);
                 Advance(progress, number, publishedAtMs);
             }
+            progress.OnPassed(from, number);
             // The peer has now sent every message up to this number that is not history.
             if (gaps.InboundCompleteMs > 0)
                 progress.HistoryEnd = Math.Max(progress.HistoryEnd, Math.Min(number, progress.UnconfirmedHistoryEnd));
@@ -271,7 +272,7 @@ internal sealed partial class GapDetector(
         var foundBefore = IsCopyingStore ? long.MinValue : now - MaxSettleMs;
         // A HashSet allows removal during enumeration.
         foreach (var progress in _withHoles)
-            Expire(progress, idleBefore: isSyncing ? long.MinValue : now - SettleMs, foundBefore);
+            Expire(progress, idleBefore: isSyncing ? long.MinValue : now - SettleMs, foundBefore, Passed(progress));
         ExpireRestartLoss(isSyncing);
         if (_missed == default) return;
         var (sinceStart, beforeStart) = _missed;
@@ -308,6 +309,7 @@ internal sealed partial class GapDetector(
         if (from.Gaps is { IsResumed: true, NeedsInitialVector: true })
             from.SkipCounts.AddLost(last - progress.Highest, log.Next);
         AddHole(progress, progress.Highest + 1, last);
+        progress.OnPassed(from, last);
     }
 
     private void OnPassedOver(long publishedAtMs) => MissingUpToMs = Math.Max(MissingUpToMs, publishedAtMs);
@@ -338,9 +340,9 @@ internal sealed partial class GapDetector(
         _irregularChanges++;
     }
 
-    private void Expire(OriginSequenceTracker progress, long idleBefore, long foundBefore)
+    private void Expire(OriginSequenceTracker progress, long idleBefore, long foundBefore, long passed = long.MaxValue)
     {
-        _missed += progress.Expire(idleBefore, foundBefore);
+        _missed += progress.Expire(idleBefore, foundBefore, passed, call.Now - MaxBacklogWaitMs);
         if (!progress.HasHoles && _withHoles.Remove(progress)) _irregularChanges++;
     }
 

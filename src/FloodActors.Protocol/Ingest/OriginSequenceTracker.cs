@@ -13,9 +13,10 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// The maximum number of missing sequence ranges to track. Beyond it, the oldest range is reported as lost without
     /// waiting for its messages.
     /// </summary>
-    internal const int MaxHoles = 64;
+    internal const int MaxHoles = 256;
 
     private List<MissingSequenceRange>? _holes; // in ascending order
+    private Dictionary<ulong, long>? _passed; // by peer incarnation; dropped with the last hole
     private long _filledAt;
 
     public ulong Origin { get; } = origin;
@@ -77,10 +78,22 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// <summary>The highest <see cref="BackfillEnd"/> that a peer has announced for its own log.</summary>
     public long PeerBackfillEnd { get; set; }
 
+    /// <summary>The highest number that this node had to refuse because of a limit. No link sends it again.</summary>
+    public long RefusedEnd { get; set; }
+
     public bool HasHoles => _holes is not null;
 
     /// <summary>Records that an inclusive range of sequence numbers is missing.</summary>
     public void AddHole(long from, long to, long now) => (_holes ??= []).Add(new MissingSequenceRange(from, to, now));
+
+    /// <summary>Records that a peer has sent all that it has of the missing messages up to a number.</summary>
+    public void OnPassed(Peer peer, long number)
+    {
+        if (HasHoles) (_passed ??= [])[peer.Incarnation] = number;
+    }
+
+    /// <summary>The highest number up to which a peer has no more missing messages to send.</summary>
+    public long PassedBy(Peer peer) => _passed?.GetValueOrDefault(peer.Incarnation) ?? 0;
 
     /// <summary>Removes a sequence number from the missing ranges, because its message has arrived.</summary>
     public void Fill(long number, long now)
@@ -93,7 +106,7 @@ internal sealed class OriginSequenceTracker(ulong origin)
             _holes.RemoveAt(i);
             if (number < hole.To) _holes.Insert(i, hole with { From = number + 1 });
             if (number > hole.From) _holes.Insert(i, hole with { To = number - 1 });
-            if (_holes.Count == 0) _holes = null;
+            if (_holes.Count == 0) (_holes, _passed) = (null, null);
             return;
         }
     }
@@ -106,7 +119,7 @@ internal sealed class OriginSequenceTracker(ulong origin)
     {
         if (_holes is null) return;
         _holes.RemoveAll(hole => hole.To <= HistoryEnd);
-        if (_holes.Count == 0) _holes = null;
+        if (_holes.Count == 0) (_holes, _passed) = (null, null);
         else if (_holes[0].From <= HistoryEnd) _holes[0] = _holes[0] with { From = HistoryEnd + 1 };
     }
 
@@ -116,18 +129,22 @@ internal sealed class OriginSequenceTracker(ulong origin)
     /// </summary>
     /// <param name="idleBefore">A range expires if it was found, and the last missing message arrived, before this
     /// time.</param>
-    /// <param name="foundBefore">A range always expires if it was found before this time.</param>
-    public MissedMessageCounts Expire(long idleBefore, long foundBefore)
+    /// <param name="foundBefore">A range also expires if it was found before this time.</param>
+    /// <param name="awaitedAbove">Higher numbers may be in a link's backlog, so their ranges do not expire yet.</param>
+    /// <param name="awaitedSince">That exception applies only to the ranges that were found since this time.</param>
+    public MissedMessageCounts Expire(
+        long idleBefore, long foundBefore, long awaitedAbove = long.MaxValue, long awaitedSince = 0)
     {
         var missed = default(MissedMessageCounts);
         while (_holes is [var hole, ..]
             && (_holes.Count > MaxHoles || hole.FoundAt < foundBefore
                 || Math.Max(hole.FoundAt, _filledAt) < idleBefore))
         {
+            if (hole.To > awaitedAbove && hole.FoundAt >= awaitedSince && _holes.Count <= MaxHoles) break;
             var history = Math.Clamp(HistoryEnd - hole.From + 1, 0, hole.To - hole.From + 1);
             missed += new MissedMessageCounts(hole.To - hole.From + 1 - history, history);
             _holes.RemoveAt(0);
-            if (_holes.Count == 0) _holes = null;
+            if (_holes.Count == 0) (_holes, _passed) = (null, null);
         }
         return missed;
     }

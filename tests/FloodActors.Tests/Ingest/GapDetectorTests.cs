@@ -28,6 +28,27 @@ public sealed class GapDetectorTests
         Assert.Empty(_missed);
     }
 
+    [Theory, InlineData("supplies", 0), InlineData("lacks", 3), InlineData("falls silent", 3), InlineData("lags", 3)]
+    public void Gap_is_not_reported_while_the_backlog_of_a_busy_link_may_fill_it(string outcome, int missed)
+    {
+        var (lossy, busy) = Start();
+        Receive(lossy, origin: 7, 1, 5);
+        StayBusy(GapDetector.MaxSettleMs + GapDetector.SettleMs);
+        Assert.Empty(_missed);
+
+        if (outcome == "supplies") Receive(busy, origin: 7, 2, 3, 4);
+        else if (outcome == "lacks") _state.Gaps.OnProgress(busy, new(default, 0, [new(7, 5, 0)]));
+        else if (outcome == "falls silent") Wait(GapDetector.MaxSettleMs / 2);
+        StayBusy(outcome is "lags" or "supplies" ? GapDetector.MaxBacklogWaitMs : GapDetector.SettleMs);
+
+        Assert.Equal(missed, _missed.Sum());
+
+        void StayBusy(long ms)
+        {
+            for (var end = _now + ms; _now < end; Wait(500)) lossy.Link!.LastBatchAt = busy.Link!.LastBatchAt = _now;
+        }
+    }
+
     [Fact]
     public void Late_messages_are_reported_as_missed_if_their_sequence_gap_was_already_abandoned()
     {
