@@ -18,7 +18,7 @@ public sealed partial class Flood
     internal PublisherThrottle Throttle => _shared.Throttle;
 
     /// <summary>
-    /// Completes when no link is falling behind. An adapter awaits this after each publish, so that its bursts also
+    /// Completes soon unless a link is at risk. An adapter awaits this after each publish, so that its bursts also
     /// arrive whole over a link that is slower than a paced publisher.
     /// </summary>
     internal Task LinkPause => Throttle.GateOf(PublisherKind.LinkBound).WaitAsync();

@@ -44,6 +44,26 @@ public sealed class OverloadTests
     }).Run());
 
     [Fact]
+    public void Backlogs_of_many_publishers_together_stay_well_below_max_lag()
+    {
+        var peak = 0.0;
+        var scenario = new OverloadScenario("complete", Nodes: 5, Publishers: 5)
+        {
+            MessageBytes = 16_000, Cores = node => 0.01 + (0.012 * node.Index), DecodingFactor = 2,
+        };
+
+        AssertLossless(scenario.Run(Watch));
+        Assert.InRange(peak, 0.25, 0.75);
+
+        void Watch(SimWorld world) => world.Later(20_000, () =>
+        {
+            foreach (var node in world.Alive)
+                peak = Math.Max(peak, (double)node.Node.State.Retention.LagBytes / node.Settings.MaxLag);
+            Watch(world);
+        });
+    }
+
+    [Fact]
     public void Starved_flood_that_waits_on_lag_loses_nothing() => AssertLossless(new OverloadScenario("complete", 5, 5)
     {
         DecodingFactor = 3,

@@ -55,6 +55,25 @@ public sealed class AppendPacingTests
         await held.Soon();
     }
 
+    [Fact]
+    public async Task Adapter_waits_for_the_end_of_a_long_pause_but_not_for_the_extension_of_a_brief_one()
+    {
+        await using var local = new LocalOnlyActorSystem();
+        var flood = Flood.Get(local.System);
+        var gate = flood.Throttle.GateOf(PublisherKind.LinkBound);
+        gate.CloseFor(3_600_000);
+        var held = flood.LinkPause;
+        Assert.Same(gate.Opened, held);
+
+        gate.CloseFor(FlowController.BriefPauseMs);
+        var delayed = flood.LinkPause;
+        gate.CloseFor(3_600_000);
+        await delayed.Soon();
+
+        gate.CloseFor(0);
+        await held.Soon();
+    }
+
     [Theory]
     [InlineData(true), InlineData(false)]
     public async Task Handler_time_counts_what_the_handler_awaits_but_not_decoding(bool isHandlerSlow)

@@ -1,0 +1,67 @@
+using FloodActors.Nodes;
+
+namespace FloodActors.Simulation.Tests;
+
+/// <summary>Callers are held when a backlog threatens a loss, and never otherwise.</summary>
+public sealed class IndependentCallerTests
+{
+    /// <summary>Two publishers, of which the first builds a backlog of about 40 MiB.</summary>
+    private static readonly CallerScenario s_stores = new(2, new(0, 100, 64_000, 8), new(1, 20, 64_000, 8))
+    {
+        HasStores = true, BytesPerSecond = 1_250_000,
+    };
+
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 24)];
+
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Backlog_below_a_quarter_of_the_room_holds_no_caller(int seed)
+    {
+        var result = CallerScenario.Draw(seed).Run();
+
+        if (result.RoomUsed < 0.25) AssertHoldsNobody(result);
+    }
+
+    [Fact]
+    public void Stores_on_a_narrow_line_hold_no_caller() => AssertHoldsNobody(
+        (s_stores with { Loads = [new(0, 300, 1500, 15), new(1, 200, 100, 15)], BytesPerSecond = 250_000 }).Run());
+
+    [Fact]
+    public void Only_peer_that_lacks_CPU_time_holds_no_caller() => AssertHoldsNobody(
+        new CallerScenario(2, new(0, 500, 1000, 8), new(1, 500, 1000, 8)) { CoresOfLast = 0.004 }.Run());
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Import_holds_no_caller_on_another_topic(bool useAdapter) => AssertHoldsNobody(
+        new CallerScenario(3, new(0, 100, 60_000, 1), new(0, 100, 200, 10) { UseAdapter = useAdapter })
+        {
+            BytesPerSecond = 500_000,
+        }.Run());
+
+    [Theory, InlineData(11, 60, false), InlineData(11, 90, true), InlineData(50, 4, true)]
+    public void Large_backlog_holds_callers_if_it_will_soon_fill_half_of_the_room(int rate, int seconds, bool holds)
+    {
+        var result = new CallerScenario(3, new Callers(0, rate, 64_000, seconds)) { BytesPerSecond = 530_000 }.Run();
+
+        Assert.InRange(result.RoomUsed, 0.25, 0.75);
+        Assert.Equal(holds, result.LongestWaitMs > FlowController.BriefPauseMs);
+    }
+
+    [Fact]
+    public void Backlog_beyond_max_lag_holds_no_caller_if_the_stores_retain_it() => AssertHoldsNobody(s_stores.Run());
+
+    [Theory]
+    [InlineData(64, "t: keep-for = 1d"), InlineData(1024, "t: keep-bytes = 64 MiB")]
+    [InlineData(1024, "t: keep-for = 1m")]
+    public void Backlog_that_has_left_memory_holds_callers_if_it_threatens_a_retention_limit(int keepMiB, string rule)
+    {
+        var settings = s_stores.Settings with { MaxLag = 8 << 20, StoreKeepBytes = keepMiB << 20, Topics = [rule] };
+
+        Assert.True((s_stores with { Settings = settings }).Run().LongestWaitMs > 1000);
+    }
+
+    private static void AssertHoldsNobody(CallerResult result)
+    {
+        Assert.InRange(result.LongestWaitMs, 0, FlowController.BriefPauseMs);
+        Assert.Equal(0, result.Lost);
+    }
+}
