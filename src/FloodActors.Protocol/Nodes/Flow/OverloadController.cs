@@ -62,6 +62,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     public void Update(Dictionary<ILogReader, ReaderProgress> readers)
     {
         Rates.Update();
+        var weight = BacklogWeight();
         _foundHere.Clear();
         (_backlogged, _awaited, IsIdle) = (null, null, true);
         ILogReader? ignored = null;
@@ -69,7 +70,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         foreach (var (reader, progress) in readers)
         {
             if (reader is Peer { IsStream: false } peer) (lastPeer, peers) = (peer.Incarnation, peers + 1);
-            var starvation = Measure(reader, progress);
+            var starvation = Measure(reader, progress, weight);
             if (starvation == StarvationState.None) continue;
             IsIdle = false;
             if (progress.Classify(Limits, Rates.Shares, Now) != LagState.Unpaced) _backlogged = reader;
@@ -101,7 +102,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         UpdateRate();
     }
 
-    private StarvationState Measure(ILogReader reader, ReaderProgress progress)
+    private StarvationState Measure(ILogReader reader, ReaderProgress progress, double weight)
     {
         var (log, peer) = (state.Log, reader as Peer);
         // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
@@ -113,7 +114,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         var position = Math.Min(Math.Clamp(progress.Needed, log.First, log.Next), progress.Unread.From);
         var backlog = position < log.First ? progress.Lag : log.BytesBetween(position, log.Next);
         var sample = new ReaderSample(Now, position, log.TotalBytes - backlog, handlerMs, backlog);
-        return progress.Starvation.Classify(sample, progress.Lag, BacklogWeight(), progress.Limits);
+        return progress.Starvation.Classify(sample, progress.Lag, weight, progress.Limits);
     }
 
     /// <summary>

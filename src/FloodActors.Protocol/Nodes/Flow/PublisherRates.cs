@@ -39,10 +39,16 @@ internal sealed class PublisherRates
     public bool HasSeveralPublishers { get; private set; }
 
     /// <summary>
-    /// Counts the other origins whose messages arrive in bursts. Their rates say little about their backlogs, because a
-    /// starved node receives only a small part of what they publish.
+    /// Counts the other origins that may have a backlog, because they publish much or their messages arrive in bursts.
+    /// The rate alone says too little, since a starved node receives only a small part of what is published.
     /// </summary>
-    public int BackloggedExcept(int route) => _burstAt.Count - (_burstAt.ContainsKey(route) ? 1 : 0);
+    public int BackloggedExcept(int route)
+    {
+        var count = 0;
+        foreach (var (origin, cost) in _costs)
+            if (origin != route && (cost >= _highest / 8 || _burstAt.ContainsKey(origin))) count++;
+        return count;
+    }
 
     /// <summary>An origin's part of the recent load, from 0 to 1.</summary>
     public double FractionOf(int route) => _costs.GetValueOrDefault(route) / (_total + 1.0);
