@@ -32,7 +32,7 @@ internal sealed class DirectMessageCodec : IFloodCodec<DirectMessage>
         if (value.RequestId is { } request) json.WriteString("question"u8, request);
         if (value.Body is { } body)
         {
-            ThrowIfTooDeep(body, value.Name);
+            ThrowIfUnreadable(body, value.Name);
             json.WritePropertyName("body"u8);
             json.WriteRawValue(body, skipInputValidation: true);
         }
@@ -112,15 +112,16 @@ internal sealed class DirectMessageCodec : IFloodCodec<DirectMessage>
         return start..(int)json.BytesConsumed;
     }
 
-    private static void ThrowIfTooDeep(ReadOnlySpan<byte> body, string name)
+    /// <summary>
+    /// Requires exactly one JSON value. An application's converter can write raw text, which could otherwise corrupt
+    /// the message or replace its other properties.
+    /// </summary>
+    private static void ThrowIfUnreadable(ReadOnlySpan<byte> body, string name)
     {
-        // Each level takes an opening bracket.
-        if (body.Count((byte)'{') + body.Count((byte)'[') <= MaxBodyDepth) return;
         try
         {
             var json = new Utf8JsonReader(body, new JsonReaderOptions { MaxDepth = MaxBodyDepth });
-            json.Read();
-            json.Skip();
+            while (json.Read()) json.Skip();
         }
         catch (JsonException e)
         {

@@ -75,9 +75,13 @@ public sealed class RecordFormatTests
         Assert.Equal(bytes, DirectMessage.Codec.Decode(bytes).Encode());
     }
 
-    [Fact]
-    public void Direct_message_that_its_recipient_could_not_read_is_refused() =>
-        Assert.Throws<InvalidOperationException>(() => RequestWith("1", depth: 64).Encode());
+    [Theory]
+    [InlineData("1", 64)]
+    [InlineData("", 0)]
+    [InlineData("NaN", 1)]
+    [InlineData("1,\"name\":\"other\"", 0)]
+    public void Direct_message_that_its_recipient_could_not_read_is_refused(string value, int depth) =>
+        Assert.Throws<InvalidOperationException>(() => RequestWith(value, depth).Encode());
 
     private static DirectMessage RequestWith(string value, int depth) => new(Guid.Empty, "a", ["b", "c"], "größe\"")
     {
