@@ -167,6 +167,22 @@ public sealed class QueryTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Responders_share_the_memory_for_waiting_queries_but_not_their_turns()
+    {
+        var (node, self, held, _) = await StartBusyResponderAsync();
+        await node.AnswerAsync<string, string>("other", held.AnswerAsync);
+        var large = new string('x', 3 << 20);
+        var waiting = Task.WhenAll(Enumerable.Range(0, 10).Select(_ => AskAsync(node, self, "held", large)));
+        await Eventually.HoldsAsync(async () => (await node.NodesAsync())[0].Answers.Count == 2, "both are known");
+
+        var running = AskAsync(node, self, "other", large);
+        await Assert.ThrowsAsync<InvalidOperationException>(() => AskAsync(node, self, "other", large));
+        held.Release();
+
+        await Task.WhenAll(waiting, running);
+    }
+
+    [Fact]
     public async Task Disposing_a_responder_fails_its_waiting_queries()
     {
         var (node, self, held, registration) = await StartBusyResponderAsync();

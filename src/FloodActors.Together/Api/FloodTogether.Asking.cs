@@ -139,9 +139,9 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(answer);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
-        var responder = new QueryResponder(
-            flood, async body => answers.Encode(await answer(questions.Decode(body)).ConfigureAwait(false), flood));
-        return await service.RegisterAsync(name, responder).ConfigureAwait(false);
+        return await service.RegisterAsync(
+            name, async body => answers.Encode(await answer(questions.Decode(body)).ConfigureAwait(false), flood))
+            .ConfigureAwait(false);
     }
 
     private static async Task<FloodAnswers<TAnswer>> QueryAsync<TQuestion, TAnswer>(

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 using Akka.Event;
 using FloodActors.Together.Presence;
 
@@ -12,7 +13,10 @@ namespace FloodActors.Together.ScatterGather;
 /// Each name has its own limit and queue. With a shared queue, a slow responder would delay all others, and a responder
 /// that asks another one could wait for a turn that its own calls hold.
 /// </remarks>
-internal sealed class QueryResponder(Flood flood, Func<byte[]?, Task<byte[]>> answer)
+/// <param name="flood">The flood.</param>
+/// <param name="answer">Maps a question to its answer, both as JSON.</param>
+/// <param name="waitingBytes">The total size of the node's queues, which share one memory limit.</param>
+internal sealed class QueryResponder(Flood flood, Func<byte[]?, Task<byte[]>> answer, StrongBox<long> waitingBytes)
 {
     /// <summary>The failure of a request whose responder has been removed.</summary>
     public const string Removed = "The node no longer answers this query.";
@@ -26,7 +30,6 @@ internal sealed class QueryResponder(Flood flood, Func<byte[]?, Task<byte[]>> an
 
     private readonly SemaphoreSlim _turns = new(flood.Settings.MaxConcurrentQueries);
     private readonly CancellationTokenSource _stopped = new();
-    private long _waitingBytes;
     private long _nextWarningAt;
 
     /// <summary>Fails the waiting requests. Running calls continue.</summary>
@@ -56,9 +59,9 @@ internal sealed class QueryResponder(Flood flood, Func<byte[]?, Task<byte[]>> an
         var (start, bytes) = (Stopwatch.GetTimestamp(), RequestOverheadBytes + (request.Body?.Length ?? 0));
         try
         {
-            if (Interlocked.Add(ref _waitingBytes, bytes) > MaxWaitingBytes)
+            if (Interlocked.Add(ref waitingBytes.Value, bytes) > MaxWaitingBytes)
             {
-                Warn(request, "the queue is full");
+                Warn(request, "the node's query queues are full");
                 throw new InvalidOperationException(
                     $"The node is already answering {flood.Settings.MaxConcurrentQueries} queries, and its queue is "
                     + "full. Send fewer queries at once, or raise flood.max-concurrent-queries on that node.");
@@ -81,7 +84,7 @@ internal sealed class QueryResponder(Flood flood, Func<byte[]?, Task<byte[]>> an
         }
         finally
         {
-            Interlocked.Add(ref _waitingBytes, -bytes);
+            Interlocked.Add(ref waitingBytes.Value, -bytes);
         }
     }
 
@@ -90,7 +93,7 @@ internal sealed class QueryResponder(Flood flood, Func<byte[]?, Task<byte[]>> an
         var (now, due) = (Environment.TickCount64, Volatile.Read(ref _nextWarningAt));
         if (now < due || Interlocked.CompareExchange(ref _nextWarningAt, now + WarningIntervalMs, due) != due) return;
         BackgroundWork.LogOf(flood).Warning(
-            "The query '{Query}' was not answered, because {Reason}. Make its responder faster, or raise "
+            "The query '{Query}' was not answered, because {Reason}. Make the responders faster, or raise "
                 + "flood.max-concurrent-queries ({Limit}). This warning appears at most once a minute",
             request.Name, reason, flood.Settings.MaxConcurrentQueries);
     }

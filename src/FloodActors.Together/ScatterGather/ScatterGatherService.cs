@@ -26,6 +26,7 @@ internal sealed class ScatterGatherService
     private readonly DirectMessageRouter _router;
     private readonly Dictionary<string, QueryResponder> _responders = [];
     private readonly ReplyTracker<string> _queries = new();
+    private readonly StrongBox<long> _waitingBytes = new();
 
     private ScatterGatherService(Flood flood, PresenceService presence)
     {
@@ -41,8 +42,9 @@ internal sealed class ScatterGatherService
     /// advertisement that announces it.
     /// </summary>
     /// <exception cref="InvalidOperationException">The query already has a responder on this node.</exception>
-    public async Task<IAsyncDisposable> RegisterAsync(string name, QueryResponder responder)
+    public async Task<IAsyncDisposable> RegisterAsync(string name, Func<byte[]?, Task<byte[]>> answer)
     {
+        var responder = new QueryResponder(_flood, answer, _waitingBytes);
         lock (_gate)
         {
             if (!_responders.TryAdd(name, responder))
