@@ -183,6 +183,25 @@ public sealed class QueryTests : IAsyncLifetime
     }
 
     [Fact]
+    [Trait("Tier", "Integration")]
+    public async Task Burst_of_answers_that_overflows_the_link_arrives_and_runs_each_query_once()
+    {
+        const int Count = 6000;
+        var nodes = await StartChainAsync(2, ("MaxConcurrentQueries", $"{Count}"));
+        var (held, padding) = (new HeldResponder(), new string('x', 5000));
+        await nodes[1].AnswerAsync("held", async (string text) => await held.AnswerAsync(text) + padding);
+        await UntilRespondersAsync(nodes[0], 1);
+        var other = (await nodes[0].NodesAsync()).Single(node => !node.IsSelf);
+        var answers = Task.WhenAll(Enumerable.Range(0, Count).Select(i => AskAsync(nodes[0], other, "held", $"{i}")));
+        await Eventually.Holds(() => held.Questions.Count >= Count, "every question has arrived");
+
+        held.Release();
+
+        await answers;
+        Assert.Equal(Count, held.Questions.Count);
+    }
+
+    [Fact]
     public async Task Disposing_a_responder_fails_its_waiting_queries()
     {
         var (node, self, held, registration) = await StartBusyResponderAsync();

@@ -30,7 +30,7 @@ internal sealed class AddressedMessageRelay(
     public void Forward(AddressedRecord message)
     {
         var peer = FindLinked(message.Path[message.Hop + 1]);
-        if (peer is null || peer.Outbox.Addressed?.Bytes >= settings.Window)
+        if (peer is null || IsFull(peer))
         {
             call.Counters.AddressedDropped++;
             return;
@@ -66,6 +66,12 @@ internal sealed class AddressedMessageRelay(
 
     /// <summary>Counts the messages that were queued for a link that has ended.</summary>
     public void OnLinkLost(Peer peer) => call.Counters.AddressedDropped += peer.Outbox.Addressed?.Count ?? 0;
+
+    /// <summary>True if the message's next link is up, but has no room in its queue.</summary>
+    public bool IsNextLinkFull(AddressedRecord message) =>
+        FindLinked(message.Path[message.Hop + 1]) is { } peer && IsFull(peer);
+
+    private bool IsFull(Peer peer) => peer.Outbox.Addressed?.Bytes >= settings.Window;
 
     private Peer? FindLinked(ulong nodeId)
     {

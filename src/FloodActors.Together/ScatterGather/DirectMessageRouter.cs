@@ -26,8 +26,11 @@ internal sealed class DirectMessageRouter
     /// <summary>The most received messages that may wait to be decoded. The senders of further ones retry.</summary>
     private const int MaxQueued = 2048;
 
-    /// <summary>A response is sent only once if this many messages already wait for an acknowledgement.</summary>
-    private const int MaxRetriedResponses = 4096;
+    /// <summary>A response is sent only once if responses of this total size wait for an acknowledgement.</summary>
+    private const int MaxRetriedResponseBytes = 128 << 20;
+
+    /// <summary>The accounted size of an unacknowledged response without its encoding.</summary>
+    private const int ResponseOverheadBytes = 2048;
 
     private readonly Lock _gate = new();
     private readonly Flood _flood;
@@ -43,6 +46,7 @@ internal sealed class DirectMessageRouter
         Channel.CreateUnbounded<OutgoingRecord>(new UnboundedChannelOptions { SingleReader = true });
 
     private bool _isRetrying;
+    private int _retriedResponseBytes;
 
     /// <summary>Creates a router. Call <see cref="StartAsync"/> before sending.</summary>
     /// <param name="flood">The flood.</param>
@@ -96,8 +100,15 @@ internal sealed class DirectMessageRouter
         bool wasRetrying;
         lock (_gate)
         {
-            if (isResponse && _unacknowledged.Count >= MaxRetriedResponses) Release(message);
-            else _unacknowledged.Add(message.Id, transmission);
+            if (isResponse && _retriedResponseBytes >= MaxRetriedResponseBytes)
+            {
+                Release(message);
+            }
+            else
+            {
+                _unacknowledged.Add(message.Id, transmission);
+                if (isResponse) _retriedResponseBytes += ResponseOverheadBytes + bytes.Length;
+            }
             (wasRetrying, _isRetrying) = (_isRetrying, true);
         }
         // Try the request's path first, because it has just worked. Retries use the current topology.
@@ -111,8 +122,9 @@ internal sealed class DirectMessageRouter
     {
         lock (_gate)
         {
-            if (_unacknowledged.Remove(message, out var sent) && sent.Message.RequestId is not null)
-                Release(sent.Message);
+            if (!_unacknowledged.Remove(message, out var sent) || sent.Message.RequestId is null) return;
+            _retriedResponseBytes -= ResponseOverheadBytes + sent.Bytes.Length;
+            Release(sent.Message);
         }
     }
 
@@ -179,11 +191,17 @@ internal sealed class DirectMessageRouter
     /// <summary>Runs on the node's actor. Returns false if the node has stopped.</summary>
     private static bool SendBatch(Node node, List<OutgoingRecord> batch, MonotonicAndWallTime now)
     {
-        var dropped = node.State.Counters.AddressedDropped;
-        if (!node.SendAddressed(batch.Select(one => one.Record), now)) return false;
-        if (node.State.Counters.AddressedDropped == dropped) return true;
-        batch.ForEach(one => one.Source?.RetryEarly());
-        return true;
+        return node.SendAddressed(Records(), now);
+
+        // The node queues each record before it takes the next, so the check predicts whether it drops that record.
+        IEnumerable<AddressedRecord> Records()
+        {
+            foreach (var (record, source) in batch)
+            {
+                if (node.State.Addressed.IsNextLinkFull(record)) source?.RetryEarly();
+                yield return record;
+            }
+        }
     }
 
     private async Task RetryAsync()
@@ -267,7 +285,6 @@ internal sealed class DirectMessageRouter
         private readonly List<ulong> _missing = new(Array.ConvertAll(Message.To, AddressedRecord.NodeIdOf));
         private readonly long _deadline = Environment.TickCount64 + Message.LifetimeMs;
         private int _delayMs = FirstRetryMs;
-        private int _earlyRetries;
 
         public long RetryAt { get; private set; } = Environment.TickCount64 + FirstRetryMs;
 
@@ -277,13 +294,10 @@ internal sealed class DirectMessageRouter
         public bool Acknowledge(ulong node) => _missing.Remove(node) && _missing.Count == 0;
 
         /// <summary>
-        /// Retries at the next check, after this node has dropped a record of the message's batch. A link's queue
-        /// usually has room again by then. If the drops outlast the first retry delay, the backoff applies.
+        /// Retries at the next check, because the message did not fit into the queue of this node's link. That attempt
+        /// caused no traffic, and a backoff would leave the link idle while messages time out.
         /// </summary>
-        public void RetryEarly()
-        {
-            if (++_earlyRetries <= FirstRetryMs / RetryCheckMs) (RetryAt, _delayMs) = (0, FirstRetryMs / 2);
-        }
+        public void RetryEarly() => (RetryAt, _delayMs) = (0, FirstRetryMs / 2);
 
         /// <summary>Schedules the retry after the one that is due. Returns false if the lifetime has ended.</summary>
         public bool TryScheduleRetry(long now)
