@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Configuration.Hocon;
 using Akka.Event;
 using FloodActors.Sections;
 using Microsoft.Extensions.Configuration;
@@ -73,6 +74,38 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
                 _log.Warning(
                     "An empty value in the configuration section erases the HOCON setting {Key}. Remove one of them",
                     path);
+    }
+
+    /// <summary>
+    /// Reports appended settings that lose to a value of the library. Akka reads these values before any extension
+    /// loads, so they cannot rank last as the <see cref="HostedDefaults"/> do.
+    /// </summary>
+    public void CheckOutrankedHocon(IEnumerable<Config> libraryValues, Config hocon)
+    {
+        var settings = libraryValues.SelectMany(values => ScalarsOf(values.Root, path: ""))
+            .Where(own => own.Value.Values.SequenceEqual(
+                hocon.GetValue(own.Path)?.Values ?? [], ReferenceEqualityComparer.Instance)).ToList();
+        SortedSet<string> ignored = new(StringComparer.Ordinal);
+
+        // Akka's own defaults, which an application may append, end the search.
+        for (var layer = hocon.Fallback; layer is not null && !IsAkkaReference(layer); layer = layer.Fallback)
+        {
+            foreach (var (path, own) in settings)
+                if (layer.GetValue(path) is { } other && other.IsString() && other.GetString() != own.GetString())
+                    ignored.Add(path);
+        }
+        if (ignored.Count > 0)
+            _log.Warning(
+                "The appended HOCON for {Keys} has no effect, because FloodActors has set a value first. Add it with "
+                + "HoconAddMode.Prepend",
+                string.Join(", ", ignored));
+
+        static bool IsAkkaReference(Config layer) =>
+            layer.HasPath("akka.version") || layer.HasPath("akka.remote.adapters.gremlin");
+
+        static IEnumerable<(string Path, HoconValue Value)> ScalarsOf(HoconValue value, string path) => value.IsObject()
+            ? value.GetObject().Items.SelectMany(child => ScalarsOf(child.Value, $"{path}.{child.Key}".TrimStart('.')))
+            : value.IsString() ? [(path, value)] : [];
     }
 
     /// <summary>The node logs one warning for all the empty values that turn TLS off.</summary>

@@ -3,6 +3,7 @@ using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Diagnostics;
 using FloodActors.Discovery;
+using FloodActors.Sections;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -189,6 +190,8 @@ public static class FloodHostingExtensions
             builder.AddHocon(overrides, HoconAddMode.Prepend);
             setup.Sections.Add(section);
         }
+        List<Akka.Configuration.Config> akkaValues = [FloodRemoting.Config(), HostShutdownConfig.Config()];
+        if (options.Quiet) akkaValues.Add(LowIdleCpuConfig.Config());
         setup.Add(options.Name, system =>
         {
             validate?.Invoke();
@@ -198,6 +201,9 @@ public static class FloodHostingExtensions
                     : Flood.Start(system, options.Callbacks, options.Configure, options.Name);
             var warnings = new ConfigurationWarnings(system, options);
             if (overrides is not null) warnings.CheckErasedHocon(overrides, builder.Configuration.Value);
+            if (options.Name == setup.Names.First())
+                warnings.CheckOutrankedHocon(
+                    [LibraryDefaults.Placeholders, .. akkaValues], builder.Configuration.Value);
             var flood = Start(system, options, warnings);
             warnings.CheckSection(flood.Settings);
             if (options.AdminSocket) FloodAdminSocket.Open(flood);
@@ -205,9 +211,7 @@ public static class FloodHostingExtensions
         });
         setup.Hardened |= options.Hardened;
         if (setup.Hardened) builder.AddHocon(FloodHardening.Config([.. setup.Names]), HoconAddMode.Prepend);
-        builder.AddHocon(FloodRemoting.Config(), HoconAddMode.Append);
-        builder.AddHocon(HostShutdownConfig.Config(), HoconAddMode.Append);
-        if (options.Quiet) builder.AddHocon(LowIdleCpuConfig.Config(), HoconAddMode.Append);
+        foreach (var values in akkaValues) builder.AddHocon(values, HoconAddMode.Append);
         if (startsOnFirstUse) return builder;
         if (options.HealthChecks) FloodHealthChecks.AddTo(builder, options);
         return builder.WithActors((system, _) => HostedFloodRegistry.GetOrStart(system, options.Name));

@@ -224,6 +224,17 @@ public sealed class RegistrationTableTests : IAsyncLifetime
         var system = await StartAsync("WithFlood", Section, Tls, "akka.remote.use-dispatcher = flood.dispatcher");
         await AssertRequiresCertificateAsync(system);
         await Flood.Get(system).StatsAsync();
+        var dispatcher = system.Dispatchers.Lookup("flood.dispatcher").Configurator.Config;
+        Assert.Contains("HandOver", dispatcher.GetString("executor"));
+    }
+
+    [Theory]
+    [InlineData("akka.remote.retry-gate-closed-for = 3s", 1), InlineData("flood.dispatcher.executor = default", 1)]
+    [InlineData("akka.remote.retry-gate-closed-for = 250ms", 0), InlineData("flood.capacity = 7", 0)]
+    public async Task Appended_setting_that_cannot_apply_gets_one_warning(string hocon, int warnings)
+    {
+        var system = await StartAsync("WithFlood", Section, Tls, hocon);
+        Assert.Equal(warnings, await CountWarningsAsync(system, "HoconAddMode.Prepend"));
     }
 
     [Fact]

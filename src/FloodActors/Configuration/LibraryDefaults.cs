@@ -16,7 +16,11 @@ internal static class LibraryDefaults
     /// What a registration with Akka.Hosting appends in place of the section <c>flood</c>. A setting such as
     /// <c>akka.remote.use-dispatcher</c> may name these dispatchers, and Akka resolves it before any extension loads.
     /// </summary>
-    public static Config Placeholders { get; } = "flood.dispatcher {}\nflood.listener-dispatcher {}";
+    public static Config Placeholders { get; } =
+        $$"""
+        flood.dispatcher.executor = "{{s_config.GetString("flood.dispatcher.executor")}}"
+        flood.listener-dispatcher {}
+        """;
 
     /// <summary>Returns a copy, in which the caller may add, replace and remove values.</summary>
     public static Config Copy() => new(new HoconRoot(Copy(s_config.Root)));
