@@ -26,4 +26,8 @@ internal enum DialOutcome
 /// <param name="Outcome">How the latest attempt has ended.</param>
 /// <param name="Advertised">The flood's address in the system that answered, if it differs from the dialled one.
 /// </param>
-internal readonly record struct DialAnswer(DialOutcome Outcome, FloodAddress? Advertised = null);
+internal readonly record struct DialAnswer(DialOutcome Outcome, FloodAddress? Advertised = null)
+{
+    /// <summary>True if a process accepted the connection, and then rejected or failed a handshake.</summary>
+    public bool IsHandshakeRejected { get; init; }
+}

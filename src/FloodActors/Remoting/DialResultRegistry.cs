@@ -14,6 +14,9 @@ namespace FloodActors.Remoting;
 /// </param>
 internal sealed record DialResult(string? Problem, Address? Announced, bool IsTlsMismatch = false)
 {
+    /// <summary>The end of the error for a probe that the remote side has closed instead of answering.</summary>
+    public const string ClosedProbeHint = "; check that both nodes have the same TLS settings";
+
     /// <summary>The prefix of the error for a failed TLS handshake, on both transports.</summary>
     private const string TlsFailure = "TLS handshake failed";
 
@@ -24,6 +27,10 @@ internal sealed record DialResult(string? Problem, Address? Announced, bool IsTl
 
     /// <summary>True if the remote machine refused the connection.</summary>
     public bool IsRefused => Problem?.StartsWith(s_refusal, StringComparison.Ordinal) == true;
+
+    /// <inheritdoc cref="Peers.DialAnswer.IsHandshakeRejected"/>
+    public bool IsHandshakeRejected =>
+        IsTlsFailure(Problem) || Problem?.EndsWith(ClosedProbeHint, StringComparison.Ordinal) == true;
 
     /// <summary>True if this system answered, and the dialled host is this machine.</summary>
     public bool IsOwnListener { get; init; }

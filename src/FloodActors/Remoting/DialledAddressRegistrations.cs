@@ -43,7 +43,8 @@ internal sealed class DialledAddressRegistrations(DialResultRegistry dials)
     {
         if (!_byLink.TryGetValue(link, out var dialled) || dials.Find(dialled) is not { } dial) return default;
         if (dial.IsUnverifiable) return new(DialOutcome.Unverifiable);
-        if (dial.Problem is not null) return new(dial.IsRefused ? DialOutcome.Refused : DialOutcome.Failed);
+        if (dial.IsRefused) return new(DialOutcome.Refused);
+        if (dial.Problem is not null) return new(DialOutcome.Failed) { IsHandshakeRejected = dial.IsHandshakeRejected };
         if (dial.Announced?.WithProtocol(dialled.Protocol) is not { } announced) return default;
         var advertised = dial.IsNonCanonical(dialled) && FloodAddress.TryParse($"{announced}", path, out var parsed)
             && parsed.Path == path ? parsed : null;

@@ -87,7 +87,7 @@ internal sealed class HandshakeProbe(Transport tcp, Address own, ILoggingAdapter
             if (reply is not { IsCompleted: true, Result: ({ } advertised, var uid) })
                 throw new InvalidAssociationException(
                     $"{address.Host}:{address.Port} accepted the connection, but did not answer Akka's handshake"
-                    + (reply.IsCompleted ? "; check that both nodes have the same TLS settings" : ""));
+                    + (reply.IsCompleted ? DialResult.ClosedProbeHint : ""));
             return (advertised, uid == _uid || uid == (ulong)AddressUidExtension.Uid(tcp.System));
         }
         finally

@@ -38,6 +38,55 @@ public sealed class AbsentReplicaTests
         Assert.False(survivor.Node.HasCaughtUp);
     }
 
+    [Theory]
+    [InlineData(false, false), InlineData(false, true), InlineData(true, false), InlineData(true, true)]
+    public void Restarted_replica_stays_unready_while_a_peer_rejects_it(bool usesDiscovery, bool failsTls)
+    {
+        RunAndKillAll(usesDiscovery);
+        _network.ValidatesHostNames = failsTls;
+        Start(2, usesDiscovery, label: "shop");
+        var restarted = Start(1, usesDiscovery, label: failsTls ? "shop" : "wrong");
+        _network.Advance(150, tickMs: 1000);
+        Assert.False(restarted.Node.HasCaughtUp);
+        Assert.True(restarted.HasLoggedError);
+
+        _network.Kill(2);
+        _network.Advance(40);
+        Assert.False(restarted.Node.HasCaughtUp);
+        _network.Advance(15);
+        Assert.True(restarted.Node.HasCaughtUp);
+    }
+
+    [Fact]
+    public void Stranger_at_an_address_that_is_no_longer_listed_does_not_delay_a_survivor()
+    {
+        RunAndKillAll();
+        var survivor = Start(1, label: "shop");
+        _network.Advance(5);
+        List(1, 3);
+        _network.Advance(5);
+        _network.StartReplica(2, Shop with { Seeds = [], Label = "staging" });
+        _network.Advance(36);
+        Assert.True(survivor.Node.HasCaughtUp);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void Replica_that_is_starting_or_has_left_is_not_reported_as_refusing(bool usesDiscovery)
+    {
+        _network.Refusing.Add(3);
+        var replica = Start(1, usesDiscovery);
+        Start(2, usesDiscovery);
+        _network.Advance(20);
+        Assert.Empty(replica.Node.Stats().RefusingAddresses);
+        Start(3, usesDiscovery);
+        _network.Advance(20);
+        _network.Leave(3);
+        _network.Advance(75);
+        Assert.Empty(replica.Node.Stats().RefusingAddresses);
+        Assert.Empty(replica.Warnings);
+    }
+
     [Fact]
     public void Replica_that_has_met_only_other_waiting_replicas_keeps_waiting_after_a_restart()
     {
@@ -84,11 +133,11 @@ public sealed class AbsentReplicaTests
 
     private void List(params int[] answer) => _network.Dns = (_, _) => answer;
 
-    private Instance Start(int id, bool usesDiscovery = false)
+    private Instance Start(int id, bool usesDiscovery = false, string label = "")
     {
         _network.Stores.TryAdd(id, []);
         return usesDiscovery
-            ? _network.StartReplica(id, Shop with { Seeds = [] }).Discover()
-            : _network.StartReplica(id, Shop);
+            ? _network.StartReplica(id, Shop with { Seeds = [], Label = label }).Discover()
+            : _network.StartReplica(id, Shop with { Label = label });
     }
 }

@@ -147,6 +147,14 @@ public class OutboundConnectionDiagnosticsTests
         static string BrokenOff() => $"TLS handshake failed for ssl.tcp://{Somewhere.Host}: unexpected EOF";
     }
 
+    [Theory]
+    [InlineData("TLS handshake failed for a:1", true)]
+    [InlineData("a:1 accepted the connection" + DialResult.ClosedProbeHint, true)]
+    [InlineData("a:1 accepted the connection and sent nothing for 15 s", false)]
+    [InlineData("a:1 does not answer within 15 s", false)]
+    public void DialResult_tells_a_rejected_handshake_from_silence(string problem, bool isRejected) =>
+        Assert.Equal(isRejected, DialResult.None.ThenFailed(problem).IsHandshakeRejected);
+
     [Fact]
     public void DialRegistry_keeps_connection_results_only_while_the_address_is_registered()
     {

@@ -225,7 +225,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
             if (_network.HasCustomTransport) return new(DialOutcome.Unverifiable);
             if (Reach(id) is not { } remote)
                 return new(_network.Refusing.Contains(id) && !IsCutFrom(id) ? DialOutcome.Refused : DialOutcome.Failed);
-            if (FailsTls(address)) return new(DialOutcome.Failed);
+            if (FailsTls(address)) return new(DialOutcome.Failed) { IsHandshakeRejected = true };
             var outcome = address.Host == $"{IpOf(Id)}" ? DialOutcome.AnsweredBySelf : DialOutcome.Answered;
             return new(outcome, IsMisaddressed(address) ? remote.Address : null);
         }

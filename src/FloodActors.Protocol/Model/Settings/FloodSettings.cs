@@ -96,7 +96,7 @@ public sealed partial record FloodSettings
     /// <summary>
     /// Whether a node with seeds or discovery stays ready when it loses all its peers, once it has joined or started a
     /// flood. Unlike <see cref="AloneAfter"/>, this setting never lets a new node skip its initial sync. A node that
-    /// restarts with the store with which it has joined becomes ready after 45 s without a peer.
+    /// restarts with the store with which it has joined becomes ready once no peer has answered for 45 s.
     /// </summary>
     public bool StayReady { get; init; }
 

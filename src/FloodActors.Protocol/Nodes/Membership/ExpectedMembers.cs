@@ -75,7 +75,7 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         .Select(target => target.Address.ShortName(node.Address.Path));
 
     /// <inheritdoc cref="UnreachedReplicas.DescribeRefusing"/>
-    public string RefusingAddresses => Unreached.DescribeRefusing(IsListed);
+    public string RefusingAddresses => Unreached.DescribeRefusing(address => IsListed(address) && !HasLeft(address));
 
     /// <summary>True if a link waits for a new lookup; see <see cref="CheckIdentity"/>.</summary>
     public bool NeedsLookup => _unconfirmed.Count > 0;
@@ -83,6 +83,14 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
     /// <summary>True if <c>stay-ready</c> applies, because an earlier run with this store has joined.</summary>
     private bool MayResumeAlone =>
         node.Settings.StayReady && HasStoredPeers && _views.Count > 0 && AloneAfter == TimeSpan.Zero;
+
+    /// <summary>
+    /// True if another process answers at a listed or configured address. Without a link, the settings of the two nodes
+    /// conflict. An address that is only remembered does not count, because a stranger may have it now.
+    /// </summary>
+    private bool IsPeerAnswering => targets.Exists(target =>
+        target.Answer is { Outcome: DialOutcome.Answered } or { IsHandshakeRejected: true }
+        && !node.Address.Equals(target.Answer.Advertised) && (!target.IsLearned || IsListed(target.Address.Text)));
 
     private bool IsCopyingData => node.Links.All.Exists(link => link is { IsUp: true, Peer.InitialSync.IsDone: false });
 
@@ -119,8 +127,8 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
         if (!listed.Contains(node.Address.Text)) return;
         var isWaiting = !_hasJoined && !node.State.CatchUp.HasCaughtUp && !IsCopyingData && AloneAfter == TimeSpan.Zero;
         var unlinked = listed.Except(node.Links.UpAddresses).ToHashSet();
-        Unreached.OnListed(isWaiting ? unlinked : [], Directory!, isWaitBounded: MayResumeAlone);
-        Unreached.WarnOfVacant(unlinked);
+        Unreached.OnListed(isWaiting ? unlinked : [], Directory!, isWaitBounded: MayResumeAlone && !IsPeerAnswering);
+        Unreached.WarnOfVacant(address => unlinked.Contains(address) && !HasLeft(address));
     }
 
     /// <summary>Records that a link has come up, or that its peer has left gracefully.</summary>
@@ -207,15 +215,18 @@ internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> tar
     /// <summary>True if the node has been linked with the member at an address, and that member has not left.</summary>
     public bool IsMet(string address) => _met.TryGetValue(address, out var met) && !met.HasLeft;
 
-    /// <summary>Ends a restarted member's wait for a peer, once <see cref="RejoinWaitMs"/> has passed.</summary>
+    private bool HasLeft(string address) => _met.GetValueOrDefault(address).HasLeft;
+
+    /// <summary>Ends a restarted member's wait for a peer after <see cref="RejoinWaitMs"/> of silence.</summary>
     private bool TryResumeAlone()
     {
-        if (!MayResumeAlone || node.At.Now - _waitingSince < RejoinWaitMs) return false;
+        if (!MayResumeAlone) return false;
+        if (IsPeerAnswering) RestartWait();
+        if (node.At.Now - _waitingSince < RejoinWaitMs) return false;
         _hasJoined = true;
         node.Driver.LogWarning(
             $"No member has answered for {RejoinWaitMs / 1000} s, so this node becomes ready with the data in its "
-            + "store (flood.stay-ready). If other members are running, that data is outdated: check the network, and "
-            + "that all nodes have the same TLS settings and label");
+            + "store (flood.stay-ready). If other members are running, that data is outdated: check the network");
         return true;
     }
 

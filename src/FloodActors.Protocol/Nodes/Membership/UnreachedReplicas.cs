@@ -29,9 +29,9 @@ internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> t
     /// <summary>The addresses at which no member runs. They are still dialled.</summary>
     public IEnumerable<string> Vacant => targets.Where(IsVacant).Select(target => target.Address.Text);
 
-    /// <summary>Names the listed addresses that refused the latest connection, separated by commas.</summary>
+    /// <summary>Names the listed addresses that keep refusing connections, separated by commas.</summary>
     public string DescribeRefusing(Predicate<string> isListed) =>
-        NamesOf(targets.FindAll(target => target.RefusingSince is not null && isListed(target.Address.Text)));
+        NamesOf(targets.FindAll(target => IsVacant(target) && isListed(target.Address.Text)));
 
     /// <summary>Handles a successful lookup that has listed this node.</summary>
     /// <param name="awaited">The listed addresses that keep this node from joining; empty if it does not wait.</param>
@@ -65,16 +65,16 @@ internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> t
     }
 
     /// <summary>Warns of the vacant addresses in a lookup's answer, at most once in an interval.</summary>
-    public void WarnOfVacant(IReadOnlySet<string> listed)
+    public void WarnOfVacant(Predicate<string> isListed)
     {
         if (node.IsLeaving || node.At.Now - _warnedAt < WarningIntervalMs) return;
-        var vacant = targets.FindAll(target => IsVacant(target) && listed.Contains(target.Address.Text));
-        if (vacant.Count == 0) return;
+        var vacant = DescribeRefusing(isListed);
+        if (vacant.Length == 0) return;
         _warnedAt = node.At.Now;
         node.Driver.LogWarning(
-            $"The service lists addresses that keep refusing connections: {NamesOf(vacant)}. If replicas run there, "
-            + "they may have separate data and each run the singleton tasks. Check that no network policy, firewall "
-            + "or sidecar rejects that port");
+            $"The service lists addresses that keep refusing connections: {vacant}. If replicas run there, "
+            + "they may have separate data and each run the singleton tasks. Unless they are still starting, check "
+            + "that no network policy, firewall or sidecar rejects that port");
     }
 
     private bool IsVacant(DialledAddress target) => _listedAt - target.RefusingSince >= RefusalWaitMs;
