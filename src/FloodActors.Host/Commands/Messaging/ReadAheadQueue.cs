@@ -12,9 +12,6 @@ namespace FloodActors.Host.Commands;
 /// </remarks>
 internal sealed class ReadAheadQueue : ChannelReader<OutgoingMessage>
 {
-    /// <summary>The size of the start of the input: the default of <c>flood.capacity-bytes</c>.</summary>
-    private const long InitialBytes = 64 << 20;
-
     /// <summary>The queued bytes at which a later line waits.</summary>
     private const long StreamingBytes = 1 << 20;
 
@@ -23,6 +20,7 @@ internal sealed class ReadAheadQueue : ChannelReader<OutgoingMessage>
 
     private readonly Channel<OutgoingMessage> _messages = Channel.CreateUnbounded<OutgoingMessage>();
     private readonly object _gate = new();
+    private long _initialBytes = 64 << 20; // the size of the start of the input, until SizeFor sets it
     private long _addedBytes;
     private long _takenBytes;
 
@@ -30,12 +28,27 @@ internal sealed class ReadAheadQueue : ChannelReader<OutgoingMessage>
 
     /// <summary>True if <see cref="Add"/> would block.</summary>
     public bool IsFull => _messages.Reader.Count >= TransientNode.Capacity
-        || (_addedBytes >= InitialBytes && _addedBytes - _takenBytes >= StreamingBytes);
+        || (_addedBytes >= _initialBytes && _addedBytes - _takenBytes >= StreamingBytes);
 
     /// <summary>Estimates the bytes that a message occupies in a node's log.</summary>
     public static long SizeOf(OutgoingMessage message) =>
         OverheadBytes + message.Json.Length + Encoding.UTF8.GetByteCount(message.Text ?? "")
         + (message.Headers?.Sum(header => Encoding.UTF8.GetByteCount(header.Key + header.Value)) ?? 0);
+
+    /// <summary>
+    /// Extends the start of the input to all lines that fit into <c>flood.capacity-bytes</c>. Returns the capacity that
+    /// the node's log needs for them, which is larger because <see cref="SizeOf"/> overestimates.
+    /// </summary>
+    public long SizeFor(long capacityBytes)
+    {
+        const long Margin = TransientNode.Capacity * OverheadBytes;
+        lock (_gate)
+        {
+            _initialBytes = Math.Min(capacityBytes, long.MaxValue - Margin) + Margin;
+            Monitor.Pulse(_gate);
+            return _initialBytes;
+        }
+    }
 
     /// <summary>Blocks while the queue is full, and then adds a message of any size.</summary>
     public void Add(OutgoingMessage message)

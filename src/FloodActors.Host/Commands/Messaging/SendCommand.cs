@@ -31,7 +31,7 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
         NodeActorSystem? node = null;
         try
         {
-            node = await new TransientNode(options, peer).JoinAsync(
+            node = await new TransientNode(options, peer) { Input = messages as ReadAheadQueue }.JoinAsync(
                 flood =>
                 {
                     // Start the --timeout clock only now, so that it excludes the program's startup time.

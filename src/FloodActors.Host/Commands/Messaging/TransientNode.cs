@@ -20,6 +20,9 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
     /// </summary>
     public const int Capacity = 10_000;
 
+    /// <summary>The lines that the node will send, if any. Its log must have room for their read-ahead.</summary>
+    public ReadAheadQueue? Input { get; init; }
+
     /// <summary>
     /// Starts the node and connects it to the peer. Both must deduplicate messages in the same way, by content or by
     /// sequence number (<c>--message-id</c>). If they differ and the user did not choose a mode, the node restarts in
@@ -126,6 +129,7 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
             Seeds = [],
             StorePath = "",
             Capacity = Math.Max(settings.Capacity, Capacity),
+            CapacityBytes = Input?.SizeFor(settings.CapacityBytes) ?? settings.CapacityBytes,
             MessageId = mode ?? settings.MessageId,
             // With tracing on, each message carries the time at which it was sent, which receiving nodes display.
             Trace = true,
