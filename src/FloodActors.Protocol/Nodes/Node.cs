@@ -19,8 +19,7 @@ namespace FloodActors.Nodes;
 /// in <c>Node.Links.cs</c>.</para>
 /// <para>
 /// <b>Message path.</b> An append or a received batch updates <see cref="FloodState"/>. <see cref="RunPendingWork"/>
-/// then dispatches the new messages to subscribers, and to links by the flood rule,
-/// <see cref="ForwardingAndKeyConflictPolicy.ShouldSend"/>.
+/// then dispatches the new messages to subscribers, and to links by the <see cref="FloodRule"/>.
 /// </para>
 /// <para><b>Components.</b> Only this class knows all components. Each component uses only those created before it.
 /// Other effects are returned to this class, which passes them on.</para>

@@ -13,7 +13,7 @@ namespace FloodActors.Replication;
 /// an entry goes as a payload or as an id. Pending ids are always sent before a later payload on the same link.
 /// </summary>
 internal sealed class LogSender(
-    ForwardingAndKeyConflictPolicy rule, FloodLog log, StoredLog storedLog, MessageIdAnnouncer announcer,
+    FloodRule rule, FloodLog log, StoredLog storedLog, MessageIdAnnouncer announcer,
     LogRetention retention, SharedNodeContext call)
 {
     /// <summary>

@@ -14,7 +14,7 @@ namespace FloodActors.Retention;
 /// store instead.
 /// </summary>
 internal sealed partial class LogRetention(
-    FloodSettings settings, ForwardingAndKeyConflictPolicy rule, SeenSet seen, FloodLog log, StoredLog storedLog,
+    FloodSettings settings, FloodRule rule, SeenSet seen, FloodLog log, StoredLog storedLog,
     PeerList peers,
     Subscribers subscribers, UnreplicatedAppendCounter unreplicated, SharedNodeContext call)
 {
