@@ -83,6 +83,15 @@ internal static partial class Mutations
         }
     }
 
+    /// <summary>Logs a warning about a healthy node.</summary>
+    public sealed class LogsFalseWarning : Mutation
+    {
+        public override void Stepped(SimNode node)
+        {
+            if (node.Warnings.Count == 0) node.Node.State.Call.LogWarning("A subscriber may have missed messages");
+        }
+    }
+
     /// <summary>Waits 30 seconds before reconnecting to a lost peer.</summary>
     public sealed class ReconnectsTooSlowly : Mutation
     {

@@ -115,6 +115,7 @@ internal static partial class Mutations
             .Concat(RegionMutations).Concat(LossNoticeMutations)
             .Select(bug => (bug.Plant, bug.Breaks, Weather.Rough)),
         (() => new TreatsHealthyPeersAsLagging(), Guarantee.Prompt, Weather.Good),
+        (() => new LogsFalseWarning(), Guarantee.Prompt, Weather.Good),
         (() => new CompletesFlushesAtTick(), Guarantee.Prompt, Weather.Good),
         (() => new SendsIdsInsteadOfPayloads(), Guarantee.Prompt, Weather.Good),
         (() => new WaitsForIdleToLeave(), Guarantee.Prompt, Weather.Good),

@@ -19,7 +19,7 @@ internal sealed class SimApplicationRun
 
     public List<Subscription> Subscriptions { get; } = [];
 
-    public List<string> Warnings { get; } = [];
+    public List<string> Warnings => _node.Warnings;
 
     public FloodCounters Counters => _node.Node.State.Counters;
 
@@ -27,7 +27,6 @@ internal sealed class SimApplicationRun
     {
         _node = _world.Nodes[RestartPositionSchedule.Application]!;
         Assert.True(_node.LeaveBy is null, "The previous run is still leaving.");
-        _node.Node.State.Subscribers.LogWarning = Warnings.Add;
         After(0, node => node.BeginStartup());
         After(StartupMs, node => node.EndStartup());
         foreach (var planned in plan.Subscriptions)

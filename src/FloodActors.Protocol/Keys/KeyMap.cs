@@ -47,14 +47,14 @@ internal readonly record struct KeyMergeResult(KeyEntry? Entry, bool IsOwn, int 
 /// <param name="settings">Provides the quotas.</param>
 /// <param name="self">The local node.</param>
 /// <param name="isNewer">The version order, normally <see cref="IsNewer"/>.</param>
-/// <param name="call">Provides message timestamps.</param>
+/// <param name="call">Provides message timestamps, and receives warnings.</param>
 /// <param name="decoder">Decodes payloads when a message is read.</param>
 /// <param name="salt">A random hash seed that peers do not know.</param>
 internal sealed partial class KeyMap(
     FloodSettings settings, Origin self, Func<long, ulong, KeyEntry, bool> isNewer, SharedNodeContext call,
     IPayloadDecoder? decoder, ulong salt) : IReadOnlyCollection<KeyEntry>
 {
-    private readonly KeyTable _table = new(settings, salt);
+    private readonly KeyTable _table = new(settings, call, salt);
     private readonly ValidatorRejectedValueCache _rejected = new(settings.KeysMaxCount, salt);
 
     /// <summary>Called for each evicted tombstone.</summary>
@@ -62,16 +62,6 @@ internal sealed partial class KeyMap(
     {
         get => _table.TombstoneEvicted;
         set => _table.TombstoneEvicted = value;
-    }
-
-    /// <summary>Called to log a warning when a key quota is nearly exhausted.</summary>
-    public Action<FloodEvent>? Warn
-    {
-        set => _table.Warn = warning =>
-        {
-            call.Events.Raise(warning, 0);
-            value?.Invoke(warning);
-        };
     }
 
     /// <summary>The number of keys, including tombstones.</summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using FloodActors.Log;
 using FloodActors.Storage;
 
 namespace FloodActors.Keys;
@@ -11,8 +12,9 @@ namespace FloodActors.Keys;
 /// When a quota is exhausted, tombstones are evicted, oldest removal first, and recorded in <see cref="Evicted"/>.
 /// </remarks>
 /// <param name="settings">Provides the quotas.</param>
+/// <param name="call">Receives a warning when a quota is nearly exhausted.</param>
 /// <param name="salt">A random hash seed that peers do not know.</param>
-internal sealed class KeyTable(FloodSettings settings, ulong salt)
+internal sealed class KeyTable(FloodSettings settings, SharedNodeContext call, ulong salt)
 {
     /// <summary>The bookkeeping bytes that each key counts against the byte quota, in addition to its value.</summary>
     internal const int Overhead = 256;
@@ -35,26 +37,10 @@ internal sealed class KeyTable(FloodSettings settings, ulong salt)
     private readonly KeyQuota _users = new(settings.KeysMaxCount, settings.KeysMaxBytes);
     private readonly KeyQuota _reserved = new(MaxReservedKeys, MaxReservedBytes); // reserved topics
     private readonly TopicKeyQuotas _topicQuotas = new(TopicRules.Of(settings));
-    private readonly List<FloodEvent> _pendingWarnings = []; // warnings raised before the Warn callback was set
     private bool _areUsersCrowded;
 
     /// <summary>Called for each evicted tombstone.</summary>
     public Action<KeyEntry>? TombstoneEvicted { get; set; }
-
-    /// <summary>
-    /// Called when a quota is nearly exhausted. Warnings raised while loading the store are delivered when this
-    /// property is set.
-    /// </summary>
-    public Action<FloodEvent>? Warn
-    {
-        private get;
-        set
-        {
-            field = value;
-            foreach (var warning in _pendingWarnings) value?.Invoke(warning);
-            _pendingWarnings.Clear();
-        }
-    }
 
     /// <summary>The number of keys, including tombstones.</summary>
     public int Count => _entries.Count;
@@ -279,8 +265,8 @@ internal sealed class KeyTable(FloodSettings settings, ulong salt)
 
     private void RaiseWarning(FloodEvent warning)
     {
-        if (Warn is { } warn) warn(warning);
-        else _pendingWarnings.Add(warning);
+        call.Events.Raise(warning, 0);
+        call.LogEvent(warning);
     }
 
     private KeyQuota QuotaOf(ReadOnlySpan<byte> header) => ReservedTopics.IsKnown(header) ? _reserved : _users;

@@ -1,8 +1,8 @@
 namespace FloodActors.Log;
 
 /// <summary>
-/// State shared by all components of a node: the time of the current call, the counters, the events and the pending
-/// work.
+/// State shared by all components of a node: the time of the current call, the counters, the events, the logger and
+/// the pending work.
 /// </summary>
 internal sealed class SharedNodeContext
 {
@@ -35,6 +35,9 @@ internal sealed class SharedNodeContext
 
     public NodeEventRingBuffer Events { get; }
 
+    /// <summary>The node's driver, or null if the state belongs to no node.</summary>
+    public INodeLogger? Logger { private get; init; }
+
     /// <summary>For the simulator: called for each message that is left out of the log as surplus history.</summary>
     public Action<MessageId>? SurplusObserver { get; set; }
 
@@ -42,6 +45,12 @@ internal sealed class SharedNodeContext
     /// Work that must be done when the node has finished handling its current input, such as sending new messages.
     /// </summary>
     public PendingWork PendingWork { get; set; }
+
+    /// <inheritdoc cref="INodeLogger.LogEvent"/>
+    public void LogEvent(FloodEvent @event) => Logger?.LogEvent(@event);
+
+    /// <inheritdoc cref="INodeLogger.Warn"/>
+    public void LogWarning(string text) => Logger?.Warn(text);
 
     /// <summary>Restores the last receive timestamp issued before a restart.</summary>
     public void ContinueAfter(long ticks) => _lastTicks = ticks;

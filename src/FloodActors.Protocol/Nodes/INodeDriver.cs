@@ -1,4 +1,5 @@
 using FloodActors.Links;
+using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Storage;
 
@@ -8,7 +9,7 @@ namespace FloodActors.Nodes;
 /// The side effects of a <see cref="Node"/>. The node calls these methods synchronously, and they must not call back
 /// into it.
 /// </summary>
-internal interface INodeDriver
+internal interface INodeDriver : INodeLogger
 {
     /// <summary>True if the node shares its configuration with replicas that all advertise IP addresses.</summary>
     bool IsReplica => false;
@@ -56,6 +57,10 @@ internal interface INodeDriver
     {
     }
 
+    void INodeLogger.LogEvent(FloodEvent @event) => Raised(@event);
+
+    void INodeLogger.Warn(string text) => LogWarning(text);
+
     /// <summary>Replaces <see cref="Raised"/> if the node cannot join until an operator acts.</summary>
     void OnUnusableSeed(PeerRefused refused) => Raised(refused);
 
@@ -76,6 +81,11 @@ internal interface INodeDriver
 
     /// <summary>Reports that the log entries from this position on are new messages from peers.</summary>
     void Received(long from);
+
+    /// <summary>Counts a new message or keyed value of any origin. A driver without metrics does nothing.</summary>
+    void CountMessage(FloodMessage message)
+    {
+    }
 
     /// <summary>Reports a newer keyed value or tombstone from a peer.</summary>
     void ReceivedKey(FloodMessage message);

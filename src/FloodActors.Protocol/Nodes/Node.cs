@@ -43,14 +43,16 @@ internal sealed partial class Node
     {
         seen ??= SeenSet.Create(setup.Settings, setup.Incarnation, setup.Salt, disableExpiry: setup.Stored is not null);
         var origin = new Origin(setup.Incarnation, setup.Name, "");
-        State = new FloodState(setup.Settings, origin, seen, rule, setup.Decoder, setup.Salt, setup.Stored);
+        State = new FloodState(driver, setup.Settings, origin, seen, rule, setup.Decoder, setup.Salt, setup.Stored);
         State.KeyReplicator.Received = driver.ReceivedKey;
-        State.KeyReplicator.Warn = State.Keys.Warn = State.Gaps.Warn = driver.Raised;
+        State.Subscribers.CountMessage = driver.CountMessage;
+        (State.Gaps.Warn, State.Gaps.LogWarning) = (driver.Raised, driver.LogWarning);
         Durability = new DurabilityCoordinator(setup.Settings, State, seen, setup.Stored);
         _context = new NodeContext(setup.Settings, driver, setup.Address, setup.CreateNodeInfo(), State, Durability);
+        Reassembly.Windows = setup.WindowBudget;
         State.Pending.IsLargeMessageArriving = () => Reassembly.Reserved > 0;
         WriteScheduler = new StoreWriteScheduler(_context, () => Expected.ExpectsLink);
-        Flow = new FlowController(_context);
+        Flow = new FlowController(_context) { LogWarning = driver.LogWarning, LogInformation = driver.LogInformation };
         AppendProcessor = new AppendProcessor(_context, setup.Queue, setup.RejectedAppends, WriteScheduler, Flow);
         Dialer = new Dialer(_context);
         Expected.HasStoredPeers = setup.Stored is { Checkpoints.Count: > 0 };

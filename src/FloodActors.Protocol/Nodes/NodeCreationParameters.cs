@@ -1,6 +1,7 @@
 using System.IO.Hashing;
 using System.Text;
 using FloodActors.Deduplication;
+using FloodActors.Links;
 using FloodActors.Storage;
 using FloodActors.Wire;
 
@@ -24,6 +25,9 @@ internal sealed record NodeCreationParameters(
 
     /// <summary>The transport's maximum frame size in bytes.</summary>
     public int TransportFrame { get; init; } = int.MaxValue;
+
+    /// <summary>The memory from which the links' windows may grow, or null if they keep their size.</summary>
+    public FlowControlMemoryBudget? WindowBudget { get; init; }
 
     /// <summary>The protocol capabilities. Tests and simulations override them to imitate other releases.</summary>
     public ProtocolCapabilities Capabilities { get; init; } = ProtocolCapabilities.Own;

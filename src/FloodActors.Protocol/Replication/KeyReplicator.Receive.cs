@@ -73,7 +73,7 @@ internal sealed partial class KeyReplicator
     {
         var overruled = new ValueOverruled(winner.Topic!, winner.Key!, winner.Origin, days);
         _call.Events.Raise(overruled, _log.Next);
-        if (!_hasLoggedOverruled) Warn?.Invoke(overruled);
+        if (!_hasLoggedOverruled) _call.LogEvent(overruled);
         _hasLoggedOverruled = true;
     }
 
@@ -106,7 +106,7 @@ internal sealed partial class KeyReplicator
     {
         var (id, reason) = (KeyMap.IdOf(value), _keys.DescribeQuota(value.Header.Span));
         if (_call.Counters.KeysFull++ == 0)
-            Warn?.Invoke(new MessageRefused(from.Id, id, reason) { Topic = RefusalCategory.KeysFull });
+            _call.LogEvent(new MessageRefused(from.Id, id, reason) { Topic = RefusalCategory.KeysFull });
         _keys.CountLost();
         Reconciler.OnRefused(from);
         _validation.Refuse(from, id, RefusalCategory.KeysFull, reason);

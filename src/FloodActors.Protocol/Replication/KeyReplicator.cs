@@ -39,12 +39,6 @@ internal sealed partial class KeyReplicator
     /// <summary>Called for each newer value from a peer, and for each value that is rewritten or reissued.</summary>
     public Action<FloodMessage>? Received { get; set; }
 
-    /// <summary>
-    /// Logs the first local write that loses to a peer's value with a timestamp far in the future, and the first value
-    /// that is refused because a quota is full.
-    /// </summary>
-    public Action<FloodEvent>? Warn { get; set; }
-
     /// <inheritdoc cref="KeyMap.Changes"/>
     public long Changes => _keys.Changes;
 

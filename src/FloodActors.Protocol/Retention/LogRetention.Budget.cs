@@ -17,7 +17,6 @@ internal sealed partial class LogRetention
     private static readonly FloodSettings Defaults = new();
 
     private MemoryBudget? _budget;
-    private Action<string>? _logWarning;
     private bool _hasWarned;
     private (long Bytes, long At) _nextReport;
     private long _capacityBytes = settings.CapacityBytes;
@@ -30,8 +29,7 @@ internal sealed partial class LogRetention
     /// <summary>The oldest position that is kept for subscribers which have yet to start, if the heap allows.</summary>
     private long ReservedFrom => Math.Max(subscribers.Positions.ReservedFrom, _unreservedBefore);
 
-    public void JoinBudget(MemoryBudget budget, Action<string> logWarning) =>
-        (_budget, _logWarning) = (budget, logWarning);
+    public void JoinBudget(MemoryBudget budget) => _budget = budget;
 
     public void LeaveBudget()
     {
@@ -61,7 +59,7 @@ internal sealed partial class LogRetention
         var available = allowed.NeededBytes - seen.AllocatedBytes;
         if (available < 0 && !settings.IsExplicit(nameof(settings.SeenMaxCount)) && seen.StopGrowing() is { } count)
         {
-            _logWarning?.Invoke(
+            call.LogWarning(
                 $"Memory is short, so this node remembers {count} message ids instead of flood.seen.max-count = "
                 + $"{settings.SeenMaxCount}. Raise the memory limit of the process to avoid this.");
         }
@@ -101,7 +99,7 @@ internal sealed partial class LogRetention
         var cause = isHeapFull
             ? "The heap of this process is close to its memory limit"
             : $"The floods of this process share {budget.TotalBytes >> 20} MiB of its memory limit";
-        _logWarning?.Invoke(
+        call.LogWarning(
             $"{cause}, so this node keeps "
             + "fewer messages than flood.max-lag and flood.capacity-bytes allow. Returning peers and slow subscribers "
             + "may miss messages, with a notice. Raise the memory limit to avoid this.");

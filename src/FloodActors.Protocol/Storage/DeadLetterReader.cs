@@ -13,9 +13,6 @@ internal sealed class DeadLetterReader(
     private bool _isReadPending;
     private long _notBefore;
 
-    /// <summary>Logs a warning about a dead letter that cannot be redelivered.</summary>
-    public Action<string>? LogWarning { get; init; }
-
     /// <summary>True once all entries have been read.</summary>
     public bool IsDone { get; private set; }
 
@@ -60,7 +57,7 @@ internal sealed class DeadLetterReader(
         }
         (_next, _notBefore) = (page.Next, 0);
         foreach (var deadLetter in page.DeadLetters!.Messages) _found.Enqueue(deadLetter);
-        foreach (var defect in page.DeadLetters.Defects) LogWarning?.Invoke(defect);
+        foreach (var defect in page.DeadLetters.Defects) call.LogWarning(defect);
         IsDone = page.DeadLetters.Messages.Count == 0;
     }
 }

@@ -9,7 +9,7 @@ namespace FloodActors.Subscriptions;
 /// message is dead-lettered in the same write that commits the offset past it.
 /// </summary>
 /// <param name="storedLog">Reads the dead-lettered messages.</param>
-/// <param name="call">The current time.</param>
+/// <param name="call">The current time and the logger.</param>
 /// <param name="raise">Raises an event. The flag says whether to log it.</param>
 /// <param name="redeliver">Redelivers a subscription's dead letters that have the given causes.</param>
 internal sealed class DeadLetterQueues(
@@ -57,9 +57,6 @@ internal sealed class DeadLetterQueues(
     private bool _hasStoreAdded; // the store has added dead letters, which an empty index may lack
     private bool _wasSaved; // entries were written since the current poll started
 
-    /// <summary>Logs a warning about a message that a subscription cannot read.</summary>
-    public Action<string>? LogWarning { get; set; }
-
     /// <summary>The entries that are not yet in the store.</summary>
     public IReadOnlyList<DeadLetterEntry> Unsaved => _unsaved;
 
@@ -106,7 +103,7 @@ internal sealed class DeadLetterQueues(
         if (!_all.TryGetValue(subscriber, out var aside)
             || !aside.Any(one => one.Key.IsLogMessage && causes.Contains(one.Value))) return null;
         if (HasUnsaved(subscriber)) _repeatAfterWrite[subscriber] = causes;
-        return new DeadLetterReader(storedLog, call, subscriber, causes) { LogWarning = LogWarning };
+        return new DeadLetterReader(storedLog, call, subscriber, causes);
     }
 
     /// <summary>The topics and keys of a subscription's dead-lettered values with these causes.</summary>
@@ -262,7 +259,7 @@ internal sealed class DeadLetterQueues(
             || subscriber is not { WasWarnedOfUnreadable: false, Unfinished: { } handler })
             return false;
         subscriber.WasWarnedOfUnreadable = true;
-        LogWarning?.Invoke(
+        call.LogWarning(
             $"The subscriber '{subscriber.Key.Name}' of the topic '{topic}' moved {Describe(message)} to its "
             + $"dead-letter queue (see 'flood dead-letters'): {update.Reason.TrimEnd('.')}. Further occurrences are "
             + $"published as events and not logged. Handler: {handler.DisplayName}");
@@ -278,7 +275,7 @@ internal sealed class DeadLetterQueues(
         var count = ++subscriber.UnreadableSkipped;
         if (Math.Log10(count) % 1 != 0) return;
         var (name, topic) = subscriber.Key;
-        LogWarning?.Invoke(
+        call.LogWarning(
             $"The dead-letter queue of the subscriber '{name}'{(topic is null ? "" : $" of the topic '{topic}'")} is "
             + $"full, so further undecodable messages are reported to the subscriber and skipped ({count} so far). "
             + $"Retry or discard some of its {MaxPerSubscription} dead letters (see 'flood dead-letters')");

@@ -65,9 +65,6 @@ internal sealed partial class DurableSubscriptions
         });
     }
 
-    /// <summary>Called for the subscription events that should be logged.</summary>
-    public Action<FloodEvent>? LogEvent { get; set; }
-
     /// <summary>The subscriptions' dead-letter queues.</summary>
     public DeadLetterQueues DeadLetters { get; }
 
@@ -303,7 +300,7 @@ internal sealed partial class DurableSubscriptions
     private void Raise(FloodEvent @event, bool isForLog = true)
     {
         _call.Events.Raise(@event, _log.Next);
-        if (isForLog) LogEvent?.Invoke(@event);
+        if (isForLog) _call.LogEvent(@event);
     }
 
     /// <summary>

@@ -47,7 +47,7 @@ internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeC
     {
         subscriber.WasWarnedOfHistory = true;
         var backlog = subscribers.CountDue(subscriber) - handler.FinishedCount;
-        subscribers.LogWarning?.Invoke(
+        call.LogWarning(
             $"The subscriber '{handler.DisplayName}' of {RestartPositions.Describe(subscriber.Description.Subject)} is "
             + $"still working through history from before this node started, after {DelayMs / 1000} s. New messages "
             + $"wait behind its backlog of about {backlog} messages. Subscribe with StartPosition.Live to skip the "

@@ -5,8 +5,6 @@ namespace FloodActors.Subscriptions;
 /// <content>Starts subscribers where <see cref="RestartPositions"/> decides, and queues their notices.</content>
 internal sealed partial class Subscribers
 {
-    public Action<string>? LogWarning { get => Positions.LogWarning; set => Positions.LogWarning = value; }
-
     private List<Subscriber> IdentifiedSubscribers =>
     [
         .. _topics.All.SelectMany(topic => topic.Subscribers).Concat(_allTopicSubscribers)

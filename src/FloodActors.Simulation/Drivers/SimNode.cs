@@ -45,13 +45,13 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
         {
             Incarnation = incarnation,
             Salt = salt,
+            WindowBudget = new FlowControlMemoryBudget(settings.ReassemblyBytes),
             Capabilities = world.CapabilitiesAtStart(index),
             Stored = Store?.Open(this),
             TransportFrame =
                 world.Mutation.TransportFrame(world.Options.TransportFrames.GetValueOrDefault(index, int.MaxValue)),
         };
         Node = new Node(setup, this, world.Mutation.Rule, seen);
-        Node.Reassembly.Windows = new FlowControlMemoryBudget(Settings.ReassemblyBytes);
         Node.State.Events.Observer = e => World.Oracle.Reporting.OnEvent(this, e);
         Node.State.Call.SurplusObserver = id => World.Oracle.Delivery.OnSurplusHistory(this, id);
         IsOldRelease = setup.Capabilities != ProtocolCapabilities.Own;
@@ -95,6 +95,9 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
     /// Whether the node has started. Until then, its log holds everything that was recovered from the store.
     /// </summary>
     public bool HasStarted { get; private set; }
+
+    /// <summary>The logged warnings that have no event.</summary>
+    public List<string> Warnings { get; } = [];
 
     public AppendQueue Queue { get; }
 
@@ -338,6 +341,12 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
     // Nothing to do: the invariant checkers receive every event by observing the node's event log.
     void INodeDriver.Raised(FloodEvent @event)
     {
+    }
+
+    void INodeDriver.LogWarning(string text)
+    {
+        Warnings.Add(text);
+        World.Oracle.Promptness.CheckWarning(this, text);
     }
 
     (string? Hint, bool IsFault) INodeDriver.DiagnoseUnreachable(Link link) => default;

@@ -8,7 +8,7 @@ using FloodActors.Wire;
 namespace FloodActors.Simulation;
 
 /// <summary>
-/// Checks that the system is fast and quiet while there are no faults. No node may raise a warning event, retransmit a
+/// Checks that the system is fast and quiet while there are no faults. No node may raise or log a warning, retransmit a
 /// frame or pause its publishers, and every operation must meet a deadline. Deadlines are multiples of the worst-case
 /// time to cross one link. They are suspended while a node is joining, leaving or down, until the broadcast trees have
 /// been repaired. Times are in microseconds.
@@ -172,6 +172,11 @@ internal sealed class FaultFreeDeadlineChecker : InvariantCheckerBase
     {
         if (IsFaultFree && durationMs > 0)
             Break(Guarantee.Prompt, $"{node.Name} paused its publishers, although no reader or link is slow");
+    }
+
+    public void CheckWarning(SimNode node, string text)
+    {
+        if (IsFaultFree) Break(Guarantee.Prompt, $"{node.Name} logged a warning, although nothing is wrong: {text}");
     }
 
     public void CheckResends(SimLink link)

@@ -42,6 +42,7 @@ public sealed partial class FloodActor
     {
         if (@event is MessageRejected rejected) _diagnostics.LogFirstRejection(rejected.Rejection);
         else EventLogging.Log(_log, @event);
+        if (@event is SubscriberMissed missed) _diagnostics.CountLost(missed);
         if (@event is PeerConnected or PeerDisconnected && _shared.LinkObserver is { } observer)
             ThreadPool.UnsafeQueueUserWorkItem(static observer => observer(), observer, preferLocal: false);
     }
@@ -63,6 +64,8 @@ public sealed partial class FloodActor
     void INodeDriver.LogWarning(string text) => _log.Warning("{Text}", text);
 
     void INodeDriver.Received(long from) => _diagnostics.Delivered(from);
+
+    void INodeDriver.CountMessage(FloodMessage message) => _diagnostics.Topics.Count(message);
 
     void INodeDriver.ReceivedKey(FloodMessage message) => _diagnostics.Delivered(message);
 

@@ -58,6 +58,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             Salt = RandomId.Next(),
             TransportFrame = RemoteTransportLimits.MaxFrameBytes(system),
             SearchDomain = ((INodeDriver)this).IsReplica ? LocalAddresses.SearchDomain() : "",
+            WindowBudget = new FlowControlMemoryBudget(shared.Settings.ReassemblyBytes),
             Decoder = shared.Codec,
             Stored = shared.TakeRecoveredState(),
         };
@@ -80,16 +81,6 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         }
         _timer = new PreciseTimer(Self);
         _node = new Node(setup, this);
-        _node.Reassembly.Windows = new FlowControlMemoryBudget(shared.Settings.ReassemblyBytes);
-        _node.State.Subscribers.Durable.LogEvent = @event =>
-        {
-            EventLogging.Log(_log, @event);
-            if (@event is SubscriberMissed missed) _diagnostics?.CountLost(missed);
-        };
-        _node.State.Subscribers.Durable.DeadLetters.LogWarning = _node.Flow.LogWarning =
-            warning => _log.Warning("{Text}", warning);
-        _node.State.Subscribers.LogWarning = _node.State.Gaps.LogWarning = _node.Flow.LogWarning;
-        _node.Flow.LogInformation = text => _log.Info("{Text}", text);
         (shared.Subscribers, shared.Sinks) = (_node.State.Subscribers, _sinks);
         if (validator is not null) validator.Counters = _node.State.Counters;
         _diagnostics = shared.Diagnostics =
@@ -98,7 +89,6 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
                 Throttle = shared.Throttle,
                 CertificateExpiry = TransportFastPath.Of(Context.System).CertificateExpiry,
             };
-        _node.State.Subscribers.CountMessage = _diagnostics.Topics.Count;
     }
 
     /// <inheritdoc/>
@@ -137,7 +127,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
             return;
         }
         _diagnostics.Start();
-        _node.State.Retention.JoinBudget(ProcessMemory.Budget, warning => _log.Warning("{Text}", warning));
+        _node.State.Retention.JoinBudget(ProcessMemory.Budget);
         _validatorWatchdog = _shared.Validator?.StartWatchdog(Context.System.Scheduler);
         Timers.StartPeriodicTimer(Tick.Instance, Tick.Instance, Tick.Interval);
         if (_shared.Callbacks is { } callbacks) SubscribeFromStart(callbacks);

@@ -8,8 +8,7 @@ public sealed class KeyQuotaTests
     public void Nearly_full_warning_is_raised_once_before_the_key_quota_is_exhausted()
     {
         var node = new NodeStateHarness(s => s with { KeysMaxCount = 10, Topics = ["t: may-repeat, keys = 100"] });
-        var warnings = new List<FloodEvent>();
-        node.State.Keys.Warn = warnings.Add;
+        var warnings = node.Logged.Events;
         for (var i = 0; i < 8; i++)
         {
             Assert.Empty(warnings);
@@ -31,8 +30,7 @@ public sealed class KeyQuotaTests
     public void Topic_with_its_own_limit_has_its_own_warning()
     {
         var node = new NodeStateHarness(s => s with { KeysMaxBytes = 4000, Topics = ["t: keys = 5"] });
-        var warnings = new List<FloodEvent>();
-        node.State.Keys.Warn = warnings.Add;
+        var warnings = node.Logged.Events;
         for (var i = 0; i < 4; i++) KeyValueTestHelpers.Set(node, $"k{i}", "x");
         Assert.Equal(new KeysNearlyFull("t", 4, 5, "'keys' in flood.topics"), Assert.Single(warnings));
         KeyValueTestHelpers.Set(node, "k0", new string('x', 1800));

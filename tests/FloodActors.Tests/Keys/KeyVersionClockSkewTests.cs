@@ -130,8 +130,7 @@ public sealed class KeyVersionClockSkewTests
     public void Write_lost_to_clock_skew_of_more_than_a_day_is_reported()
     {
         var node = new NodeStateHarness(incarnation: 1);
-        var logged = new List<FloodEvent>();
-        node.State.KeyReplicator.Warn = logged.Add;
+        var logged = node.Logged.Events;
         var ahead = new NodeStateHarness(incarnation: 2, name: "ahead") { WallShift = TimeSpan.FromDays(3) };
         Set(ahead, "other", "1");
         Set(ahead, "k", "from the future");

@@ -11,7 +11,6 @@ public sealed class MemoryBudgetTests
 
     private readonly MemoryBudget _budget = new(60 * MiB);
     private readonly List<NodeStateHarness> _nodes = [];
-    private readonly List<string> _warnings = [];
 
     [Theory, InlineData(1, null), InlineData(3, null), InlineData(3, "prices: capacity = 5")]
     public void Nodes_stay_within_the_budget_and_report_every_skipped_message(int count, string? topicRule)
@@ -23,7 +22,7 @@ public sealed class MemoryBudgetTests
 
         Assert.InRange(_nodes.Sum(node => node.State.Log.DataBytes + node.State.Log.RetainedBytes), 30 * MiB, 60 * MiB);
         Assert.All(_nodes.Zip(subscribers, Drain), result => Assert.Equal(100, result.Handled + result.Skipped));
-        Assert.Equal(count, _warnings.Count);
+        Assert.Equal(count, _nodes.Sum(node => node.Logged.Warnings.Count));
     }
 
     [Fact]
@@ -50,7 +49,7 @@ public sealed class MemoryBudgetTests
         Append(node, 100);
 
         Assert.Equal((50 * MiB, 40 * MiB), (node.State.Log.DataBytes, node.State.Log.RetainedBytes));
-        Assert.Empty(_warnings);
+        Assert.Empty(node.Logged.Warnings);
     }
 
     [Fact]
@@ -80,7 +79,7 @@ public sealed class MemoryBudgetTests
     public void Deduplication_table_stops_growing_but_keeps_more_than_half_of_its_ids()
     {
         var node = new NodeStateHarness(_ => new FloodSettings());
-        node.State.Retention.JoinBudget(new MemoryBudget(MiB), _warnings.Add);
+        node.State.Retention.JoinBudget(new MemoryBudget(MiB));
 
         for (var i = 0UL; i < 900_000; i++)
         {
@@ -89,7 +88,8 @@ public sealed class MemoryBudgetTests
         }
 
         Assert.InRange(node.State.SeenCount, 500_000, 800_000);
-        Assert.Single(_warnings, warning => warning.Contains("flood.seen.max-count", StringComparison.Ordinal));
+        Assert.Single(
+            node.Logged.Warnings, warning => warning.Contains("flood.seen.max-count", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -134,7 +134,7 @@ public sealed class MemoryBudgetTests
     private NodeStateHarness Start(FloodSettings settings)
     {
         var node = new NodeStateHarness(_ => settings);
-        node.State.Retention.JoinBudget(_budget, _warnings.Add);
+        node.State.Retention.JoinBudget(_budget);
         _nodes.Add(node);
         return node;
     }

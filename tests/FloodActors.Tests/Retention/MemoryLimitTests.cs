@@ -17,7 +17,7 @@ public sealed class MemoryLimitTests
             .WithFallback(FloodExtension.DefaultConfig()).WithFallback(FloodExtension.DefaultConfig());
         var settings = FloodSettingsReader.Read(config, "prices");
         var node = new NodeStateHarness(_ => hocon is null ? settings with { MaxLag = 32 * MiB } : settings);
-        node.State.Retention.JoinBudget(new MemoryBudget(20 * MiB), _ => { });
+        node.State.Retention.JoinBudget(new MemoryBudget(20 * MiB));
 
         Append(node, 1);
 
@@ -33,7 +33,7 @@ public sealed class MemoryLimitTests
     {
         (HeapSample Full, HeapSample Latest) heap = default;
         var node = new NodeStateHarness(_ => new FloodSettings { Capacity = 1 });
-        node.State.Retention.JoinBudget(new MemoryBudget(100 * MiB) { SampleHeap = () => heap }, _ => { });
+        node.State.Retention.JoinBudget(new MemoryBudget(100 * MiB) { SampleHeap = () => heap });
         Append(node, 20);
 
         heap.Latest = new HeapSample(1, -10 * MiB);

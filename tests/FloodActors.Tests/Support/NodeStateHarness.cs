@@ -36,11 +36,13 @@ internal sealed class NodeStateHarness
         });
         var seen = SeenSet.Create(Settings, incarnation, 7);
         State = new FloodState(
-            Settings, new Origin(incarnation, name ?? $"node {incarnation}", ""), seen, rule, stored: stored);
+            Logged, Settings, new Origin(incarnation, name ?? $"node {incarnation}", ""), seen, rule, stored: stored);
         Durability = new DurabilityCoordinator(Settings, State, seen, stored);
     }
 
     public FloodSettings Settings { get; }
+
+    public NodeLogRecorder Logged { get; } = new();
 
     public FloodState State { get; }
 

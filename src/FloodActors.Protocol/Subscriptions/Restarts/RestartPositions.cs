@@ -47,8 +47,6 @@ internal sealed partial class RestartPositions(
     /// </summary>
     public bool HasAwaitedSync { get; set; }
 
-    public Action<string>? LogWarning { get; set; }
-
     /// <summary>
     /// The oldest position that is kept for subscribers which have yet to start. Appends never wait for those
     /// subscribers, because the publisher may be a service that must start first.

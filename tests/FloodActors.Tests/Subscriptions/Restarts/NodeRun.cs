@@ -13,6 +13,7 @@ internal sealed class NodeRun
     public const long AfterStartupMs = 4000;
 
     private readonly Origin _publisher = new(7, "publisher", "");
+    private readonly NodeLogRecorder _logged = new();
     private readonly Peer _peer;
 
     public NodeRun(byte[]? positions = null, RecoveredState? stored = null, bool hasWindow = true)
@@ -20,15 +21,14 @@ internal sealed class NodeRun
         var settings = new FloodSettings { MessageId = MessageIdMode.Sequence };
         if (!hasWindow) settings = settings with { Capacity = 1, CatchUpWindow = TimeSpan.Zero };
         State = new FloodState(
-            settings, new Origin(1, "self", ""), SeenSet.Create(settings, 1, salt: 1), stored: stored);
+            _logged, settings, new Origin(1, "self", ""), SeenSet.Create(settings, 1, salt: 1), stored: stored);
         _peer = State.Connect("publisher", _publisher.Incarnation);
-        State.Subscribers.LogWarning = Warnings.Add;
         if (positions is not null) State.Subscribers.OnPreviousPositions(positions);
     }
 
     public FloodState State { get; }
 
-    public List<string> Warnings { get; } = [];
+    public List<string> Warnings => _logged.Warnings;
 
     public Subscriber Subscribe(string identity = SubscriberIdentity.Lambda, string topic = "numbers")
     {

@@ -57,14 +57,13 @@ public sealed class PositionRecordTests
     {
         var first = new NodeRun();
         first.Subscribe();
-        var (bytes, second, warnings) = (first.Stop(), new NodeRun(), 0);
-        second.State.Subscribers.LogWarning = _ => warnings++;
+        var (bytes, second) = (first.Stop(), new NodeRun());
 
         for (var i = 0; i < bytes.Length / 2; i++)
         {
             second.State.Subscribers.OnPreviousPositions(bytes[..i]);
             second.State.Subscribers.OnPreviousPositions([.. bytes[..i], (byte)~bytes[i], .. bytes[(i + 1)..]]);
-            Assert.Equal(2 * (i + 1), warnings);
+            Assert.Equal(2 * (i + 1), second.Warnings.Count);
         }
     }
 }
