@@ -13,8 +13,13 @@ using FloodActors.Wire;
 namespace FloodActors;
 
 /// <summary>
-/// The actor that drives a <see cref="Node"/>. It translates each message into a call on the node, and creates a child
-/// actor for each link and a listener for each subscriber. All protocol decisions are made by the node.
+/// One node of a flood. The actor owns the message log and the set of seen ids, and supervises a
+/// <see cref="PeerActor"/> for each peer. A message whose id is new is appended to the log, delivered to the
+/// subscribers, and forwarded by the <see cref="Scheduling.FloodRule"/>.
+/// <para>
+/// The log, the seen-set and all decisions are in a <see cref="Node"/>, which the simulator also runs. The actor turns
+/// each of its messages into a call on the node, and performs the node's output as its <see cref="INodeDriver"/>.
+/// </para>
 /// <para>
 /// If the node throws, the flood ends and <see cref="Flood.Completion"/> reports the failure. The actor is never
 /// restarted, because a restarted node would appear healthy but have lost its peers and subscribers.
@@ -40,55 +45,10 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
     internal FloodActor(FloodSharedState shared)
     {
         _shared = shared;
-        var system = (ExtendedActorSystem)Context.System;
-        var address = Self.Path.ToStringWithAddress(system.Provider.DefaultAddress);
-        if (!FloodAddress.TryParse(address, "/", out var self))
-            throw new FloodConfigurationException($"'{address}' is not an address that peers can dial.");
-        var validator = shared.Validator = shared.Settings.Validator is { } own
-            ? new TimedValidatorDecorator(own, shared.Settings.ValidatorTime, _log) : null;
-        shared.Codec.PrepareForForwarding(system);
-        shared.OpenStore();
-        if (shared.Store is { } store) _storeWorker = new StoreWorker(store, Self, _log);
-        var setup = new NodeCreationParameters(
-            shared.Settings with { Validator = validator },
-            shared.Settings.NodeName.Length > 0 ? shared.Settings.NodeName : self.ShortName(Flood.DefaultPath),
-            self, shared.Queue, shared.RejectedAppends)
-        {
-            Incarnation = RandomId.Next(),
-            Salt = RandomId.Next(),
-            TransportFrame = RemoteTransportLimits.MaxFrameBytes(system),
-            SearchDomain = ((INodeDriver)this).IsReplica ? LocalAddresses.SearchDomain() : "",
-            WindowBudget = new FlowControlMemoryBudget(shared.Settings.ReassemblyBytes),
-            Decoder = shared.Codec,
-            Stored = shared.TakeRecoveredState(),
-        };
-        if (setup.Stored is { } stored)
-        {
-            // Log the full path, because a relative path resolves against the working directory, which may be
-            // unexpected.
-            _log.Info(
-                "The store {Path} has {Messages} messages and {Keys} keys", Path.GetFullPath(shared.Settings.StorePath),
-                stored.State.CountBefore(stored.Next), stored.Keys.Count);
-            if (stored.CountFailure is { } failure)
-                _log.Warning(
-                    "Cannot read the log from the store, so loss notices may be inaccurate: {Reason}", failure);
-        }
-        if (setup.TransportFrame < shared.Settings.MaxFrame)
-        {
-            _log.Warning(
-                "Frames are limited to {Bytes} bytes by {Setting}; flood.max-frame is {MaxFrame}",
-                setup.TransportFrame, RemoteTransportLimits.FrameKey, shared.Settings.MaxFrame);
-        }
+        _node = new Node(PrepareNode(shared), driver: this);
+        _diagnostics = ShareNode(shared);
         _timer = new PreciseTimer(Self);
-        _node = new Node(setup, this);
-        (shared.Subscribers, shared.Sinks) = (_node.State.Subscribers, _sinks);
-        if (validator is not null) validator.Counters = _node.State.Counters;
-        _diagnostics = shared.Diagnostics =
-            new NodeDiagnostics(Self.Path.Name, _node, shared.RejectedAppends, shared.GroupLags, validator, _log)
-            {
-                Throttle = shared.Throttle,
-                CertificateExpiry = TransportFastPath.Of(Context.System).CertificateExpiry,
-            };
+        if (shared.Store is { } store) _storeWorker = new StoreWorker(store, Self, _log);
     }
 
     /// <inheritdoc/>
@@ -267,28 +227,5 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         Context.Watch(child);
         _links.Add(child, link);
         return new ActorLinkDriver(child);
-    }
-
-    private sealed class FloodActorProducer(FloodSharedState shared) : IIndirectActorProducer
-    {
-        public Type ActorType => typeof(FloodActor);
-
-        public ActorBase Produce()
-        {
-            try
-            {
-                return new FloodActor(shared);
-            }
-            catch
-            {
-                // Close the store here, because PostStop does not run for an actor whose constructor threw.
-                shared.Store?.Dispose();
-                throw;
-            }
-        }
-
-        public void Release(ActorBase actor)
-        {
-        }
     }
 }
