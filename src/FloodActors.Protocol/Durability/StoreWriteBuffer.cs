@@ -45,7 +45,7 @@ internal sealed class StoreWriteBuffer(
     /// True if there are unsaved messages, keys, dead letters or new subscriptions. Unlike offsets and checkpoints,
     /// these cannot wait for the next periodic full write. See <see cref="BuildBatch"/>.
     /// </summary>
-    public bool HasUrgentChanges => log.Next > storedLog.Stored || keys.Unsaved.Any || (subscribers.HasUnsaved
+    public bool HasUrgentChanges => log.Next > storedLog.Stored || keys.Unsaved.Any || (subscribers.CollectUnsaved()
         && (subscribers.DeadLetters.Unsaved.Count + subscribers.DeadLetters.Commands.Count > 0
             || HasNewNames(subscribers.Unsaved(1))));
 
@@ -57,7 +57,7 @@ internal sealed class StoreWriteBuffer(
 
     /// <summary>True if the store is up to date.</summary>
     public bool IsEmpty => log.Next == storedLog.End && !keys.Unsaved.Any && !checkpoints.HasUnsaved
-        && !subscribers.HasUnsaved && !gaps.HasUnsavedLoss && !peerPositions.HasUnsaved;
+        && !subscribers.CollectUnsaved() && !gaps.HasUnsavedLoss && !peerPositions.HasUnsaved;
 
     /// <summary>The size of the messages not yet written.</summary>
     public long Bytes => log.BytesBetween(Math.Max(log.First, storedLog.Stored), log.Next);
@@ -118,7 +118,7 @@ internal sealed class StoreWriteBuffer(
         gaps.OnStoring(messages);
         keys.Unsaved.BeginBatch();
         _batchEnd = log.Next;
-        _ = subscribers.HasUnsaved; // the getter updates the subscribers' offsets
+        subscribers.CollectUnsaved();
         var offsets = subscribers.Unsaved(at.WallTicks);
         var first = messages.Length > 0 ? messages[0].Position : log.Next;
         return new WriteBatch

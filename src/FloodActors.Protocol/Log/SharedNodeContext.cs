@@ -19,7 +19,7 @@ internal sealed class SharedNodeContext
 
     public long UptimeMs => Now - StartedAt;
 
-    /// <summary>The progress of the stop. Only <c>Subscribers.AdvanceShutdown</c> sets it, and never back.</summary>
+    /// <summary>The progress of the stop. Only <c>Subscribers.AdvanceNodePhase</c> sets it, and never back.</summary>
     public ShutdownPhase Phase { get; set; }
 
     /// <summary>The effective <c>max-lag</c> in bytes, which is below the setting while memory is short.</summary>

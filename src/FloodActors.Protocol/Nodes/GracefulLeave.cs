@@ -149,7 +149,7 @@ internal sealed class GracefulLeave(
     private void StopSubscribers()
     {
         var subscribers = node.State.Subscribers;
-        subscribers.AdvanceShutdown(ShutdownPhase.Stopping);
+        subscribers.AdvanceNodePhase(ShutdownPhase.Stopping);
         // A stream stops at the end of the log, because the leave sends it the rest.
         foreach (var link in node.Links.All)
             if (link is { IsUp: true, Peer.IsStream: true }) subscribers.Positions.OnStreamStopped(node.State.Log.Next);

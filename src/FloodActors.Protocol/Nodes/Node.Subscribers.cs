@@ -56,5 +56,5 @@ internal sealed partial class Node
     public void BeginShutdown(bool hasStartFailed) => State.Subscribers.BeginShutdown(hasStartFailed);
 
     /// <summary>Stops durable delivery for the rest of this run. Running calls can still finish.</summary>
-    public void EndDurableDelivery() => State.Subscribers.AdvanceShutdown(ShutdownPhase.DurableDeliveryEnded);
+    public void EndDurableDelivery() => State.Subscribers.AdvanceNodePhase(ShutdownPhase.DurableDeliveryEnded);
 }

@@ -77,16 +77,13 @@ internal sealed partial class DurableSubscriptions
     /// <summary>True if any subscriber is handling a batch.</summary>
     public bool AreBusy => _busy.Count > 0;
 
-    /// <summary>True if there are changes to write to the store.</summary>
-    public bool HasUnsaved
+    /// <summary>Records the progress of busy subscribers. Returns true if there are changes to store.</summary>
+    public bool CollectUnsaved()
     {
-        get
-        {
-            RecordBusyOffsets();
-            // A subscriber that found messages missing from the store also needs a write, because only the result of a
-            // write says how many of them belonged to its topic.
-            return _unsaved.Count + DeadLetters.Unsaved.Count + DeadLetters.Commands.Count + _withGaps.Count > 0;
-        }
+        RecordBusyOffsets();
+        // A subscriber that found messages missing from the store also needs a write, because only the result of a
+        // write says how many of them belonged to its topic.
+        return _unsaved.Count + DeadLetters.Unsaved.Count + DeadLetters.Commands.Count + _withGaps.Count > 0;
     }
 
     public void Restore(RecoveredState stored)

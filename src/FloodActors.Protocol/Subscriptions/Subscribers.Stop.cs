@@ -7,7 +7,7 @@ namespace FloodActors.Subscriptions;
 internal sealed partial class Subscribers
 {
     /// <summary>Advances the node's stop to a phase, unless the stop has already reached it.</summary>
-    public void AdvanceShutdown(ShutdownPhase phase)
+    public void AdvanceNodePhase(ShutdownPhase phase)
     {
         if (phase <= _call.Phase) return;
         if (_call.Phase == ShutdownPhase.Running) Positions.OnShutdownBegun();
@@ -19,14 +19,14 @@ internal sealed partial class Subscribers
     /// <param name="hasStartFailed">True if some subscribers may never have started.</param>
     public void BeginShutdown(bool hasStartFailed)
     {
-        AdvanceShutdown(ShutdownPhase.Stopping);
+        AdvanceNodePhase(ShutdownPhase.Stopping);
         if (hasStartFailed) Positions.OnStartFailed();
     }
 
     /// <summary>Enters <see cref="ShutdownPhase.Leaving"/>; see <see cref="RestartPositions.HandOver"/>.</summary>
     public byte[]? HandOver(long wallTicks, bool hasGaps, List<VersionVectorEntry> received)
     {
-        AdvanceShutdown(ShutdownPhase.Leaving);
+        AdvanceNodePhase(ShutdownPhase.Leaving);
         return Positions.HandOver(IdentifiedSubscribers.Select(ProgressOf), wallTicks, hasGaps, received);
     }
 

@@ -201,7 +201,7 @@ internal sealed class DurableSubscriptionChecker(SimWorld world, Oracle oracle) 
     /// <summary>Checks at the end of the run that a subscription has handled or dead-lettered every message.</summary>
     public void CheckAllHandled(SimNode node, SimDurableSubscriber subscriber)
     {
-        _ = node.Node.State.Subscribers.Durable.HasUnsaved; // reading this collects the latest dead letters
+        node.Node.State.Subscribers.Durable.CollectUnsaved(); // includes the latest dead letters
         var (spec, record) = (subscriber.Spec, _subscribers[subscriber.Spec]);
         foreach (var index in MatchingMessages(node, spec, 0, node.Node.State.Log.Next))
         {

@@ -46,7 +46,7 @@ public sealed class DepartedPeerTests
         var stored = Save(node);
         if (restarts)
         {
-            node.State.Subscribers.AdvanceShutdown(ShutdownPhase.Leaving);
+            node.State.Subscribers.AdvanceNodePhase(ShutdownPhase.Leaving);
             positions = Restore(positions.HasUnsaved ? Save(node) : stored);
         }
 

@@ -72,7 +72,7 @@ internal sealed class DiscoveryOverlay
         foreach (var address in release) _dialer.Release(PeerSource.Discovery, address);
         foreach (var address in PathsOf(dial))
             if (_dialer.Want(PeerSource.Discovery, address) is { } refused)
-                _members.ReportOnce(address, refused.Reason);
+                _members.WarnOnce(address, refused.Reason);
     }
 
     private HashSet<string> PathsOf(IEnumerable<string> hostPorts) => [.. hostPorts.Select(

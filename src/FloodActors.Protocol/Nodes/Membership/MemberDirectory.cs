@@ -47,7 +47,7 @@ internal sealed class MemberDirectory
     {
         (_node, _seeds, _ownKey) = (node, seeds, KeyOf(node.Address.Text));
         foreach (var pattern in node.Settings.MemberHosts.Where(HostPatterns.IsMalformedAddress))
-            ReportOnce(pattern, "this entry of flood.member-hosts matches nothing; write a range as 10.0.0.0/24");
+            WarnOnce(pattern, "this entry of flood.member-hosts matches nothing; write a range as 10.0.0.0/24");
         foreach (var restored in node.State.Keys.Latest(Topic)) OnValue(restored);
         node.State.KeyReplicator.Received += OnValue;
     }
@@ -80,8 +80,8 @@ internal sealed class MemberDirectory
         var text = Encoding.UTF8.GetString(value.Encoded.Span);
         if (!FloodAddress.TryResolve(text, _node.Address, out var address, out _) || address.Path != _node.Address.Path
             || text.Any(char.IsControl) || value.Key != KeyOf(address.Text) || value.Lifetime is null)
-            ReportOnce(value.Origin, $"its record in {value.Topic} is invalid, or names another flood");
-        else if (FindProblem(address) is { } problem) ReportOnce(address.Text, problem);
+            WarnOnce(value.Origin, $"its record in {value.Topic} is invalid, or names another flood");
+        else if (FindProblem(address) is { } problem) WarnOnce(address.Text, problem);
         else if (_node.State.Keys.EntryOf(value.Header) is { } entry)
         {
             if (isMember) _members[address.Text] = (entry, _node.At.Now, value.Author.Incarnation);
@@ -120,15 +120,23 @@ internal sealed class MemberDirectory
             WriteAddress(TopicCodecAndKey.Of(FreedTopic, "text"), TimeSpan.FromMilliseconds(SeedName.CacheMs));
     }
 
-    /// <summary>Reports why a member is not dialled. A warning is reported for the first member only.</summary>
-    public void ReportOnce(string member, string problem, bool isUnusableSeed = false)
+    /// <summary>Warns that a member is not dialled. Each problem is reported for the first member only.</summary>
+    public void WarnOnce(string member, string problem)
     {
-        if (!_reportedProblems.Add(isUnusableSeed ? $"{member}: {problem}" : problem)) return;
-        var refused = new PeerRefused(member, $"{problem}. Further occurrences are not reported", LinkEnd.Failure);
-        _node.State.Events.Raise(refused, _node.State.Log.Next);
-        if (isUnusableSeed) _node.Driver.OnUnusableSeed(refused);
-        else _node.Driver.Raised(refused);
+        if (_reportedProblems.Add(problem)) _node.Raise(RefusalOf(member, problem));
     }
+
+    /// <summary>Reports a problem that keeps the node from joining until an operator acts, once per member.</summary>
+    public void ReportErrorOnce(string member, string problem)
+    {
+        if (!_reportedProblems.Add($"{member}: {problem}")) return;
+        var refused = RefusalOf(member, problem);
+        _node.State.Events.Raise(refused, _node.State.Log.Next);
+        _node.Driver.OnUnusableSeed(refused);
+    }
+
+    private static PeerRefused RefusalOf(string member, string problem) =>
+        new(member, $"{problem}. Further occurrences are not reported", LinkEnd.Failure);
 
     private string? FindProblem(FloodAddress address)
     {
@@ -149,6 +157,6 @@ internal sealed class MemberDirectory
     {
         var request = new AppendRequest(kind, body, default, null) { Header = MessageHeader.Create(default, subject) };
         if (_node.State.SetKey(request, _node.At, out _) is { } rejection)
-            ReportOnce("other members", $"this node cannot write its address to {Topic} ({rejection.Reason})");
+            WarnOnce("other members", $"this node cannot write its address to {Topic} ({rejection.Reason})");
     }
 }

@@ -145,11 +145,11 @@ internal sealed class SeedOverlay
         {
             if (name.Listed.Any()) _seeds.UnionWith(Members.FreedAddresses);
             if (!linked.Overlaps(name.Replicas) && name.FallsBackToName) _seeds.Add(name.Seed.Text);
-            if (name.FindProblem() is { } problem) Members.ReportOnce(name.Seed.Text, problem, isUnusableSeed: true);
+            if (name.FindProblem() is { } problem) Members.ReportErrorOnce(name.Seed.Text, problem);
         }
         var self = _node.Address;
         if (literals.Find(seed => seed != self.Text && _aliases.Resolve(seed) == self.Text) is not { } alias) return;
-        Members.ReportOnce(
+        Members.WarnOnce(
             alias,
             $"that seed is this node, which announces itself as {self.ShortName(self.Path)}: write that in "
                 + "flood.seeds, because nodes of earlier releases cannot join through any other address");
@@ -204,7 +204,7 @@ internal sealed class SeedOverlay
             _dialledAt[address] = now;
             var source = _configured.Exists(seed => seed == address || _aliases.Resolve(seed) == address)
                 ? PeerSource.ConfiguredSeed : PeerSource.LearnedFromSeeds;
-            if (_dialer.Want(source, address) is { } refused) Members.ReportOnce(address, refused.Reason);
+            if (_dialer.Want(source, address) is { } refused) Members.WarnOnce(address, refused.Reason);
         }
     }
 

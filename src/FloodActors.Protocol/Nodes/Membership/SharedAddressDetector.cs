@@ -48,10 +48,9 @@ internal sealed class SharedAddressDetector(NodeContext node, MemberDirectory me
         if (_probing.Remove(host) && isShared) _sharedUntil = node.At.Now + SeedName.CacheMs;
         if (host == node.Address.Host && !isShared) _nextProbeAt = node.At.Now + ProbeIntervalMs;
         if (!isShared) return;
-        members.ReportOnce(
+        members.ReportErrorOnce(
             node.Address.Text,
             $"this node advertises the name '{node.Address.Host}', which other machines share, so they cannot link. "
-                + "Remove PublicHostname and set Hostname to *, or give each node its own public host name",
-            isUnusableSeed: true);
+                + "Remove PublicHostname and set Hostname to *, or give each node its own public host name");
     }
 }

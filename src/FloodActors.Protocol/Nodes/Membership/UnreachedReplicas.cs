@@ -46,7 +46,7 @@ internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> t
         foreach (var target in dialled) _awaitedSince.TryAdd(target, now);
         if (dialled.Count > 0 && dialled.TrueForAll(IsVacant))
         {
-            members.ReportOnce(
+            members.WarnOnce(
                 NamesOf(dialled),
                 $"the port has refused every connection for {RefusalWaitMs / 1000} s, so this node no longer waits "
                     + "for a member there. A replica that has crashed there may have jobs and keys that this node "
@@ -56,12 +56,11 @@ internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> t
         if (isWaitBounded) return;
         var silent = dialled.FindAll(target => target.RefusingSince is null);
         if (!silent.Exists(target => now - _awaitedSince[target] >= SeedName.CacheMs)) return;
-        members.ReportOnce(
+        members.ReportErrorOnce(
             NamesOf(silent),
             "this node stays unready, because a replica there may have the only copy of the data. Check the network, "
                 + "and that all replicas have the same TLS settings and label. To continue without that data, remove "
-                + "those replicas from the service, or set flood.alone-after (Flood__AloneAfter=30s) for one rollout",
-            isUnusableSeed: true);
+                + "those replicas from the service, or set flood.alone-after (Flood__AloneAfter=30s) for one rollout");
     }
 
     /// <summary>Warns of the vacant addresses in a lookup's answer, at most once in an interval.</summary>

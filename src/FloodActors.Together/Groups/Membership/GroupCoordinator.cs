@@ -20,7 +20,7 @@ internal sealed class GroupCoordinator
     private const int ProbeResponders = 3;
 
     private readonly GroupContext _context;
-    private readonly GroupFailureDetector _directory;
+    private readonly GroupFailureDetector _detector;
     private readonly HandoverBarrier _barrier;
     private readonly RebalanceProposer _proposer;
     private readonly long[] _fencingTokens = new long[PartitionSet.Capacity];
@@ -41,13 +41,13 @@ internal sealed class GroupCoordinator
     private long _highestGenerationAt;
     private bool _isExcusedFromView; // left out of views on purpose, because it is on standby
 
-    public GroupCoordinator(GroupContext context, GroupFailureDetector directory)
+    public GroupCoordinator(GroupContext context, GroupFailureDetector detector)
     {
-        (_context, _directory) = (context, directory);
+        (_context, _detector) = (context, detector);
         _barrier = new HandoverBarrier(context.Self.Id, context.Timeouts);
         if (context.Definition.Voters.Count > 0)
             Quorum = new QuorumLease(context.Self, context.Definition.Voters, context.Now);
-        _proposer = new RebalanceProposer(context, directory, _barrier, Quorum);
+        _proposer = new RebalanceProposer(context, detector, _barrier, Quorum);
     }
 
     public QuorumLease? Quorum { get; }
@@ -103,7 +103,7 @@ internal sealed class GroupCoordinator
     public void OnStandby() => _isExcusedFromView = true;
 
     /// <summary>Whether another member could take over this member's partitions.</summary>
-    public bool HasReplacement() => _directory.Reachable.Values.Any(one => one.Member.Id != _context.Self.Id
+    public bool HasReplacement() => _detector.Reachable.Values.Any(one => one.Member.Id != _context.Self.Id
         && one.Rule == _context.Definition.Rule && !_barrier.HasLeft(one.Member.Id)
         && !_barrier.IsUnresponsive(one.Member.Id));
 
@@ -114,7 +114,7 @@ internal sealed class GroupCoordinator
     public void OnProbe(ulong prober, AssignmentProbe probe)
     {
         if (IsResynchronizing && _mayHaveLostLinks) _alsoPaused.Add(prober);
-        var closerMembers = _directory.Reachable.Keys.Count(
+        var closerMembers = _detector.Reachable.Keys.Count(
             id => id != prober && (id ^ prober) < (_context.Self.Id ^ prober) && !_barrier.IsUnresponsive(id));
         if (closerMembers < ProbeResponders)
             _context.Outbox.Send(new AssignmentProbeReply(prober, probe.Nonce, View?.Id.Number ?? 0));
@@ -122,7 +122,7 @@ internal sealed class GroupCoordinator
 
     public void OnReachableChanged()
     {
-        if (_barrier.OnPresence(_directory.Reachable, _context.Now)) Suspend();
+        if (_barrier.OnPresence(_detector.Reachable, _context.Now)) Suspend();
         _proposer.Invalidate();
     }
 
@@ -167,7 +167,7 @@ internal sealed class GroupCoordinator
         if (Quorum is not null || !HasJoined || HasLeft) return;
         Suspend();
         // Even a member that was alone waits briefly, because another one may have joined and taken over meanwhile.
-        _expectsProbeReply = (View?.Members ?? []).Select(member => member.Id).Concat(_directory.Reachable.Keys)
+        _expectsProbeReply = (View?.Members ?? []).Select(member => member.Id).Concat(_detector.Reachable.Keys)
             .Any(id => id != _context.Self.Id && !_barrier.HasLeft(id));
         (_probeSentAt, _hasInconclusiveReply) = (_context.Now, false);
         _alsoPaused.Clear();
@@ -218,7 +218,7 @@ internal sealed class GroupCoordinator
         {
             // Do not wait for a probe reply for ever. Members of earlier releases do not reply, and the other members
             // may be gone.
-            _expectsProbeReply |= _directory.Reachable.Count > 1;
+            _expectsProbeReply |= _detector.Reachable.Count > 1;
             var isPatient = isSyncing || (_expectsProbeReply && !_hasInconclusiveReply);
             if (now - sentAt < (isPatient ? _context.Timeouts.AckTimeoutMs : _context.Timeouts.RelinkMs)) return;
             _probeSentAt = null;
@@ -279,7 +279,7 @@ internal sealed class GroupCoordinator
             foreach (var member in previous.Members)
             {
                 if (member.Id != self && !view.Contains(member.Id) && !view.Others.Any(
-                    other => other.Id == member.Id && _directory.Reachable.ContainsKey(other.Id))
+                    other => other.Id == member.Id && _detector.Reachable.ContainsKey(other.Id))
                     && !_barrier.HasDrained(member.Id))
                     orphaned |= previous.Rule == view.Rule ? previous.PartitionsOf(member.Id) : PartitionSet.All;
             }

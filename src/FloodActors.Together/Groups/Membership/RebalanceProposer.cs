@@ -5,7 +5,7 @@ namespace FloodActors.Together.Groups;
 /// partition.
 /// </summary>
 internal sealed class RebalanceProposer(
-    GroupContext context, GroupFailureDetector directory, HandoverBarrier barrier, QuorumLease? quorum)
+    GroupContext context, GroupFailureDetector detector, HandoverBarrier barrier, QuorumLease? quorum)
 {
     /// <summary>
     /// The number of low bits of a view's number that are taken from the proposer's id, so that concurrent proposals
@@ -35,7 +35,7 @@ internal sealed class RebalanceProposer(
     /// </summary>
     public bool IsWaitingForLastMembers { get; private set; }
 
-    private IEnumerable<ReachableMember> Candidates => directory.Reachable.Values
+    private IEnumerable<ReachableMember> Candidates => detector.Reachable.Values
         .Where(one => !barrier.IsUnresponsive(one.Member.Id) && !barrier.HasLeft(one.Member.Id));
 
     /// <summary>
@@ -44,7 +44,7 @@ internal sealed class RebalanceProposer(
     public void Invalidate()
     {
         _eligible = null;
-        foreach (var one in directory.Reachable.Values) _hasSeenActiveMember |= one.IsActive;
+        foreach (var one in detector.Reachable.Values) _hasSeenActiveMember |= one.IsActive;
     }
 
     /// <summary>Expects a member in the first view. A group that is working adds the member when it appears.</summary>
@@ -72,7 +72,7 @@ internal sealed class RebalanceProposer(
     {
         var (now, timeouts) = (context.Now, context.Timeouts);
         IsWaitingForLastMembers = false;
-        if (!directory.Reachable.ContainsKey(context.Self.Id)) return;
+        if (!detector.Reachable.ContainsKey(context.Self.Id)) return;
         var eligible = _eligible ?? Refresh(view);
         if (!_hasMajority || (_matchesView && !hasMissedView && !HasSuspect(view!)))
         {
@@ -110,7 +110,7 @@ internal sealed class RebalanceProposer(
         // Wait for the members with another rule too, because one of them may be proposing a view at the same time.
         var others = barrier.Responsive.Union(Candidates.Select(one => one.Member)).Except(eligible);
         context.Outbox.Send(new View(
-            new ViewId(number, context.Self.Id), directory.Reachable[eligible[0].Id].Rule, eligible,
+            new ViewId(number, context.Self.Id), detector.Reachable[eligible[0].Id].Rule, eligible,
             StickyPartitionAssignor.Choose(eligible, view), [.. others]));
     }
 
@@ -126,7 +126,7 @@ internal sealed class RebalanceProposer(
         List<Member> eligible = [.. candidates.Where(one => one.Rule == rule).Select(one => one.Member)];
         _matchesView = view is not null && view.Rule == rule && eligible.Count == view.Members.Count
             && eligible.All(member => view.Contains(member.Id));
-        _hasMajority = quorum?.HasMajority(directory.Reachable.Values.Select(one => one.Member.Node)) != false;
+        _hasMajority = quorum?.HasMajority(detector.Reachable.Values.Select(one => one.Member.Node)) != false;
         return _eligible = eligible;
     }
 
@@ -147,16 +147,16 @@ internal sealed class RebalanceProposer(
     }
 
     /// <summary>Whether a member is reachable, or has a successor on the same node or store.</summary>
-    private bool HasMemberOnItsNode(Member member) => directory.IsPredecessor(member)
-        || directory.Reachable.Values.Any(one => one.Member.Node == member.Node);
+    private bool HasMemberOnItsNode(Member member) => detector.IsPredecessor(member)
+        || detector.Reachable.Values.Any(one => one.Member.Node == member.Node);
 
     private bool HasLostMember(View? view) => view?.Contains(context.Self.Id) == true
-        && view.Members.Any(member => !directory.Reachable.ContainsKey(member.Id) && !barrier.HasLeft(member.Id));
+        && view.Members.Any(member => !detector.Reachable.ContainsKey(member.Id) && !barrier.HasLeft(member.Id));
 
     private bool HasSuspect(View view)
     {
         if (context.Now - _suspicionCheckedAt < SuspicionCheckIntervalMs) return _hasSuspect;
         _suspicionCheckedAt = context.Now;
-        return _hasSuspect = barrier.IsAnySuspect(view, context.Queues.WithWork, directory.IsMonitored, context.Now);
+        return _hasSuspect = barrier.IsAnySuspect(view, context.Queues.WithWork, detector.IsMonitored, context.Now);
     }
 }

@@ -10,7 +10,7 @@ namespace FloodActors.Together.Groups;
 /// so the members of a large group write less often, and leave each completion to the member that handled the message.
 /// </remarks>
 internal sealed class CheckpointPublisher(
-    GroupContext context, MessageOutcomeRecorder progress, GroupFailureDetector directory)
+    GroupContext context, MessageOutcomeRecorder progress, GroupFailureDetector detector)
 {
     /// <summary>
     /// If more checkpoints of former members than this pile up, as in a crash loop, they are removed sooner.
@@ -87,7 +87,7 @@ internal sealed class CheckpointPublisher(
     {
         if (_written is not { } written) return true;
         var (elapsed, interval) = (context.Now - _writtenAt, context.Timeouts.CheckpointIntervalMs);
-        var spacing = interval * (directory.Reachable.Count / 2);
+        var spacing = interval * (detector.Reachable.Count / 2);
         if (hasUnmerged || status.State != written.State || status.Generation != written.Generation
             || !status.Problems.SequenceEqual(written.Problems))
             return elapsed >= spacing / 4;
@@ -106,11 +106,11 @@ internal sealed class CheckpointPublisher(
     private bool ExpireSuperseded()
     {
         var hasUnmerged = false;
-        var grace = _foreign.Count > directory.Reachable.Count + MaxSuperseded
+        var grace = _foreign.Count > detector.Reachable.Count + MaxSuperseded
             ? context.Timeouts.CheckpointIntervalMs : context.Timeouts.CheckpointGraceMs;
         foreach (var (member, foreign) in _foreign)
         {
-            if (directory.Reachable.ContainsKey(member)) continue;
+            if (detector.Reachable.ContainsKey(member)) continue;
             hasUnmerged |= foreign.SupersededAt is null;
             if (!(context.Now - Math.Max(foreign.SupersededAt ?? context.Now, foreign.ReadAt) >= grace)) continue;
             _foreign.Remove(member);

@@ -83,7 +83,7 @@ internal sealed partial class GroupMemberStateMachine
         }
         else if (!isOwn && HasJoined && !_intake.IsReplaying)
         {
-            _directory.OnRecord(author, record);
+            _detector.OnRecord(author, record);
         }
         // Only these record types show that their author is a working member of the group. Retry requests and queries
         // also come from tools, and from members without partitions.
@@ -131,9 +131,9 @@ internal sealed partial class GroupMemberStateMachine
     /// <inheritdoc cref="UnfinishedMessageLoader.OnPayloads"/>
     public void OnPayloads(IReadOnlyList<LogEntry> entries) => _intake.OnPayloads(entries);
 
-    public void OnPresence(PresenceSnapshot presence) => _directory.OnPresence(presence);
+    public void OnPresence(PresenceSnapshot presence) => _detector.OnPresence(presence);
 
-    public void OnHeartbeat(ulong member) => _directory.OnHeartbeat(member);
+    public void OnHeartbeat(ulong member) => _detector.OnHeartbeat(member);
 
     public void OnVote(LeaseVote vote) => _coordinator.Quorum?.OnVote(vote);
 
@@ -266,7 +266,7 @@ internal sealed partial class GroupMemberStateMachine
         var overdue = _context.Queues.Items
             .Where(item => now - item.AdmittedAt >= age && !item.IsDeadLetterRetry && IsUnexplained(item))
             .GroupBy(item => view.OwnerOf(item.Partition).Id)
-            .Where(owner => owner.Key != _context.Self.Id && _directory.Reachable.ContainsKey(owner.Key));
+            .Where(owner => owner.Key != _context.Self.Id && _detector.Reachable.ContainsKey(owner.Key));
         foreach (var owner in overdue)
         {
             var ids = owner.OrderBy(item => item.Position).Take(GroupRecordBatcher.MaxBatch).Select(item => item.Id);

@@ -26,7 +26,7 @@ internal sealed partial class GroupMemberStateMachine
     private const long ViewFlushRetryMs = 1_000;
 
     private readonly GroupContext _context;
-    private readonly GroupFailureDetector _directory;
+    private readonly GroupFailureDetector _detector;
     private readonly GroupCoordinator _coordinator;
     private readonly DeliveryAttemptTracker _attempts;
     private readonly GroupDeadLetterTracker _deadLetters;
@@ -56,8 +56,8 @@ internal sealed partial class GroupMemberStateMachine
     {
         _context = new GroupContext(self, definition, policy, timeouts, driver) { Now = now };
         _joinWaitBeganAt = _advancedAt = _lastLinkedAt = _nextOverdueCheckAt = now;
-        _directory = new GroupFailureDetector(_context);
-        _coordinator = new GroupCoordinator(_context, _directory);
+        _detector = new GroupFailureDetector(_context);
+        _coordinator = new GroupCoordinator(_context, _detector);
         _attempts = new DeliveryAttemptTracker(_context);
         _deadLetters = new GroupDeadLetterTracker(_context);
         _progress = new MessageOutcomeRecorder(_context, _deadLetters, _attempts);
@@ -65,10 +65,10 @@ internal sealed partial class GroupMemberStateMachine
         _failures = new HandlerCircuitBreaker(_context, _attempts);
         var decider = new RetryOrDeadLetterDecider(_context, _progress, _deadLetters, _attempts, _failures);
         _calls = new HandlerCallScheduler(_context, _coordinator, _attempts, _failures, decider);
-        _checkpoints = new CheckpointPublisher(_context, _progress, _directory);
+        _checkpoints = new CheckpointPublisher(_context, _progress, _detector);
         Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _intake, decider);
         _status = new GroupStatusReporter(
-            _context, _directory, _coordinator, _intake, _calls, _failures, _deadLetters, Postponed);
+            _context, _detector, _coordinator, _intake, _calls, _failures, _deadLetters, Postponed);
         (_hasReplacement, _isRunning) = (_coordinator.HasReplacement, _calls.IsRunning);
         // A singleton task (one that runs on one member at a time) is modelled as a single message in partition 0 that
         // is never finished.
@@ -84,7 +84,7 @@ internal sealed partial class GroupMemberStateMachine
     public bool IsStopped => _status.IsStopped;
 
     /// <inheritdoc cref="GroupFailureDetector.HasMembersBeyondPresence"/>
-    public bool HasMembersBeyondPresence => _directory.HasMembersBeyondPresence;
+    public bool HasMembersBeyondPresence => _detector.HasMembersBeyondPresence;
 
     public View? View => _coordinator.View;
 
@@ -148,7 +148,7 @@ internal sealed partial class GroupMemberStateMachine
         _advancedAt = _context.Now;
         if (gap < _context.Timeouts.PauseMs) return;
         _joinWaitBeganAt = _lastLinkedAt = _context.Now;
-        _directory.RestartTimeouts();
+        _detector.RestartTimeouts();
         _coordinator.OnPaused(gap);
     }
 
@@ -169,7 +169,7 @@ internal sealed partial class GroupMemberStateMachine
     public void Tick()
     {
         if (IsStopped) return;
-        if (_directory.Tick(HasJoined)) _coordinator.OnReachableChanged();
+        if (_detector.Tick(HasJoined)) _coordinator.OnReachableChanged();
         _intake.Tick(IsStarved);
         _coordinator.Tick(_intake.IsSyncing);
         if (HasJoined)

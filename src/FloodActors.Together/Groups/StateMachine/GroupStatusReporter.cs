@@ -5,7 +5,7 @@ namespace FloodActors.Together.Groups;
 /// once when it starts and once when it ends.
 /// </summary>
 internal sealed class GroupStatusReporter(
-    GroupContext context, GroupFailureDetector directory, GroupCoordinator coordinator, UnfinishedMessageLoader intake,
+    GroupContext context, GroupFailureDetector detector, GroupCoordinator coordinator, UnfinishedMessageLoader intake,
     HandlerCallScheduler calls, HandlerCircuitBreaker failures, GroupDeadLetterTracker deadLetters,
     PostponedMessageKeeper postponed)
 {
@@ -32,10 +32,10 @@ internal sealed class GroupStatusReporter(
     private bool IsWorking => coordinator is { HasJoined: true, HasLeft: false };
 
     private string[] MissingVoters =>
-        coordinator.Quorum?.MissingVoters(directory.Reachable.Values.Select(one => one.Member.Node)) ?? [];
+        coordinator.Quorum?.MissingVoters(detector.Reachable.Values.Select(one => one.Member.Node)) ?? [];
 
     private bool LacksMajority => coordinator.HasJoined
-        && coordinator.Quorum?.HasMajority(directory.Reachable.Values.Select(one => one.Member.Node)) == false;
+        && coordinator.Quorum?.HasMajority(detector.Reachable.Values.Select(one => one.Member.Node)) == false;
 
     /// <summary>
     /// Whether this member is missing from the partition assignment, or has work that it may not start yet.
@@ -44,7 +44,7 @@ internal sealed class GroupStatusReporter(
         || (coordinator.Owned - context.Queues.Startable).Overlaps(context.Queues.WithWork);
 
     private bool HasOtherRule => coordinator.View is { } view && view.Rule != context.Definition.Rule
-        && directory.Reachable.Values.Any(one => one.Rule == view.Rule);
+        && detector.Reachable.Values.Any(one => one.Rule == view.Rule);
 
     private GroupState State =>
         IsStopped ? GroupState.Stopped
@@ -73,7 +73,7 @@ internal sealed class GroupStatusReporter(
     public GroupStatus Snapshot()
     {
         var (definition, view, state) = (context.Definition, coordinator.View, State);
-        var members = directory.Reachable.Values.Select(one => one.Member).Append(context.Self).Distinct()
+        var members = detector.Reachable.Values.Select(one => one.Member).Append(context.Self).Distinct()
             .OrderBy(member => member.Node, StringComparer.Ordinal).Select(Describe).ToList();
         return new GroupStatus(definition.Name, definition.Topic)
         {
@@ -92,7 +92,7 @@ internal sealed class GroupStatusReporter(
         GroupMemberStatus Describe(Member member)
         {
             var isSelf = member.Id == context.Self.Id;
-            var rule = directory.Reachable.GetValueOrDefault(member.Id).Rule;
+            var rule = detector.Reachable.GetValueOrDefault(member.Id).Rule;
             var partitions = view?.PartitionsOf(member.Id) ?? default;
             return new GroupMemberStatus(member.Node)
             {
@@ -129,7 +129,7 @@ internal sealed class GroupStatusReporter(
         new(() => IsWorking && LacksMajority, stallMs / 3,
             () => $"No work is done, because the quorum has no majority. Missing voters: {Names(MissingVoters)}. Each "
                 + "voter must be the flood.node-name of a running member. Reachable members: "
-                + $"{Names(directory.Reachable.Values.Select(one => one.Member.Node))}."),
+                + $"{Names(detector.Reachable.Values.Select(one => one.Member.Node))}."),
         new(() => IsWorking && !LacksMajority && context.Now - _waitingSince >= stallMs, 0,
             () => $"This member cannot start work, because {WhyNoPartitions()}."),
         new(() => IsWorking && intake.HeldForPeer is not null, stallMs,
