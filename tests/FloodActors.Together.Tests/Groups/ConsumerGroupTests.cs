@@ -234,7 +234,7 @@ public sealed class ConsumerGroupTests : InFolder
         Assert.Empty(node.Flood.GetLocalGroups());
     }
 
-    internal static Dictionary<string, long> MetricsOf(string group)
+    internal static Dictionary<string, long> MetricsOf(string group, string? outcome = null)
     {
         var values = new Dictionary<string, long>();
         using var listener = new MeterListener();
@@ -245,6 +245,7 @@ public sealed class ConsumerGroupTests : InFolder
         };
         listener.SetMeasurementEventCallback<long>((instrument, value, tags, _) =>
         {
+            if (outcome is not null && !tags.ToArray().Any(tag => outcome.Equals(tag.Value))) return;
             if (tags.ToArray().Any(tag => group.Equals(tag.Value))) values[instrument.Name] = value;
         });
         listener.Start();

@@ -89,6 +89,22 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
     }
 
     [Fact]
+    public async Task Call_that_times_out_is_counted_as_failed()
+    {
+        await using var node = new TogetherNode("one", Folder).Start();
+        var group = $"group-{Guid.NewGuid():N}";
+        await using var consumer = await node.Orders.ConsumeAsync(
+            group, order => Task.Delay(Timeout.Infinite, order.Cancellation),
+            new() { MaxAttempts = 1, HandlerTimeout = TimeSpan.FromMilliseconds(100) });
+        await node.Orders.PublishAsync(new Order(1, ""));
+
+        await Eventually.Holds(() => Calls("failed") + Calls("cancelled") > 0, "the call has ended");
+        Assert.Equal(0, Calls("cancelled"));
+
+        long Calls(string outcome) => ConsumerGroupTests.MetricsOf(group, outcome)["flood.group.calls"];
+    }
+
+    [Fact]
     public async Task Idle_group_has_the_true_lag_when_its_checkpoint_has_no_room_for_a_publisher()
     {
         await using var node = new TogetherNode("one", Folder).Start();

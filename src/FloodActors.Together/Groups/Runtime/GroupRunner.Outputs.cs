@@ -326,7 +326,9 @@ internal sealed partial class GroupRunner : IGroupDriver
             if (testTime is { } start && result.Error is RetryAfterException retry)
                 _dueByTestClock.Enqueue((call.Item, call.Item.RetryAt), PostponedCopies.DueAt(start, retry.Delay));
         });
-        Telemetry.OnCallEnded(result.Outcome, cancellation.IsCancellationRequested, Stopwatch.GetElapsedTime(started));
+        // A timeout also cancels the token, but is a failure of the handler.
+        var isCancelled = cancellation.IsCancellationRequested && call.TimedOutAt is null;
+        Telemetry.OnCallEnded(result.Outcome, isCancelled, Stopwatch.GetElapsedTime(started));
     }
 
     private async Task<HandlerCallResult> InvokeAsync(

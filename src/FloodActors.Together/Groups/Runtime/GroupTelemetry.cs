@@ -76,8 +76,8 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
     }
 
     /// <summary>
-    /// Counts a failure for the view of topics. Unlike the metric's outcome, this count includes a call that timed out,
-    /// and omits one that was cancelled before it started.
+    /// Counts a failure for the view of topics. Unlike the metric's outcome, this count omits a call that was cancelled
+    /// before it started.
     /// </summary>
     public void CountIfFailed(MessageHandlerInvocation call, HandlerCallOutcome outcome)
     {
