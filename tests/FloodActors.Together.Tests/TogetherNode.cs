@@ -25,6 +25,8 @@ internal sealed class TogetherNode(string name, string folder, params string[] p
 
     public MessageIdMode IdMode { get; init; } = MessageIdMode.Sequence;
 
+    public string LogLevel { get; init; } = "OFF";
+
     public bool IsTraced { get; init; }
 
     /// <summary>Changes the settings after the other properties have been applied.</summary>
@@ -48,7 +50,7 @@ internal sealed class TogetherNode(string name, string folder, params string[] p
         _system = ActorSystem.Create("together", ConfigurationFactory.ParseString(
             $$"""
             akka {
-              loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote
+              loglevel = {{LogLevel}}, stdout-loglevel = OFF, actor.provider = remote
               remote.dot-netty.tcp { hostname = {{Host}}, port = {{Port}} }
             }
             """).WithFallback(FloodRemoting.Config()));

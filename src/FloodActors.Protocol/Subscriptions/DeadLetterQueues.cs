@@ -40,6 +40,11 @@ internal sealed class DeadLetterQueues(
     /// <inheritdoc cref="MinRedeliveryDelayMs"/>
     internal const long MaxRedeliveryDelayMs = 3_600_000;
 
+    /// <summary>
+    /// The first synthetic log position. A dead letter that was never in this node's log gets such a position.
+    /// </summary>
+    internal const long SyntheticPositions = 1L << 62;
+
     private static readonly DeadLetterCause[] SuspectedCauses = [DeadLetterCause.Doubted];
     private static readonly DeadLetterCause[] RequestedCauses = [DeadLetterCause.Asked];
 
@@ -67,9 +72,12 @@ internal sealed class DeadLetterQueues(
     public IEnumerable<(string Name, string? Topic)> Names => _all.Keys;
 
     /// <summary>Names a message in a warning, so that an operator can find it.</summary>
-    public static string Describe(FloodMessage message) => message.Position >= 0
-        ? $"the message {message.Id} at position {message.Position}"
-        : $"the value {message.Id} of the key {message.Key}";
+    public static string Describe(FloodMessage message) => message.Position switch
+    {
+        < 0 => $"the value {message.Id} of the key {message.Key}",
+        < SyntheticPositions => $"the message {message.Id} at position {message.Position}",
+        _ => $"the message {message.Id}",
+    };
 
     public void Restore(DeadLetterPage stored)
     {

@@ -21,7 +21,11 @@ public sealed partial class Flood
     /// </returns>
     /// <exception cref="InvalidOperationException">The node has no store.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task AddSetAsideAsync(string name, SetAsideMessage failed, string? topic = null)
+    public Task AddSetAsideAsync(string name, SetAsideMessage failed, string? topic = null) =>
+        AddDeadLetterAsync(name, failed, topic, isLogged: false);
+
+    /// <summary>Like <see cref="AddSetAsideAsync"/>, but does not warn of a failure that is already logged.</summary>
+    internal Task AddDeadLetterAsync(string name, SetAsideMessage failed, string? topic, bool isLogged)
     {
         CheckName(name);
         ArgumentNullException.ThrowIfNull(failed);
@@ -30,7 +34,7 @@ public sealed partial class Flood
         {
             node.State.Subscribers.Durable.DeadLetters.Apply(
                 (name, topic), new DeadLetterUpdate(
-                    failed.Message, DeadLetterCause.Failed, failed.StoredReason, failed.Attempts));
+                    failed.Message, DeadLetterCause.Failed, failed.StoredReason, failed.Attempts), isLogged: isLogged);
             return true;
         });
     }

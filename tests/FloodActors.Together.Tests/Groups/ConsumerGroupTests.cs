@@ -97,10 +97,7 @@ public sealed class ConsumerGroupTests : InFolder
     public async Task Consumer_logs_and_counts_key_value_updates_and_undecodable_messages()
     {
         await using var node = new TogetherNode("one", Folder).Start();
-        var log = new ConcurrentQueue<string>();
-        node.System.EventStream.SetLogLevel(LogLevel.WarningLevel);
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new LogCollector(log))), typeof(LogEvent));
+        var log = LogOf(node);
         var group = $"group-{Guid.NewGuid():N}";
         await using var consumer = await node.Orders.ConsumeAsync(
             group, HandleAsync, new() { OrderingKey = order => order.Customer, MaxAttempts = 1 });
@@ -118,6 +115,39 @@ public sealed class ConsumerGroupTests : InFolder
         Assert.InRange(metrics["flood.group.ignored_keyed_values"], 1, 2);
         Assert.Equal((1, 256, 0),
             (metrics["flood.group.dead_letters"], metrics["flood.group.partitions"], metrics["flood.group.lag"]));
+    }
+
+    [Fact]
+    public async Task Dead_letter_is_logged_where_it_fails_and_not_by_a_new_member_that_copies_it()
+    {
+        await using var one = new TogetherNode("one", Folder) { LogLevel = "WARNING" }.Start();
+        var oldLog = LogOf(one);
+        await using var first = await one.Orders.ConsumeAsync("billing", RejectNegativeAsync);
+        await one.Orders.PublishAsync(new Order(-1, ""));
+        await Eventually.Holds(() => oldLog.Any(IsAboutDeadLetter), "the first member warns");
+
+        await using var two = new TogetherNode("two", Folder, one) { LogLevel = "WARNING" }.Start();
+        var newLog = LogOf(two);
+        await using var second = await two.Orders.ConsumeAsync("billing", RejectNegativeAsync);
+        await Eventually.HoldsAsync(
+            async () => (await two.Flood.SetAsidePositionsAsync("billing", "orders")).Count == 1, "it is copied");
+        two.System.EventStream.Publish(new Warning("test", GetType(), "end"));
+        await Eventually.Holds(() => newLog.Contains("end"), "the earlier lines have arrived");
+        Assert.DoesNotContain(newLog, IsAboutDeadLetter);
+
+        static bool IsAboutDeadLetter(string line) => line.Contains("dead-letter queue", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Warning_omits_the_position_of_a_message_that_was_never_in_the_log()
+    {
+        await using var node = new TogetherNode("one", Folder).Start();
+        await node.Orders.PublishAsync(new Order(1, ""));
+        var own = Assert.Single((await node.Flood.DataAsync()).Messages);
+        var copy = Together.Groups.DeadLetterStore.Import(node.Flood, own.Id, Flood.ExportMessage(own));
+
+        Assert.Equal($"the message {own.Id} at position {own.Position}", Subscriptions.DeadLetterQueues.Describe(own));
+        Assert.Equal($"the message {own.Id}", Subscriptions.DeadLetterQueues.Describe(copy));
     }
 
     [Fact]
@@ -251,6 +281,15 @@ public sealed class ConsumerGroupTests : InFolder
         listener.Start();
         listener.RecordObservableInstruments();
         return values;
+    }
+
+    private static ConcurrentQueue<string> LogOf(TogetherNode node)
+    {
+        var log = new ConcurrentQueue<string>();
+        node.System.EventStream.SetLogLevel(LogLevel.WarningLevel);
+        node.System.EventStream.Subscribe(
+            node.System.ActorOf(Props.Create(() => new LogCollector(log))), typeof(LogEvent));
+        return log;
     }
 
     private Task HandleAsync(MessageContext<Order> order)

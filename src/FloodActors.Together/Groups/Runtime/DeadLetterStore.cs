@@ -32,10 +32,7 @@ internal sealed partial class DeadLetterStore(
     /// <summary>How long operations continue after the deadline of a stop, so that a short queue is written.</summary>
     private const long StopGraceMs = 2_000;
 
-    /// <summary>
-    /// The first synthetic log position. A dead letter that was never in this node's log gets such a position.
-    /// </summary>
-    private const long SyntheticPositions = 1L << 62;
+    private const long SyntheticPositions = Subscriptions.DeadLetterQueues.SyntheticPositions;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
 
@@ -168,8 +165,8 @@ internal sealed partial class DeadLetterStore(
                 enter(member => member.OnDeadLetterMissing(copy.Id, isStoreFailing: false));
                 return;
             }
-            await WriteCopyAsync(SetAsideMessage.Of(message, copy.Reason, copy.Attempts, DateTimeOffset.UtcNow))
-                .ConfigureAwait(false);
+            var row = SetAsideMessage.Of(message, copy.Reason, copy.Attempts, DateTimeOffset.UtcNow);
+            await WriteCopyAsync(row, isLogged: !copy.HasFailedHere).ConfigureAwait(false);
             var keyHash = handler.KeyHashOf(message);
             enter(member => member.OnDeadLetterCopied(copy.Id, keyHash));
         }
@@ -263,9 +260,9 @@ internal sealed partial class DeadLetterStore(
         }
     }
 
-    private async Task WriteCopyAsync(SetAsideMessage copy)
+    private async Task WriteCopyAsync(SetAsideMessage copy, bool isLogged = false)
     {
-        await flood.AddSetAsideAsync(definition.Name, copy, definition.Topic).ConfigureAwait(false);
+        await flood.AddDeadLetterAsync(definition.Name, copy, definition.Topic, isLogged).ConfigureAwait(false);
         _copyPositions[copy.Message.Id] = copy.Message.Position;
     }
 

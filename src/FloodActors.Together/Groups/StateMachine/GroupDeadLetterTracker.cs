@@ -79,7 +79,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     {
         if (_entries.ContainsKey(item.Id)) return;
         var entry = GetOrAdd(item.Id);
-        (entry.Reason, entry.Attempts) = (reason, attempts);
+        (entry.Reason, entry.Attempts, entry.HasFailedHere) = (reason, attempts, true);
         (entry.Payload, entry.Position) = (item.Payload, item.LogPosition);
         Copy(entry);
     }
@@ -91,7 +91,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         if (!entry.IsDead || record.Reason != OwnerLacksMessage) Describe(entry, record.Reason, record.Attempts);
         entry.SuspectedAt = record.IsSuspected ? context.Now : null;
         entry.ReplicateAt = context.Now + (isOwn ? 0 : ReplicationTurnMs);
-        if (isOwn) (entry.IsValueStale, entry.ReplicationAttempts) = (true, 0);
+        if (isOwn) (entry.IsValueStale, entry.ReplicationAttempts, entry.HasFailedHere) = (true, 0, true);
         MarkDead(entry);
         Copy(entry);
     }
@@ -264,7 +264,10 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
             return;
         (entry.IsCopying, entry.IsCopyCurrent) = (true, true);
         context.Driver.CopyDeadLetter(
-            new DeadLetterWriteRequest(entry.Id, entry.Reason, entry.Attempts, entry.Payload, entry.Position));
+            new DeadLetterWriteRequest(entry.Id, entry.Reason, entry.Attempts, entry.Payload, entry.Position)
+            {
+                HasFailedHere = entry.HasFailedHere,
+            });
     }
 
     private void Replicate(TrackedDeadLetter entry)
@@ -295,6 +298,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         /// True if the message is dead-lettered. False if it is listed as failing but is still being retried.
         /// </summary>
         public bool IsDead { get; set; }
+
+        /// <inheritdoc cref="DeadLetterWriteRequest.HasFailedHere"/>
+        public bool HasFailedHere { get; set; }
 
         /// <summary>When this member learnt of the last failure; null unless it is retried automatically.</summary>
         public long? SuspectedAt { get; set; }

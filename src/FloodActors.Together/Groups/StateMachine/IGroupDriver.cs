@@ -90,7 +90,11 @@ internal interface IGroupDriver
 /// <param name="Payload">The message itself. If it is null, the driver reads its earlier copy or the log.</param>
 /// <param name="Position">The message's position in the log, if known.</param>
 internal sealed record DeadLetterWriteRequest(
-    MessageId Id, string Reason, int Attempts, object? Payload, long? Position);
+    MessageId Id, string Reason, int Attempts, object? Payload, long? Position)
+{
+    /// <summary>False if this member only copies the dead letter of another member, which has logged it.</summary>
+    public bool HasFailedHere { get; init; }
+}
 
 /// <summary>What a replicated dead letter holds in addition to the row in a node's dead-letter table.</summary>
 /// <param name="Id">The message.</param>
