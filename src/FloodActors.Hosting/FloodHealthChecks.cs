@@ -44,7 +44,7 @@ internal static class FloodHealthChecks
     private static async Task<HealthCheckResult> IsLive(
         ActorSystem system, FloodHostingOptions options, CancellationToken cancellation)
     {
-        var (stats, problem) = await StatsOf(system, options, cancellation).ConfigureAwait(false);
+        var (stats, _, problem) = await StatsOf(system, options, cancellation).ConfigureAwait(false);
         if (stats is null) return HealthCheckResult.Unhealthy(problem);
         var flood = HostedFloodRegistry.GetOrStart(system, options.Name);
         var warning = stats.Store?.Failure is { } failure ? $"store writes are failing: {failure}"
@@ -58,7 +58,7 @@ internal static class FloodHealthChecks
     private static async Task<HealthCheckResult> IsReady(
         ActorSystem system, FloodHostingOptions options, CancellationToken cancellation)
     {
-        var (stats, problem) = await StatsOf(system, options, cancellation).ConfigureAwait(false);
+        var (stats, lostPeers, problem) = await StatsOf(system, options, cancellation).ConfigureAwait(false);
         if (stats is null) return HealthCheckResult.Unhealthy(problem);
         if (HostedFloodRegistry.StoppingOf(system).IsCancellationRequested)
             return HealthCheckResult.Unhealthy("the application is stopping", data: Data(stats));
@@ -68,7 +68,7 @@ internal static class FloodHealthChecks
             return HealthCheckResult.Degraded(
                 $"appends are rejected, because store writes are failing: {full}", data: Data(stats));
         }
-        var absent = DescribeAbsentPeers(stats);
+        var absent = DescribeAbsentPeers(stats, lostPeers);
         // A node with seeds or discovery has caught up without a peer only if it needs no other member. That satisfies
         // the default of ReadyPeers. It satisfies a higher value only on the first seed.
         var isReadyAlone = stats is { Peers: 0, IsCaughtUp: true } && (options.ReadyPeers <= 1 || stats.MayRunAlone);
@@ -110,9 +110,9 @@ internal static class FloodHealthChecks
             data: Data(stats));
     }
 
-    private static string DescribeAbsentPeers(FloodStats stats) =>
+    private static string DescribeAbsentPeers(FloodStats stats, string lostPeers) =>
         (stats.RefusingAddresses.Length > 0 ? $"; listed addresses refuse connections: {stats.RefusingAddresses}" : "")
-        + (stats.LostPeers.Length > 0 ? $"; lost peers: {stats.LostPeers}" : "");
+        + (lostPeers.Length > 0 ? $"; lost peers: {lostPeers}" : "");
 
     /// <summary>
     /// Describes the problems of the consumer groups and singleton tasks that have a member on this node. Returns null
@@ -148,19 +148,20 @@ internal static class FloodHealthChecks
     }
 
     /// <summary>Returns the flood's statistics, or the reason why the flood did not respond.</summary>
-    private static async Task<(FloodStats? Stats, string Problem)> StatsOf(
+    private static async Task<(FloodStats? Stats, string LostPeers, string Problem)> StatsOf(
         ActorSystem system, FloodHostingOptions options, CancellationToken cancellation)
     {
         var flood = HostedFloodRegistry.GetOrStart(system, options.Name);
         try
         {
             if (!flood.Completion.IsCompleted)
-                return (await flood.StatsAsync().WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false), "");
+                return await flood.Read(node => (node.Stats(), string.Join(", ", node.Expected.LostPeers.Order()), ""))
+                    .WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException)
         {
             var cause = flood.RunningValidation is { } call ? $": {call}" : "";
-            return (null,
+            return (null, "",
                 $"the flood '{options.Name}' has not answered within {QueryTimeout.TotalSeconds:F0} s{cause}");
         }
         catch (ObjectDisposedException)
@@ -168,7 +169,7 @@ internal static class FloodHealthChecks
             // The flood stopped during the query. The code below reports the reason.
         }
         var end = await flood.Completion.ConfigureAwait(false);
-        return (null, $"the flood '{options.Name}' has ended: {end.Reason}");
+        return (null, "", $"the flood '{options.Name}' has ended: {end.Reason}");
     }
 
     private static Dictionary<string, object> Data(FloodStats stats)

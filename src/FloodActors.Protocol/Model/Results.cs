@@ -184,9 +184,6 @@ public sealed partial class FloodStats : FloodCounters
     /// <summary>True if the node has <c>alone-after</c> or is the first seed.</summary>
     internal bool MayRunAlone { get; init; }
 
-    /// <summary>The addresses of the members that have gone without a graceful leave, separated by commas.</summary>
-    internal string LostPeers { get; init; } = "";
-
     /// <summary>The addresses that a lookup lists but that refuse connections, separated by commas.</summary>
     internal string RefusingAddresses { get; init; } = "";
 

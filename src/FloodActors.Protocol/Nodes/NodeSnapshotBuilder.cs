@@ -42,7 +42,6 @@ internal static class NodeSnapshotBuilder
             KeyBytes = state.Keys.Bytes,
             IsCaughtUp = state.CatchUp.HasCaughtUp,
             MayRunAlone = expected.AloneAfter > TimeSpan.Zero,
-            LostPeers = string.Join(", ", expected.LostPeers.Order()),
             RefusingAddresses = expected.RefusingAddresses,
             WaitReason = expected.StoreCopy.Status ?? expected.DescribeWait(),
             Store = node.Durability.GetStats(node.At),

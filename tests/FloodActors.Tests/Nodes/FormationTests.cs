@@ -84,7 +84,7 @@ public sealed class FormationTests
         lost.ForEach(_network.Kill);
         _network.Advance(60);
         Assert.True(survivor.Node.HasCaughtUp);
-        Assert.Equal(string.Join(", ", lost.Select(n => $"192.0.2.{n}:4053")), survivor.Node.Stats().LostPeers);
+        Assert.Equal(lost.Select(n => $"192.0.2.{n}:4053"), survivor.Node.Expected.LostPeers.Order());
         Assert.Equal(2, survivor.Events.Count(e => e is PeerUnreachable { MayBeStarting: false }));
     }
 
