@@ -72,6 +72,11 @@ internal sealed class HubBackplane : IDisposable
 
     public void Dispose() => _disposed.Cancel();
 
+    /// <summary>A host stops its node before it disposes of the backplane, which may still be starting.</summary>
+    private static bool IsCausedByStop(Exception error, Flood flood) =>
+        error is ObjectDisposedException or FloodRejectedException { Rejection.Reason: RejectReason.Leaving }
+        && flood.Completion is not { IsCompleted: true, Result.Cause: FloodEndCause.Failed };
+
     private static BackplaneEnvelope ReplyTo(BackplaneEnvelope request) =>
         new(BackplaneOperation.Reply) { RequestId = request.RequestId };
 
@@ -111,8 +116,9 @@ internal sealed class HubBackplane : IDisposable
         }
         catch (Exception e)
         {
+            if (!_disposed.IsCancellationRequested && !IsCausedByStop(e, flood))
+                BackplaneLog.BackplaneFailed(_logger, _topic.Name, e);
             _ready.TrySetException(e);
-            if (!_disposed.IsCancellationRequested) BackplaneLog.BackplaneFailed(_logger, _topic.Name, e);
         }
         finally
         {

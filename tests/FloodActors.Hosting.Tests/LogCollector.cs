@@ -6,6 +6,8 @@ namespace FloodActors.Hosting.Tests;
 /// <summary>Collects the warnings and errors that an application logs.</summary>
 internal sealed class LogCollector : ILoggerProvider, ILogger
 {
+    public LogLevel MinLevel { get; init; } = LogLevel.Warning;
+
     public ConcurrentQueue<string> Warnings { get; } = [];
 
     /// <summary>Waits for a warning that contains a text, and returns the whole warning.</summary>
@@ -22,7 +24,7 @@ internal sealed class LogCollector : ILoggerProvider, ILogger
     public IDisposable? BeginScope<TState>(TState state)
         where TState : notnull => null;
 
-    public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+    public bool IsEnabled(LogLevel logLevel) => logLevel >= MinLevel;
 
     public void Log<TState>(
         LogLevel logLevel, EventId eventId, TState state, Exception? exception,

@@ -14,6 +14,7 @@ public sealed class SeedTests : IDisposable
     private readonly int _seedPort = FreePort.Next();
     private readonly ConcurrentQueue<int> _handled = [];
     private readonly LogCollector _log = new();
+    private readonly LogCollector _information = new() { MinLevel = LogLevel.Information };
     private readonly IHost?[] _hosts = new IHost?[3];
 
     private (string, string) Seeds => ("Seeds", $"127.0.0.1:{_seedPort}");
@@ -106,7 +107,8 @@ public sealed class SeedTests : IDisposable
     public async Task Seed_that_is_listed_under_another_host_name_logs_the_address_to_write()
     {
         await StartAsync(0, ("Seeds", $"localhost:{_seedPort}"), ("PeerTimeout", "2s"));
-        await _log.ExpectAsync($"127.0.0.1:{_seedPort}: write that");
+        await _information.ExpectAsync($"127.0.0.1:{_seedPort}: write that");
+        Assert.Empty(_log.Warnings);
         await StopAsync(0);
     }
 
@@ -122,7 +124,7 @@ public sealed class SeedTests : IDisposable
     private Task StartAsync(int instance, params (string, string)[] settings)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(_log);
+        builder.Logging.AddProvider(_log).AddProvider(_information);
         builder.Services.AddFloodNode(TestHostHelpers.Configuration(
         [
             ("Port", $"{(instance == 0 ? _seedPort : 0)}"), ("MessageId", "sequence"),

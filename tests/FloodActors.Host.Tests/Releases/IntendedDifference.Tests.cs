@@ -48,6 +48,8 @@ internal sealed partial record IntendedDifference
             "A new store copied only part of a long log, and so lost unfinished jobs."),
         new([Main8], "DelayedStopTests.Web_server_answers_during_the_delay", "StopDelay",
             "Durable handlers stopped, with a warning, while the web server still took requests."),
+        new([Main6, Main7, Main8], "SeedTests.Seed_that_is_listed_under_another_host_name", "write that",
+            "A seed that worked was logged as a warning about a missing link."),
 
         // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
         new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",

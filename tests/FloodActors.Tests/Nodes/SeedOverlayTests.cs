@@ -290,6 +290,16 @@ public sealed class SeedOverlayTests
         Assert.Contains("loopback address", OnlyRefusalOf(node), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public void Member_record_from_before_a_switch_of_TLS_is_ignored_without_a_warning()
+    {
+        Start(2);
+        Advertise(InMemoryNodeNetwork.AddressOf(3).Text.Replace("akka.", "akka.ssl.", StringComparison.Ordinal));
+        _network.Advance(5);
+        Assert.Equal([1], _network.Running[2].Dials);
+        Assert.Empty(_network.Running[2].Events.OfType<PeerRefused>());
+    }
+
     [Theory]
     [InlineData("no address"), InlineData("127.0.0.1:3"), InlineData("akka.tcp://f@127.0.0.1:3/user/other")]
     public void Invalid_member_record_is_reported_and_not_dialled(string text)

@@ -31,6 +31,9 @@ internal sealed class MemberDirectory
     /// <summary>A seed is unreachable after this long without a renewal. No member expires sooner.</summary>
     private const long SeedTimeoutMs = RenewIntervalMs * 3 / 2;
 
+    private const string Plain = "akka.tcp";
+    private const string Tls = "akka.ssl.tcp";
+
     private static readonly TopicCodecAndKey Subject = TopicCodecAndKey.Of(Topic, "text");
 
     private readonly NodeContext _node;
@@ -78,6 +81,9 @@ internal sealed class MemberDirectory
         var isMember = Ascii.Equals(topic, Topic);
         if (!(isMember || Ascii.Equals(topic, FreedTopic)) || value.IsRemoval || value.Key == _ownKey) return;
         var text = Encoding.UTF8.GetString(value.Encoded.Span);
+        // When TLS is switched on or off, the stores keep the records of the earlier addresses until they expire.
+        if (FloodAddress.TryParse(text, _node.Address.Path, out var earlier)
+            && (earlier.Protocol, _node.Address.Protocol) is (Plain, Tls) or (Tls, Plain)) return;
         if (!FloodAddress.TryResolve(text, _node.Address, out var address, out _) || address.Path != _node.Address.Path
             || text.Any(char.IsControl) || value.Key != KeyOf(address.Text) || value.Lifetime is null)
             WarnOnce(value.Origin, $"its record in {value.Topic} is invalid, or names another flood");
