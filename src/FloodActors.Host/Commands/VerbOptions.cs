@@ -66,10 +66,11 @@ internal static class VerbOptions
             Port = 0,
             MessageId = MessageIdOf(parsed.GetValue(messageId)),
         };
-        var given = parsed.GetValue(peer) ?? PeersOfEnvironment()?[0];
-        // A list means its first address, as in FLOOD_PEER. Other text with a comma or a space may be a node's name.
-        if (SplitAddresses(given) is [var first, ..] list && list.All(each => NodeOptions.ProblemWith(each) is null))
-            given = first;
+        var given = parsed.GetValue(peer);
+        // Text with a comma or a space that is no list of addresses may be a node's name.
+        if ((given is null ? PeersOfEnvironment() : SplitAddresses(given)) is [_, ..] list
+            && list.All(each => NodeOptions.ProblemWith(each) is null))
+            given = await PeerSelector.FirstListeningAsync(list);
         var local = await LocalNodeFinder.FindAsync(given, timeout);
         var node = given is not null
             ? local.Matching(given).Count > 0 ? local.Select(given) : null

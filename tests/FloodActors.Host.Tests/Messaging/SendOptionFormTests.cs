@@ -25,6 +25,13 @@ public sealed class SendOptionFormTests : LocalApplicationTestBase
     }
 
     [Fact]
+    public async Task Send_passes_over_a_listed_peer_that_is_down()
+    {
+        await Send("--peer", $"127.0.0.1:{FreePort.Next()},{Shop.Address.Split('@')[1]}", "hello");
+        Assert.Equal(["hello"], await Shop.Data());
+    }
+
+    [Fact]
     public async Task Send_joins_through_the_first_peer_of_a_list()
     {
         await Send("--peer", $"{Shop.Address.Split('@')[1]},127.0.0.1:{FreePort.Next()}", "hello");
