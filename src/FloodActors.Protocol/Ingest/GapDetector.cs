@@ -74,12 +74,6 @@ internal sealed partial class GapDetector(
 
     private bool HasEvictedActiveOrigin => _evictedUpToMs > call.UptimeMs - ActiveOriginMs;
 
-    /// <summary>Called to log a warning about missed messages, at most once a minute.</summary>
-    public Action<FloodEvent>? Warn { get; set; }
-
-    /// <summary>Called to log that the node can no longer detect every loss.</summary>
-    public Action<string>? LogWarning { get; set; }
-
     /// <summary>Called with the count of each loss notice.</summary>
     public Action<long>? Reported { get; set; }
 
@@ -284,7 +278,7 @@ internal sealed partial class GapDetector(
         Reported?.Invoke(notice.Count);
         if (now < _nextLogAt) return;
         _nextLogAt = now + LogIntervalMs;
-        Warn?.Invoke(notice);
+        call.LogEvent(notice);
     }
 
     private VersionVectorEntry EntryOf(OriginSequenceTracker progress) =>
@@ -369,7 +363,7 @@ internal sealed partial class GapDetector(
     private void EvictOldest()
     {
         if (!_hasWarnedOfEviction)
-            LogWarning?.Invoke(
+            call.LogWarning(
                 $"More than {VersionVectorProgressRecord.MaxEntries} nodes have published, counting each restart. This "
                 + "node now detects lost messages only for the most recently active ones. If that is too few, publish "
                 + "through fewer or longer-lived nodes. This is logged once");

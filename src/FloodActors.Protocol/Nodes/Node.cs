@@ -46,13 +46,12 @@ internal sealed partial class Node
         State = new FloodState(driver, setup.Settings, origin, seen, rule, setup.Decoder, setup.Salt, setup.Stored);
         State.KeyReplicator.Received = driver.ReceivedKey;
         State.Subscribers.CountMessage = driver.CountMessage;
-        (State.Gaps.Warn, State.Gaps.LogWarning) = (driver.Raised, driver.LogWarning);
         Durability = new DurabilityCoordinator(setup.Settings, State, seen, setup.Stored);
         _context = new NodeContext(setup.Settings, driver, setup.Address, setup.CreateNodeInfo(), State, Durability);
         Reassembly.Windows = setup.WindowBudget;
         State.Pending.IsLargeMessageArriving = () => Reassembly.Reserved > 0;
         WriteScheduler = new StoreWriteScheduler(_context, () => Expected.ExpectsLink);
-        Flow = new FlowController(_context) { LogWarning = driver.LogWarning, LogInformation = driver.LogInformation };
+        Flow = new FlowController(_context);
         AppendProcessor = new AppendProcessor(_context, setup.Queue, setup.RejectedAppends, WriteScheduler, Flow);
         Dialer = new Dialer(_context);
         Expected.HasStoredPeers = setup.Stored is { Checkpoints.Count: > 0 };

@@ -4,7 +4,6 @@ using FloodActors.Actors;
 using FloodActors.Diagnostics;
 using FloodActors.Links;
 using FloodActors.Nodes;
-using FloodActors.Peers;
 using FloodActors.Remoting;
 
 namespace FloodActors;

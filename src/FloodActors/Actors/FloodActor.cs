@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Event;
 using FloodActors.Actors;
 using FloodActors.Diagnostics;
-using FloodActors.Links;
 using FloodActors.Nodes;
 using FloodActors.Peers;
 using FloodActors.Remoting;

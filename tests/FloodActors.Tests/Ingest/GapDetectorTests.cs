@@ -14,6 +14,7 @@ namespace FloodActors.Tests.Ingest;
 public sealed class GapDetectorTests
 {
     private readonly List<long> _missed = [];
+    private readonly NodeLogRecorder _logged = new();
     private FloodState _state = null!;
     private long _now = 60_000;
 
@@ -91,8 +92,7 @@ public sealed class GapDetectorTests
     public void Node_warns_once_if_it_stops_tracking_a_publisher(long idleMs)
     {
         var (lossy, _) = Start(new FloodSettings { MessageId = MessageIdMode.Sequence, SeenMaxOrigins = 100_000 });
-        List<string> warnings = [];
-        _state.Gaps.LogWarning = warnings.Add;
+        var warnings = _logged.Warnings;
         const ulong Limit = VersionVectorProgressRecord.MaxEntries;
         for (var origin = 10UL; origin < 10 + Limit; origin++) Receive(lossy, origin, 1);
         Wait(idleMs);
@@ -305,7 +305,7 @@ public sealed class GapDetectorTests
     {
         settings ??= new FloodSettings { MessageId = MessageIdMode.Sequence };
         _state = new FloodState(
-            settings, new Origin(1, "self", ""), SeenSet.Create(settings, 1, salt: 1)) { Now = _now };
+            _logged, settings, new Origin(1, "self", ""), SeenSet.Create(settings, 1, salt: 1)) { Now = _now };
         _state.Events.Observer = happened =>
         {
             if (happened is MessagesMissed missed) _missed.Add(missed.Count);

@@ -55,8 +55,7 @@ public sealed class OverloadControllerTests
     [Fact]
     public void Paced_publisher_logs_its_slow_reader_once_a_minute()
     {
-        List<string> lines = [];
-        _node.Node.Flow.LogInformation = lines.Add;
+        var lines = _node.Information;
         var peer = _node.Link("slow", 2);
         for (var burst = 0; burst < 3; burst++)
         {

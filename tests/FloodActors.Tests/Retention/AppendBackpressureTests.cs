@@ -109,8 +109,7 @@ public sealed class AppendBackpressureTests
     public void Stalled_subscriber_loses_nothing_by_default_and_causes_warnings_with_backoff()
     {
         _node = new NodeHarness(s => s with { Capacity = 1, MaxLag = 4096, OnLag = LagPolicy.Wait, ListenerBatch = 1 });
-        var warnings = new List<string>();
-        _node.Node.Flow.LogWarning = warnings.Add;
+        var warnings = _node.Warnings;
         var subscriber = Subscribe();
         var held = FillUp();
         for (var seconds = 0; seconds < 300; seconds++) _node.Advance(TimeSpan.FromSeconds(1));

@@ -36,6 +36,10 @@ internal sealed class NodeHarness : INodeDriver
     /// <summary>The events raised by the node.</summary>
     public List<FloodEvent> Raised { get; } = [];
 
+    public List<string> Information { get; } = [];
+
+    public List<string> Warnings { get; } = [];
+
     public bool HasLeft { get; private set; }
 
     public MonotonicAndWallTime Time => new(_now, 638_000_000_000_000_000 + (_now * TimeSpan.TicksPerMillisecond));
@@ -106,6 +110,10 @@ internal sealed class NodeHarness : INodeDriver
     }
 
     void INodeDriver.Raised(FloodEvent @event) => Raised.Add(@event);
+
+    void INodeDriver.LogInformation(string text) => Information.Add(text);
+
+    void INodeDriver.LogWarning(string text) => Warnings.Add(text);
 
     (string? Hint, bool IsFault) INodeDriver.DiagnoseUnreachable(Link link) => default;
 

@@ -99,12 +99,6 @@ internal sealed class FlowController
     /// <summary>True if no reader, here or on another node, slows a publisher.</summary>
     public bool IsIdle => !_isAnyBehind && Requests.IsIdle && Overload.IsIdle && _bulkUntil <= Now;
 
-    /// <summary>Logs the reader for which publishers are paused.</summary>
-    public Action<string>? LogInformation { get; set; }
-
-    /// <summary>Logs a warning about a reader that has blocked appends for a long time.</summary>
-    public Action<string>? LogWarning { get; set; }
-
     private FlowThresholds Limits => new(_state.Call.MaxLag);
 
     private long Now => _node.At.Now;
@@ -137,7 +131,7 @@ internal sealed class FlowController
             : reader is Peer ? $"{reader.Description}, or a reader that it serves," : reader?.Description;
         if (readers is null) return;
         _nextPauseLogAt = Now + PauseLogIntervalMs;
-        LogInformation?.Invoke(
+        _node.Driver.LogInformation(
             $"Publishers are being slowed, because {readers} is falling behind. The metric flood.publish.wait_time "
             + "counts their waiting time");
     }
@@ -204,7 +198,7 @@ internal sealed class FlowController
         else if (stalledMs >= progress.WarnAfterMs)
         {
             progress.WarnAfterMs = 2 * stalledMs;
-            LogWarning?.Invoke(
+            _node.Driver.LogWarning(
                 $"With on-lag = wait, appends are blocked, and {reader.Description} has made no progress for "
                 + $"{stalledMs / 1000} s. Resume or end it, or set flood.lag-timeout to let it skip messages");
         }
