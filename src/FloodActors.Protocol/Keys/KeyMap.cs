@@ -82,6 +82,9 @@ internal sealed partial class KeyMap(
     /// <inheritdoc cref="KeyTable.Changes"/>
     public long Changes => _table.Changes;
 
+    /// <inheritdoc cref="KeyTable.HasSeenGroups"/>
+    public bool HasSeenGroups => _table.HasSeenGroups;
+
     /// <summary>
     /// The number of values and tombstones that could not be retained. Peers may wrongly assume that this node has
     /// them.

@@ -65,6 +65,9 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext call, u
     /// </summary>
     public long Changes { get; private set; }
 
+    /// <summary>True once the table has held a value of a consumer group or singleton task.</summary>
+    public bool HasSeenGroups { get; private set; }
+
     /// <summary>The number of updates that have freed quota, by removing a value or making it smaller.</summary>
     public long Releases { get; private set; }
 
@@ -185,6 +188,7 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext call, u
             _entries.Add(entry.Name, entry);
             quota.AdjustUsage(1, 0);
         }
+        HasSeenGroups |= hasValue && Ascii.Equals(MessageHeader.TopicOf(message.Header), ConsumerGroupKeyFormat.Topic);
         if (entry.IsRemoved) quota.RemoveTombstone(entry);
         quota.AdjustUsage(0, added);
         if (hadValue && (!hasValue || added < 0)) Releases++;

@@ -91,7 +91,7 @@ public sealed record SimulatedAppend(TimeSpan At, int Node, int Size, int Conten
 internal sealed record SimulatedKeyWrite(TimeSpan At, int Node, int Key, int Size)
 {
     /// <summary>The topic of the key. Each topic has its own keys.</summary>
-    public string Topic => $"t{Key % 2}";
+    public string Topic { get => field ?? $"t{Key % 2}"; init; }
 
     public string Name => $"k{Key / 2}";
 

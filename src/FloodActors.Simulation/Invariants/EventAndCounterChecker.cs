@@ -105,7 +105,9 @@ internal sealed class EventAndCounterChecker(SimWorld world, Oracle oracle) : In
             + counters.KeysFull, record.DeclinedReported);
         CheckCounter("values conflated for subscribers", counters.SparedSubscribers,
             record.Subscribers.Sum(s => s.ConflatedReported + (s.Subscriber?.DirtyKeys?.Conflated ?? 0)));
-        CheckCounter("bytes of keys", state.Keys.Bytes, record.Keys.Values.Sum(key => key.SizeInBytes));
+        CheckCounter("bytes of keys", state.Keys.Bytes, record.Keys
+            .Where(key => !key.Key.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal))
+            .Sum(key => key.Value.SizeInBytes));
         CheckCounter("messages given up", counters.GivenUp, record.GivenUpReported);
         CheckCounter("dropped messages", counters.Dropped, state.Log.Next - state.Log.Count - record.FirstDropped);
         CheckCounter("appended and delivered messages", counters.Appended + counters.Delivered,

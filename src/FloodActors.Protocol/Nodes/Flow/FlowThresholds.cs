@@ -7,6 +7,12 @@ internal readonly record struct FlowThresholds(long MaxLag)
     /// <summary>The backlog at which a reader loses messages. A store extends it (<see cref="StoreRoom"/>).</summary>
     public long Room { get; init; } = MaxLag;
 
+    /// <summary>
+    /// True if the records of consumer groups or singleton tasks wait behind the backlog. A member whose records are
+    /// seconds late loses its work to another member, so even a small backlog is a risk.
+    /// </summary>
+    public bool DelaysGroups { get; init; }
+
     /// <summary>The growth of the log after which the readers are examined.</summary>
     public long ScanInterval => Math.Max(MaxLag / 64, PauseRequests.MinBytes);
 
@@ -19,7 +25,7 @@ internal readonly record struct FlowThresholds(long MaxLag)
     /// <summary>The new lag at which a reader is <see cref="LagState.Behind"/>.</summary>
     public long Behind => MaxLag / 8;
 
-    /// <summary>No smaller total backlog slows a publisher below the floor.</summary>
+    /// <summary>No smaller total backlog threatens a loss of messages.</summary>
     public long AtRisk => Room / 4;
 
     /// <summary>

@@ -49,9 +49,10 @@ internal sealed class ReaderStarvation
         Measure(_periodStart ??= sample, sample, weight, limits);
         // The pause itself stops the growth, so only a smaller backlog ends the risk.
         if (State >= StarvationState.AtRisk) _growingUntil = sample.At + StarvedNodes.MemoryMs;
-        var isLarge = sample.Backlog > Math.Max(_targetBytes, limits.AtRisk / weight);
+        var threatensLoss = sample.Backlog > limits.AtRisk / weight && sample.At < _growingUntil;
+        var isAtRisk = sample.Backlog > _targetBytes && (threatensLoss || limits.DelaysGroups);
         return State = sample.At >= _slowUntil ? StarvationState.Measured
-            : !isLarge || sample.At >= _growingUntil ? StarvationState.Starved
+            : !isAtRisk ? StarvationState.Starved
             : lag < limits.FarBehind ? StarvationState.AtRisk : StarvationState.FarBehind;
     }
 

@@ -28,7 +28,7 @@ internal enum StarvationState
     /// </summary>
     Starved,
 
-    /// <summary>The starved reader's backlog threatens a loss.</summary>
+    /// <summary>The starved reader's backlog threatens a loss, or delays the records of groups.</summary>
     AtRisk,
 
     /// <summary>The starved reader is much slower than the others, and is awaited only together with them.</summary>

@@ -15,18 +15,21 @@ internal sealed class StoreRoom(FloodSettings settings, FloodState state)
     private readonly long _retention = TopicRules.Of(settings).Limits.Select(limit => BytesOf(limit.Unit, limit.Max))
         .Append(BytesOf(RetentionUnit.Ticks, settings.StoreKeepFor.Ticks)).Append(settings.StoreKeepBytes).Min();
 
+    /// <summary>The mean accounted size of the messages in memory.</summary>
+    public double MeanMessageSize =>
+        state.Log.BytesBetween(state.Log.First, state.Log.Next) / Math.Max(1.0, state.Log.Next - state.Log.First);
+
     /// <summary>Returns 0 if the reader cannot rely on the store, or is durable and therefore slows nobody.</summary>
     public long Of(ILogReader reader)
     {
-        var (log, stored) = (state.Log, state.StoredLog);
+        var stored = state.StoredLog;
         if (!stored.HasStore || stored.HasFailed || state.Retention.HasUnstoredTopics) return 0;
-        var meanSize = log.BytesBetween(log.First, log.Next) / Math.Max(1.0, log.Next - log.First);
         return reader switch
         {
             Subscriber { Name: null } subscriber when subscriber.Next >= stored.First => _retention,
             // A peer must still recognise the ids of the messages that it has received over other links.
             Peer { LogId: not 0 } peer when peer.Cursor.Acked >= stored.First =>
-                (long)Math.Min(_retention, peer.DeduplicationDepth * meanSize),
+                (long)Math.Min(_retention, peer.DeduplicationDepth * MeanMessageSize),
             _ => 0,
         };
     }
