@@ -16,6 +16,9 @@ public sealed class ReadAheadQueueTests
         Assert.InRange(count, lines, lines + 100);
     }
 
+    [Fact]
+    public void Largest_valid_log_is_not_enlarged() => Assert.Equal(1L << 40, new ReadAheadQueue().SizeFor(1L << 40));
+
     [Theory]
     [InlineData(1, 10_000, 10_000), InlineData(1 << 19, 128, 2), InlineData(4 << 20, 16, 1)]
     public async Task Read_ahead_is_bounded_in_lines_and_in_bytes(int lineBytes, int firstLines, int laterLines)

@@ -18,6 +18,9 @@ internal sealed class ReadAheadQueue : ChannelReader<OutgoingMessage>
     /// <summary>An upper estimate of what a node accounts for a message besides its value and headers.</summary>
     private const int OverheadBytes = 512;
 
+    /// <summary>The largest valid value of <c>flood.capacity-bytes</c>.</summary>
+    private const long MaxCapacityBytes = 1L << 40;
+
     private readonly Channel<OutgoingMessage> _messages = Channel.CreateUnbounded<OutgoingMessage>();
     private readonly object _gate = new();
     private long _initialBytes = 64 << 20; // the size of the start of the input, until SizeFor sets it
@@ -44,7 +47,7 @@ internal sealed class ReadAheadQueue : ChannelReader<OutgoingMessage>
         const long Margin = TransientNode.Capacity * OverheadBytes;
         lock (_gate)
         {
-            _initialBytes = Math.Min(capacityBytes, long.MaxValue - Margin) + Margin;
+            _initialBytes = Math.Min(capacityBytes, MaxCapacityBytes - Margin) + Margin;
             Monitor.Pulse(_gate);
             return _initialBytes;
         }
