@@ -91,7 +91,7 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
         for (var layer = hocon.Fallback; layer is not null && !IsAkkaReference(layer); layer = layer.Fallback)
         {
             foreach (var (path, own) in settings)
-                if (layer.GetValue(path) is { } other && other.IsString() && other.GetString() != own.GetString())
+                if (layer.GetValue(path) is { } other && other.IsString() && TextOf(other) != TextOf(own))
                     ignored.Add(path);
         }
         if (ignored.Count > 0)
@@ -99,6 +99,9 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
                 "The appended HOCON for {Keys} has no effect, because FloodActors has set a value first. Add it with "
                 + "HoconAddMode.Prepend",
                 string.Join(", ", ignored));
+
+        // HOCON has several spellings of off, the only Boolean value that the library sets.
+        static string? TextOf(HoconValue value) => value.GetString() is "false" or "no" ? "off" : value.GetString();
 
         static bool IsAkkaReference(Config layer) =>
             layer.HasPath("akka.version") || layer.HasPath("akka.remote.adapters.gremlin");

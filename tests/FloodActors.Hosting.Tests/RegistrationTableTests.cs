@@ -231,6 +231,8 @@ public sealed class RegistrationTableTests : IAsyncLifetime
     [Theory]
     [InlineData("akka.remote.retry-gate-closed-for = 3s", 1), InlineData("flood.dispatcher.executor = default", 1)]
     [InlineData("akka.remote.retry-gate-closed-for = 250ms", 0), InlineData("flood.capacity = 7", 0)]
+    [InlineData("akka.coordinated-shutdown.run-by-clr-shutdown-hook = false", 0)]
+    [InlineData("akka.coordinated-shutdown.run-by-clr-shutdown-hook = true", 1)]
     public async Task Appended_setting_that_cannot_apply_gets_one_warning(string hocon, int warnings)
     {
         var system = await StartAsync("WithFlood", Section, Tls, hocon);
