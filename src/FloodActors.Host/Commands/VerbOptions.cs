@@ -70,7 +70,7 @@ internal static class VerbOptions
         // Text with a comma or a space that is no list of addresses may be a node's name.
         if ((given is null ? PeersOfEnvironment() : SplitAddresses(given)) is [_, ..] list
             && list.All(each => NodeOptions.ProblemWith(each) is null))
-            given = await PeerSelector.FirstListeningAsync(list);
+            given = await PeerSelector.FirstListeningAsync(list, timeout);
         var local = await LocalNodeFinder.FindAsync(given, timeout);
         var node = given is not null
             ? local.Matching(given).Count > 0 ? local.Select(given) : null

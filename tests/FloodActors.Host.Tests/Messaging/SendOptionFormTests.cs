@@ -1,3 +1,5 @@
+using FloodActors.Host.Commands;
+
 namespace FloodActors.Host.Tests.Messaging;
 
 [Collection(ExclusiveCollection.Name)]
@@ -29,6 +31,14 @@ public sealed class SendOptionFormTests : LocalApplicationTestBase
     {
         await Send("--peer", $"127.0.0.1:{FreePort.Next()},{Shop.Address.Split('@')[1]}", "hello");
         Assert.Equal(["hello"], await Shop.Data());
+    }
+
+    [Fact]
+    public void Search_for_a_listening_peer_fits_in_the_timeout()
+    {
+        Assert.Equal(0.25, PeerSelector.ConnectTimeOf(4, TimeSpan.FromSeconds(1)).TotalSeconds);
+        Assert.Equal(3, PeerSelector.ConnectTimeOf(4, TimeSpan.FromMinutes(1)).TotalSeconds);
+        Assert.Equal(3, PeerSelector.ConnectTimeOf(4, timeout: null).TotalSeconds);
     }
 
     [Fact]
