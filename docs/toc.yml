@@ -50,7 +50,6 @@
     - href: reference/limits.md
     - href: reference/threat-model.md
     - href: benchmarks.md
-    - href: reference/superseded.md
 - name: Internals
   items:
     - href: internals/architecture.md
@@ -72,4 +71,5 @@
     - href: internals/akka-assumptions.md
     - href: internals/simulator.md
     - href: internals/deployment-checker.md
+    - href: internals/benchmarking.md
     - href: releasing.md

@@ -4,5 +4,5 @@
 - name: API
   href: ../../artifacts/site/api/
   topicUid: FloodActors
-- name: Superseded members
-  href: ../reference/superseded.md
+- name: Earlier versions
+  href: ../../UPGRADING.md

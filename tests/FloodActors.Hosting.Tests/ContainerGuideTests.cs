@@ -16,7 +16,7 @@ using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
-/// <summary>The code of docs/guides/containers.md, and those of its promises that need no DNS server.</summary>
+/// <summary>The setup of docs/guides/containers.md, and those of its promises that need no DNS server.</summary>
 public sealed class ContainerGuideTests : IDisposable
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-containers-");

@@ -16,7 +16,7 @@ public sealed class HoconReferenceTests
     [
         ("flood.seeds", "The nodes through which to find all others"),
         ("flood.label", "Keeps environments apart, such as staging and production"),
-        ("flood.alone-after", "Lets a node become ready without peers after this time; 0s is off"),
+        ("flood.stay-ready", "Keeps a replica ready when it loses all its peers"),
         ("flood.store.path", "The file that keeps messages across restarts"),
         ("flood.store.keep-for", "How long the store keeps messages"),
         ("flood.store.keep-bytes", "How many bytes the store keeps"),
@@ -31,10 +31,14 @@ public sealed class HoconReferenceTests
     /// <summary>The prefixes of the settings that tune the implementation, which have a page of their own.</summary>
     private static readonly string[] s_internal =
     [
-        "akka.", "flood.mailbox", "flood.dispatcher", "flood.listener-dispatcher.", "flood.listener.dispatcher",
+        "akka.", "flood.mailbox", "flood.dispatcher", "flood.listener-dispatcher", "flood.listener.dispatcher",
         "flood.local-frames", "flood.max-pending-links", "flood.seen.max-origins", "flood.seen.max-intervals",
         "flood.event-buffer", "flood.window", "flood.max-frame", "flood.reassembly-bytes", "flood.ping-interval",
-        "flood.resend-timeout", "flood.redial",
+        "flood.resend-timeout", "flood.redial", "flood.redundancy",
+        "flood.cluster.complete-up-to", "flood.cluster.cycles", "flood.cluster.patience",
+        "flood.discovery.complete-up-to", "flood.discovery.cycles", "flood.discovery.patience",
+        "flood.discovery.grace", "flood.discovery.lookup-timeout", "flood.peer-grace", "flood.append-queue",
+        "flood.listener.batch", "flood.validator-time",
     ];
 
     private readonly StringBuilder _userEntries = new();
@@ -73,11 +77,11 @@ public sealed class HoconReferenceTests
             |---|---|---|---|
             | `Flood:Hostname` | `{Tcp}.hostname` | `127.0.0.1` | The address to listen on |
             | `Flood:Port` | `{Tcp}.port` | A free port | The port to listen on |
-            | `Flood:PublicHostname` | `{Tcp}.public-hostname` | The host name | The name that other nodes dial |
+            | `Flood:PublicHostname` | `{Tcp}.public-hostname` | `Hostname` | The name that other nodes dial |
             {string.Join('\n', common)}
 
             The first three keys and their defaults belong to [`AddFloodNode`](../guides/hosting.md), as do
-            `PublicPort`, `Hardened` and `Isolated`. In a container, set `Flood:Hostname` to `*`.
+            `PublicPort`, `Hardened` and `Isolated`. In a container, `Flood:Hostname=*` advertises its IP address.
 
             The rest of this page is for look-up, and [internal settings](../internals/settings.md) tune the protocol.
             An unknown key or a value out of range is an error.
