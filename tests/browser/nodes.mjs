@@ -1,5 +1,6 @@
 // Starts node processes and a browser for the dashboard test and the screenshots.
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { chromium } from "playwright-core";
 
@@ -38,10 +39,24 @@ export function node(...args) {
   };
 }
 
-/** Publishes { text or json, topic, key } through the HTTP API. */
+/** Starts the test application. Returns its process, its further output lines and its dashboard's URL. */
+export async function service(...args) {
+  const child = start("dotnet", [application, "--urls", "http://127.0.0.1:0", ...args]);
+  const output = createInterface({ input: child.stdout });
+  return { child, output, url: (await once(output, "line"))[0] + "/flood/" };
+}
+
+/** Kills a process, and waits until it has released its files. */
+export async function kill(child) {
+  child.kill("SIGKILL");
+  await once(child, "exit");
+}
+
+/** Publishes { text or json, topic, key } through the HTTP API. A string is posted unchanged. */
 export async function post(url, body) {
   const answer = await fetch(new URL("api/messages", url), {
-    method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body),
+    method: "POST", headers: { "Content-Type": "application/json" },
+    body: typeof body === "string" ? body : JSON.stringify(body),
   });
   if (!answer.ok) throw new Error(`${answer.status}: ${await answer.text()}`);
   return answer.json();

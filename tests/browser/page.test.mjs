@@ -3,6 +3,7 @@ import { strict as assert } from "node:assert";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
+import { assertFits, pageNames, visit, watchForProblems } from "./dashboard.mjs";
 import { browse, node, post, withNodes } from "./nodes.mjs";
 
 await withNodes(180, async () => {
@@ -11,45 +12,40 @@ await withNodes(180, async () => {
   const url = await a.url(), address = await a.address();
   const browser = await browse();
   const page = await browser.newPage({ viewport: { width: 1200, height: 900 } });
-  const problems = [];
-  page.on("console", message => { if (message.type() === "error") problems.push(message.text()); });
-  page.on("pageerror", error => problems.push(error.message));
-  page.on("request", request => {
-    if (!request.url().startsWith(url) && !request.url().startsWith("data:")) problems.push("reached " + request.url());
-  });
+  const problems = watchForProblems(page, url), region = name => page.getByRole("region", { name, exact: true });
 
   // Until the node answers, the dashboard claims neither an empty log nor a rate.
   let connect;
   const mayConnect = new Promise(done => connect = done);
   await page.route("**/api/page", async route => { await mayConnect; await route.continue(); }, { times: 1 });
   await page.goto(url);
-  assert.equal(await page.locator("#empty").textContent(), "Connecting…");
+  assert.equal(await page.getByRole("main").innerText(), "Connecting…");
   assert.doesNotMatch(await page.locator("#rates").textContent(), /0\/s/);
   connect();
+  await page.getByText("Nothing needs attention.").waitFor();
+  await visit(page, "Messages");
   await page.getByText("No messages yet.").waitFor();
-  assert.equal(
-    await page.evaluate(() => payload({ payload: "", headers: { tenant: "<b>", id: "7" } }).textContent),
-    "tenant=<b>, id=7");
+  await page.goBack();
 
   const status = page.locator("#status");
   await page.getByRole("heading", { name: "north" }).waitFor();
 
   // A node without peers is not an error: the dashboard shows a working join command.
   await status.getByText("no peers yet").waitFor();
-  const join = (await page.locator("#join").textContent()).split(" ");
+  const join = (await page.locator("#join pre").textContent()).split(" ");
   assert.equal(join.at(-1), address);
   let b = node("--name", "south", ...join.slice(join.indexOf("--peer")));
   const south = await b.address();
   const far = node("--name", "far", "--peer", south); // not linked to north, which must still show it as a publisher
   await status.getByText("1 link", { exact: true }).waitFor();
-  await page.locator("#lonely").waitFor({ state: "hidden" });
+  await page.locator("#alone").waitFor({ state: "hidden" });
 
-  // The node list includes nodes that are not direct peers.
-  await page.getByText("All nodes").click();
-  await page.locator("#nodes tr", { hasText: "far" }).waitFor();
-  await page.locator("#map line").nth(1).waitFor({ state: "attached" });
-  assert.equal(await page.locator("#map circle").count(), 3);
-  await page.getByText("All nodes").click();
+  // The picture and the node list include nodes that are not direct peers.
+  await page.locator("#graph line").nth(1).waitFor({ state: "attached" });
+  assert.equal(await page.locator("#graph circle").count(), 3);
+  await visit(page, "Nodes");
+  await region("All nodes").getByRole("row", { name: "far" }).waitFor();
+  await visit(page, "Messages");
 
   // Keyboard input: Enter sends, and Shift+Enter inserts a line break.
   await page.getByRole("textbox", { name: "Message", exact: true }).focus();
@@ -60,13 +56,30 @@ await withNodes(180, async () => {
   const text = "hello from the page\nand its second line";
   await b.until(e => e.event === "message" && e.payload === text);
   const log = page.getByRole("log");
-  await log.getByText("hello from the page").waitFor();
-  assert.ok((await log.locator(".text").first().innerText()).includes(text));
+  await page.getByText("Sent without a topic.").waitFor();
+  const details = page.getByRole("dialog");
+  await log.getByText("hello from the page").click();
+  assert.equal(await details.locator("pre").innerText(), text);
+  await page.keyboard.press("Escape");
+
+  // The details are ready to copy: JSON is formatted, a 64-bit number is exact, and headers are text.
+  await post(url, `{"topic": "ids", "key": "first", "json": {"id": 9007199254740993}, "headers": {"tenant": "<b>"}}`);
+  await log.getByRole("cell", { name: "ids", exact: true }).click();
+  await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
+  const copies = { key: "first", payload: "{\n  \"id\": 9007199254740993\n}", headers: "tenant: <b>" };
+  assert.deepEqual(await details.locator("pre").allInnerTexts(), Object.values(copies));
+  for (const [part, expected] of Object.entries(copies)) {
+    const button = details.getByRole("button", { name: `Copy ${part}` });
+    await button.click();
+    await button.and(page.locator("[data-result=Copied]")).waitFor();
+    assert.equal(await page.evaluate(() => navigator.clipboard.readText()), expected);
+  }
+  await details.getByRole("button", { name: "Close" }).click();
+  await post(url, { topic: "ids", key: "first", removed: true });
 
   // Publish JSON with a topic and a key.
-  await page.getByText("Topic, key, JSON").click();
-  await page.getByLabel("Topic of the message").fill("levels");
-  await page.getByLabel("Key of the message").fill("upper-lock");
+  await page.getByLabel("Topic", { exact: true }).fill("levels");
+  await page.getByLabel("Key", { exact: true }).fill("upper-lock");
   await page.getByLabel("JSON", { exact: true }).check();
   await page.getByRole("textbox", { name: "Message", exact: true }).fill("{\"cm\": 120");
   await page.getByRole("button", { name: "Send" }).click();
@@ -75,17 +88,19 @@ await withNodes(180, async () => {
   await page.getByRole("button", { name: "Send" }).click();
   const received = await b.until(e => e.event === "message" && e.topic === "levels");
   assert.deepEqual([received.key, received.payload], ["upper-lock", { cm: 120 }]);
-  const value = page.locator("#latest tr", { hasText: "upper-lock" });
+  await visit(page, "Maps");
+  const value = page.locator("#maps tbody tr", { hasText: "upper-lock" });
   await value.getByText("120").waitFor();
   await post(url, { topic: "levels", key: "upper-lock", json: { cm: 121 } });
   await value.getByText("121").waitFor();
-  assert.equal(await page.locator("#latest tr").count(), 1);
+  assert.equal(await page.locator("#maps tbody tr").count(), 1);
   await post(url, { topic: "levels", key: "upper-lock", removed: true });
-  await page.locator("#values").waitFor({ state: "hidden" });
+  await page.getByText("No map values.").waitFor();
+  await visit(page, "Messages");
 
   // Markup from peers is rendered as text, and bidirectional control characters are escaped.
   far.type("hello from afar");
-  await log.locator("li", { hasText: "hello from afar" }).getByText("far", { exact: true }).waitFor();
+  await log.locator("tbody tr", { hasText: "hello from afar" }).getByText("far", { exact: true }).waitFor();
   b.type("<img src=x onerror=alert(1)>");
   await log.getByText("<img src=x onerror=alert(1)>").waitFor();
   b.type("the file is \u202Etxt.exe");
@@ -94,21 +109,25 @@ await withNodes(180, async () => {
   await log.getByText("(5,000 bytes)").waitFor();
 
   // Store size and write status.
-  const store = page.locator("#store");
+  await visit(page, "Nodes");
+  const store = region("Store");
   await store.getByText(/^[1-9]\d*\smessages, \d+\.\d\sMB, since /).waitFor();
   await store.getByText("Store writes are up to date").waitFor();
 
   // Search and filters select messages, and Pause freezes the list.
+  await visit(page, "Messages");
   await page.getByLabel("Search the messages").fill("afar");
-  await log.locator("li").nth(1).waitFor({ state: "detached" });
+  await log.locator("tbody tr").nth(1).waitFor({ state: "detached" });
   await page.getByLabel("Search the messages").fill("");
-  await page.getByLabel("Publisher", { exact: true }).selectOption("far");
-  await log.locator("li").nth(1).waitFor({ state: "detached" });
+  await page.getByLabel("Filter by publisher").selectOption("far");
+  await log.locator("tbody tr").nth(1).waitFor({ state: "detached" });
   assert.match(await log.innerText(), /hello from afar/);
-  await page.getByLabel("Publisher", { exact: true }).selectOption("");
+  await page.getByLabel("Filter by publisher").selectOption("");
   await page.getByRole("button", { name: "Pause" }).click();
   far.type("written during the pause");
-  await page.getByRole("button", { name: "Resume (1 new)" }).click();
+  await page.getByRole("button", { name: "Resume (1 new)" }).waitFor();
+  assert.doesNotMatch(await log.innerText(), /during the pause/);
+  await page.getByRole("button", { name: "Resume" }).click();
   await log.getByText("written during the pause").waitFor();
 
   // At 1,000 messages per second from two publishers, the status stays correct and the newest messages are shown.
@@ -128,40 +147,41 @@ await withNodes(180, async () => {
     for (let i = 0; i < 35; i++) b.type(`measurement ${++sent}: ${(20 + 3 * Math.sin(sent / 9)).toFixed(2)}`);
     for (let i = 0; i < 15; i++) far.type(`signal ${++sent}`);
   }, 50);
-  // Read everything in one evaluation, because each render replaces these elements.
-  await page.waitForFunction(() => {
-    const rate = parseFloat(document.querySelector("#rates b").textContent.replace(/,/g, ""));
-    const authors = [...document.querySelectorAll("#authors span")].map(e => e.textContent);
-    return rate > 700 && authors.join() === "south,far";
-  });
+  await visit(page, "Overview");
+  await page.waitForFunction(() => parseFloat(document.querySelector("#rates b").textContent.replace(/,/g, "")) > 700);
+  await visit(page, "Nodes");
+  await region("Active publishers").locator("tbody", { hasText: /^south[\d,.]+\/sfar[\d,.]+\/s$/ }).waitFor();
+  await visit(page, "Messages");
+  await page.waitForFunction(earlier =>
+    /\d+/.exec(document.querySelector("#log .preview").textContent) > earlier + 1000, sent);
   const { statuses, longest } = await page.evaluate(() =>
     ({ statuses: [...window.seen.statuses], longest: window.seen.longest }));
   assert.deepEqual(statuses, ["1 link"]);
-  assert.equal(await page.locator("#messages li").count(), 200);
+  assert.equal(await page.locator("#log tbody tr").count(), 200);
+
+  // A click opens a message although the whole list changes several times a second.
+  await page.mouse.click(700, 400, { delay: 600 });
+  await details.getByText(/^(measurement|signal) \d/).waitFor();
+  await page.keyboard.press("Escape");
 
   // A newly opened dashboard shows the rate history.
   const second = await browser.newPage();
   await second.goto(url);
   await second.waitForFunction(() =>
-    (document.querySelector("#rates path").getAttribute("d") || "").split("L").length > 5);
-  await second.getByRole("button", { name: "Topics" }).click();
-  await second.getByRole("row", { name: /^\(no topic\).* messages · [1-9][\d,.]*\/s/ }).waitFor();
+    (document.querySelector("#rates path")?.getAttribute("d") || "").split("L").length > 5);
+  await visit(second, "Topics");
+  await second.getByRole("row", { name: /^\(no topic\).* [\d,]+ [1-9][\d,.]*\/s/ }).waitFor();
   await second.close();
+  clearInterval(load);
 
   // Nothing is clipped, at any width.
-  for (const width of [390, 800, 1200, 1440, 1920]) {
-    await page.setViewportSize({ width, height: 900 });
-    // The graph is redrawn for the new width on the next status update.
-    await page.waitForFunction(() => {
-      const texts = [...document.querySelectorAll("#graph text")];
-      return texts.length > 0 && texts.every(e => e.getBoundingClientRect().height >= 11);
-    });
-    const sizes = await page.evaluate(() => ({
-      document: document.documentElement.scrollWidth,
-      height: document.documentElement.scrollHeight,
-      tables: [...document.querySelectorAll(".scroll")].map(e => e.scrollWidth - e.clientWidth),
-    }));
-    const clipped = await page.locator("#author").evaluate(select => {
+  const assertLegibleGraph = async () => {
+    const heights = await page.locator("#graph text")
+      .evaluateAll(all => all.map(e => e.getBoundingClientRect().height));
+    assert.deepEqual(heights.map(height => height >= 11), [true, true, true]);
+  };
+  const assertWholeFilter = async width => {
+    const clipped = await page.locator("#publisher").evaluate(select => {
       const copy = document.body.appendChild(select.cloneNode());
       copy.append(select.options[0].cloneNode(true));
       copy.style.width = "max-content";
@@ -170,18 +190,24 @@ await withNodes(180, async () => {
       return missing;
     });
     assert.ok(clipped <= 0, `${width}: the publisher filter lacks ${clipped} pixels`);
-    assert.ok(sizes.document <= width, `${width}: the page is ${sizes.document} wide`);
-    // On a desktop screen only the lists scroll.
-    assert.ok(width < 1000 || sizes.height <= 900, `${width}: the page is ${sizes.height} high`);
-    assert.deepEqual(sizes.tables, sizes.tables.map(() => 0), `${width}: a table is clipped`);
+  };
+  for (const name of pageNames) {
+    await visit(page, name);
+    for (const width of [390, 800, 1920, 1440, 1200]) {
+      await page.setViewportSize({ width, height: 900 });
+      await assertFits(page);
+      if (name === "Overview") await assertLegibleGraph();
+      if (name === "Messages") await assertWholeFilter(width);
+    }
   }
-  clearInterval(load);
 
   // A disconnected peer appears in the header, the table and the graph until it reconnects.
   b.child.kill("SIGKILL");
   await status.getByText("0 links, 1 disconnected").waitFor();
+  await visit(page, "Overview");
+  await page.locator("#graph g.bad").waitFor();
+  await region("Needs attention").getByRole("link", { name: "south The peer is disconnected." }).click();
   await page.getByRole("cell", { name: "disconnected" }).waitFor();
-  await page.locator("#graph g.away").waitFor();
   b = node("--name", "south", "--port", south.split(":")[1], "--peer", address);
   await status.getByText("1 link", { exact: true }).waitFor();
   assert.equal(await page.getByRole("cell", { name: "disconnected" }).count(), 0);

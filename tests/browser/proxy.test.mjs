@@ -49,7 +49,7 @@ await withNodes(180, async () => {
   const open = async location => {
     const page = await browser.newPage();
     page.on("pageerror", error => problems.push(error.message));
-    await page.goto(site + location);
+    await page.goto(site + location + "#/messages");
     return page;
   };
   const send = async (page, text) => {
@@ -72,6 +72,13 @@ await withNodes(180, async () => {
   // With the recommended nginx setting, Send works.
   await send(page, "sent before the restart");
   await page.getByRole("log").getByText("sent before the restart").waitFor();
+
+  // Copy works although plain HTTP has no clipboard API.
+  await page.getByRole("log").getByText("sent before the restart").click();
+  await page.getByRole("button", { name: "Copy payload" }).click();
+  await page.keyboard.press("Escape");
+  await page.locator("#text").press("ControlOrMeta+V");
+  assert.equal(await page.locator("#text").inputValue(), "sent before the restart");
 
   // While the application is down, nginx answers 502. The dashboard reports that, and recovers without a reload.
   application.kill("SIGKILL");

@@ -14,8 +14,8 @@ internal static class DashboardHtml
     /// <summary>The scripts in dependency order.</summary>
     private static readonly string[] Scripts =
     [
-        "text.js", "messages.js", "values.js", "rates.js", "peers.js", "subscribers.js", "nodes.js", "store.js",
-        "dead-letters.js", "groups.js", "topics.js", "summary.js", "send.js", "main.js",
+        "text.js", "dom.js", "api.js", "router.js", "details.js", "messages.js", "send.js", "topics.js", "groups.js",
+        "dead-letters.js", "maps.js", "rates.js", "nodes.js", "graph.js", "overview.js", "main.js",
     ];
 
     private static readonly string Style = Read("page.css");

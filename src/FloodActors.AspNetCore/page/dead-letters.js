@@ -1,123 +1,79 @@
-// The dialog that lists, retries and discards dead letters. A queue is { group or subscription, topic }.
-let openQueue = null, openTotal = 0, listRequest = 0;
-const expandedDeadLetters = new Set(); // ids, so that a reload of the list closes no details
+// The Dead letters page. A queue's `selector`, { group or subscription, topic }, names it in URLs and requests.
+const queueOf = (selector, size) =>
+  ({ selector, size, name: selector.group ?? selector.subscription, url: urlOf("dead-letters", selector) });
+const groupQueue = ({ name, topic, deadLetters }) => queueOf({ group: name, topic }, deadLetters);
+const subscriptionQueue = ({ subscriber, topic, setAside }) => queueOf({ subscription: subscriber, topic }, setAside);
 
-/** Returns the button that opens a queue. An existing button is reused, so that an update does not cancel a click. */
-function deadLetterButton(parent, queue, text) {
-  const key = JSON.stringify(queue);
-  const button = [...parent.querySelectorAll("button")].find(b => b.dataset.queue === key)
-    || make("button", "", "small bad");
-  button.dataset.queue = key;
-  button.textContent = text;
-  button.title = "Show the dead letters of " + visible(queue.group ?? queue.subscription);
-  button.onclick = () => openDeadLetters(queue);
-  return button;
+/** Returns the queues that are not empty. */
+const readQueues = () => [...readGroups().map(groupQueue), ...readSubscriptions().map(subscriptionQueue)]
+  .filter(queue => queue.size > 0).sort((a, b) => compareNames(a.name, b.name));
+
+const deadLetterLink = ({ url, size }) => size === 0 ? "0"
+  : h("a", { href: url, class: "badge bad", "aria-label": count(size, "dead letter") }, number(size));
+
+/** The queue that is shown. It has its own poller and result, so a late response never appears under another queue. */
+let openQueue = null;
+
+function showDeadLetters() {
+  const queues = readQueues();
+  // The URL records the default queue, so that the buttons do not switch to another one when this one becomes empty.
+  if (!queueOf(route.parameters).name && queues.length > 0) setParameters(queues[0].selector);
+  const { group, subscription, topic } = route.parameters, chosen = queueOf({ group, subscription, topic });
+  if (chosen.url !== openQueue?.url) openQueue = { ...chosen, poller: new Poller(5000) };
+  const size = queues.find(queue => queue.url === chosen.url)?.size;
+  if (size !== openQueue.size) openQueue.poller.expire();
+  openQueue.size = size;
+
+  render(byId("queues"), queues.map(({ url, name, selector, size }) =>
+    h("a", { key: url, href: url, "aria-current": url === chosen.url },
+      h("span", {}, name, " ", h("small", { class: "soft" }, selector.topic)), " ", badge("bad", number(size)))));
+  render(byId("queue"), chosen.name ? queueView(openQueue) : groupPoller.notice || placeholder("No dead letters."));
 }
 
-/** Replaces an element's children, and restores the focus of a reused button. */
-function replaceKeepingFocus(parent, build) {
-  const focused = document.activeElement;
-  parent.replaceChildren(...build());
-  if (parent.contains(focused)) focused.focus({ preventScroll: true });
-}
-
-/** Returns the JSON response of an API route, or throws an error whose message is meant for the operator. */
-async function callApi(route, options) {
-  const response = await fetch(route, { redirect: "manual", ...options })
-    .catch(() => { throw new Error("The node is not responding."); });
-  const isJson = (response.headers.get("content-type") || "").startsWith("application/json");
-  const data = isJson ? await response.json() : {};
-  if (response.ok && isJson) return data;
-  const isDenied = response.type === "opaqueredirect" || response.status === 401 || response.status === 403;
-  throw new Error(data.reason
-    || (isDenied ? "Access denied: reload to sign in." : "The request failed (HTTP " + response.status + ")."));
-}
-
-function showDeadLetterResult(text, className) {
-  byId("dead-result").textContent = text;
-  byId("dead-result").className = className;
-}
-
-function openDeadLetters(queue) {
-  openQueue = queue;
-  expandedDeadLetters.clear();
-  byId("h-dead").textContent = "Dead letters of " + visible(queue.group ?? queue.subscription);
-  byId("dead-list").replaceChildren();
-  byId("dead-total").textContent = "Loading…";
-  byId("retry-all").disabled = byId("discard-all").disabled = true;
-  showDeadLetterResult("", "soft");
-  byId("dead").showModal();
-  listDeadLetters();
-}
-
-async function listDeadLetters() {
-  const request = ++listRequest;
-  try {
-    const query = new URLSearchParams(Object.entries(openQueue).filter(([, value]) => value !== null));
-    const { total, deadLetters } = await callApi("api/dead-letters?" + query);
-    if (request !== listRequest) return;
-    openTotal = total;
-    byId("dead-total").textContent = total === 0 ? "The queue is empty."
-      : count(total, "message")
-        + (total > deadLetters.length ? "; the oldest " + deadLetters.length + " are shown." : ".");
-    byId("retry-all").disabled = byId("discard-all").disabled = total === 0;
-    byId("dead-list").replaceChildren(...deadLetters.map(deadLetterRow));
-  } catch (error) {
-    if (request === listRequest) byId("dead-total").textContent = visible(error.message);
-  }
-}
-
-function deadLetterRow({ id, message, reason, exception, attempts, since }) {
-  const tr = make("tr"), body = make("td"), actions = make("td", undefined, "number");
-  body.append(payload({ ...message, headers: null }));
-  for (const name of ["Retry", "Discard"]) {
-    const button = make("button", name, "small");
-    button.onclick = () => changeDeadLetters(name.toLowerCase(), id);
-    actions.append(button);
-  }
-  tr.append(body, make("td", visible(reason)), make("td", number(attempts), "number attempts"),
-    make("td", ago(since), "number age"), actions);
-  tr.insertCell().append(deadLetterDetails(id, message, exception));
-  return tr;
-}
-
-function deadLetterDetails(id, { origin, headers }, exception) {
-  const details = make("details"), text = make("pre");
-  const parts = [
-    "Message " + id + " from " + origin,
-    Object.entries(headers || {}).map(header => header.join(": ")).join("\n") || "No headers.",
-    exception?.replaceAll("\r\n", "\n") || "No stack trace.",
+function queueView(queue) {
+  const list = queue.poller.read(withQuery("api/dead-letters", queue.selector));
+  const { total, deadLetters } = list ?? { total: 0, deadLetters: [] }, disabled = total === 0;
+  const columns = { Message: "", Reason: "", Attempts: "number optional", Age: "time soft", Actions: "actions" };
+  return [
+    h("div", { class: "tools" }, h("h3", {}, "Dead letters of " + queue.name),
+      h("button", { disabled, onclick: () => changeDeadLetters(queue, "retry") }, "Retry all"),
+      h("button", { disabled, class: "bad", onclick: () => changeDeadLetters(queue, "discard") }, "Discard all")),
+    h("p", { class: "note" },
+      toned("soft", total > 0 && count(total, "message")
+        + (total > deadLetters.length ? `; the oldest ${deadLetters.length} are shown. ` : ". ")),
+      h("span", { role: "status" }, queue.result)),
+    h("div", { key: queue.url, class: "scroll" }, queue.poller.notice,
+      list && (table(columns, deadLetters.map(dead => deadLetterRow(queue, dead)))
+        || placeholder("The queue is empty."))),
   ];
-  details.append(make("summary", "Headers and stack trace"), text);
-  details.ontoggle = () => {
-    text.textContent = visible(parts.join("\n\n"));
-    if (details.open) expandedDeadLetters.add(id);
-    else expandedDeadLetters.delete(id);
+}
+
+function deadLetterRow(queue, dead) {
+  const actions = ["Retry", "Discard"].map(label =>
+    h("button", { class: "small", onclick: () => changeDeadLetters(queue, label.toLowerCase(), dead.id) }, label));
+  return {
+    key: dead.id, class: "opens", onclick: event => { if (!event.target.closest(".actions")) openDeadLetter(dead); },
+    cells: [preview(dead.message), clipped(dead.reason), number(dead.attempts), age(dead.since), actions],
   };
-  details.open = expandedDeadLetters.has(id);
-  return details;
 }
 
-async function changeDeadLetters(action, id) {
-  if (action === "discard" && !confirm("Discard " + (id ? "this message" : "every message in this queue")
-    + "? A discarded message is never delivered again.")) return;
+function openDeadLetter({ id, message, reason, exception, attempts, since }) {
+  openMessage("Dead letter", message, { Time: dateAndTime(since), Reason: reason, Attempts: number(attempts) },
+    copyable("Stack trace", exception?.replaceAll("\r\n", "\n")), copyable("Message id", id));
+}
+
+/** Retries or discards one message, or the whole queue if there is no id. */
+async function changeDeadLetters(queue, action, id) {
+  const subject = id ? "this message" : "every dead letter of " + visible(queue.name);
+  if (action === "discard" && !confirm(`Discard ${subject}? A discarded message is never delivered again.`)) return;
+  queue.result = "Working…";
+  scheduleRender();
   try {
-    const result = await callApi("api/dead-letters/" + action, {
-      method: "POST", headers: { "Content-Type": "application/json" },
-      body: JSON.stringify({ ...openQueue, ...(id ? { id } : { all: true }) }),
-    });
-    showDeadLetterResult(result.count === 0 ? "The queue no longer has " + (id ? "this message." : "any messages.")
-      : (action === "retry" ? "Requested a retry of " : "Discarded ") + count(result.count, "message") + ".", "soft");
-  } catch (error) { showDeadLetterResult(visible(error.message), "bad"); }
-  listDeadLetters();
+    const result = await callApi("api/dead-letters/" + action, { ...queue.selector, ...id ? { id } : { all: true } });
+    queue.result = result.count === 0 ? `The queue no longer has ${id ? "this message" : "any messages"}.`
+      : `${action === "retry" ? "Requested a retry of" : "Discarded"} ${count(result.count, "message")}.`;
+  } catch (error) { queue.result = toned("bad", error.message); }
+  queue.poller.expire();
+  groupPoller.expire();
+  scheduleRender();
 }
-
-/** Reloads the open dialog when its queue's size has changed, for example after a successful retry. */
-function noteDeadLetterCount(queue, total) {
-  if (byId("dead").open && total !== openTotal && JSON.stringify(queue) === JSON.stringify(openQueue))
-    listDeadLetters();
-}
-
-byId("retry-all").addEventListener("click", () => changeDeadLetters("retry"));
-byId("discard-all").addEventListener("click", () => changeDeadLetters("discard"));
-byId("close-dead").addEventListener("click", () => byId("dead").close());

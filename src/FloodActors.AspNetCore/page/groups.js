@@ -1,62 +1,94 @@
-// Consumer groups and singleton tasks. Polled separately from the event stream, because the query can be slow.
-const maxShownGroups = 50, groupsIntervalMs = 1500;
-let groups = [], nextGroupsPoll = 0;
+// The Groups page: consumer groups, singleton tasks and durable subscriptions.
+const groupPoller = new Poller(1500), subscriptionPoller = new Poller(1500);
+const maxShownGroups = 200, maxStreamedSubscriptions = 50, stuckAfterMs = 60_000;
 
-/** Called for each status event, so nothing is polled while the node is unreachable or the tab is hidden. */
-async function pollGroups() {
-  if (performance.now() < nextGroupsPoll) return;
-  nextGroupsPoll = Infinity;
-  let problem = "";
-  try {
-    groups = (await callApi("api/groups")).groups;
-  } catch (error) { problem = "These figures are outdated. " + visible(error.message); }
-  nextGroupsPoll = performance.now() + groupsIntervalMs;
-  // Groups that need an operator come first.
-  const shown = groups.toSorted((a, b) => a.healthy - b.healthy).slice(0, maxShownGroups);
-  byId("groups").hidden = groups.length === 0;
-  byId("groups-note").textContent = problem
-    || (groups.length > shown.length ? count(groups.length - shown.length, "further group") + " not shown." : "");
-  replaceKeepingFocus(byId("group-list"), () => shown.map(groupCard));
-  for (const g of groups) noteDeadLetterCount({ group: g.name, topic: g.topic }, g.deadLetters);
+/** Returns the groups, those that need an operator first. */
+const readGroups = () => (groupPoller.read("api/groups")?.groups ?? [])
+  .toSorted((a, b) => a.healthy - b.healthy || !a.deadLetters - !b.deadLetters || compareNames(a.name, b.name));
+
+/** Returns the durable subscriptions, without those that only store a group's offset. */
+function readSubscriptions() {
+  const groups = readGroups();
+  if (!groupPoller.data && !groupPoller.error) return [];
+  const complete = state.subscribers.length === maxStreamedSubscriptions && subscriptionPoller.read("api/subscribers");
+  return (complete || state).subscribers.filter(({ subscriber, topic }) =>
+    !groups.some(group => group.topic === topic && [group.name, "$group:" + group.name].includes(subscriber)));
 }
 
-/** True for the durable offset of a group, which the group's card already describes. */
-const isGroupOffset = s => groups.some(g => g.topic === s.topic && [g.name, "$group:" + g.name].includes(s.subscriber));
+const blockageOf = subscription => subscription.trouble
+  || (subscription.runningMs > stuckAfterMs && `A handler has run for ${age(Date.now() - subscription.runningMs)}.`);
+const groupUrl = group => urlOf("groups", { group: group.name, topic: group.topic });
+const stateBadge = name => badge(
+  name === "active" ? "good" : ["no-quorum", "no-members", "paused"].includes(name) ? "bad" : "warn",
+  name.replace("-", " "));
 
-const stateLabel = (tag, name) => make(tag, name.replace("-", " "),
-  name === "active" ? "good" : ["no-quorum", "no-members", "paused"].includes(name) ? "bad" : "slow");
-
-function groupCard(g) {
-  const card = make("article", undefined, "group"), title = make("div", undefined, "line");
-  title.append(make("h3", visible(g.name)),
-    make("span", g.topic === null ? "singleton task" : visible(g.topic), "soft"), stateLabel("b", g.state));
-  card.append(title);
-  if (g.topic !== null) {
-    const figures = make("div", undefined, "line figures");
-    figures.append(make("span", "Lag " + number(g.lag)),
-      make("span", number(g.members.reduce((sum, m) => sum + m.inFlight, 0)) + " in flight"),
-      g.deadLetters === 0 ? make("span", "No dead letters", "soft")
-        : deadLetterButton(byId("group-list"), { group: g.name, topic: g.topic }, count(g.deadLetters, "dead letter")));
-    card.append(figures);
-  }
-  if (g.quorum) {
-    const { majority, voters, missing } = g.quorum;
-    card.append(make("p", (majority ? "Quorum: " : "No quorum: ") + (voters.length - missing.length) + " of "
-      + count(voters.length, "voter") + (missing.length ? "; missing: " + visible(missing.join(", ")) : ""),
-      !majority ? "bad" : missing.length ? "slow" : "soft"));
-  }
-  card.append(...g.problems.map(problem => make("p", visible(problem), "bad")));
-  if (g.members.length > 0) card.append(memberTable(g.members));
-  return card;
+function showGroups() {
+  const { find = "", group: name, topic = null } = route.parameters;
+  byId("find-group").hidden = Boolean(name);
+  render(byId("group-list"), groupPoller.notice,
+    groupPoller.data && (name ? groupDetails(name, topic) : groupList(find)), !name && subscriptionList(find));
 }
 
-function memberTable(members) {
-  const table = make("table"), head = table.createTHead().insertRow(), body = table.createTBody();
-  head.append(make("th", "Member"), make("th", "State"), make("th", "Partitions", "number"),
-    make("th", "In flight", "number"));
-  for (const m of members) {
-    body.insertRow().append(make("td", visible(m.node) + (m.self ? " (this node)" : "")), stateLabel("td", m.state),
-      make("td", number(m.partitions), "number"), make("td", number(m.inFlight), "number"));
-  }
-  return table;
+function groupList(find) {
+  const groups = readGroups().filter(group => anyContains([group.name, group.topic], find));
+  return card("Consumer groups and singleton tasks",
+    omissionNote(maxShownGroups, groups.length, "group"),
+    groupTable(groups.slice(0, maxShownGroups)) || note(find ? "No group matches." : "No groups."));
+}
+
+function groupTable(groups) {
+  const columns = {
+    Group: "wrap", Topic: "optional", State: "state", Members: "number optional", "In flight": "number optional",
+    Lag: "number", "Dead letters": "number",
+  };
+  return table(columns, groups.map(group => ({
+    key: groupUrl(group),
+    cells: [
+      [link(groupUrl(group), h("b", {}, group.name)), " ", !group.healthy && badge("bad", "unhealthy")],
+      clipped(group.topic) ?? toned("soft", "singleton task"), stateBadge(group.state), number(group.members.length),
+      ...group.topic === null ? ["", "", ""] : [
+        number(sum(group.members, member => member.inFlight)), number(group.lag), deadLetterLink(groupQueue(group)),
+      ],
+    ],
+  })));
+}
+
+function groupDetails(name, topic) {
+  const group = readGroups().find(group => group.name === name && group.topic === topic);
+  if (!group) return placeholder(`This node knows no group named ${name}.`);
+  const members = group.members.map(({ node, self, state, partitions, inFlight }) =>
+    ({ cells: [[node, self && " (this node)"], stateBadge(state), number(partitions), number(inFlight)] }));
+  return [
+    link(urlOf("groups"), "← All groups"),
+    card(name, group.problems.map(problem => note(problem, "bad")), group.quorum && quorumNote(group.quorum),
+      groupTable([group])),
+    card("Members", table({ Member: "wrap", State: "state", Partitions: "number", "In flight": "number" }, members)
+      || note("No member is running.")),
+  ];
+}
+
+function quorumNote({ majority, voters, missing }) {
+  const text = `${majority ? "Quorum" : "No quorum"}: ${voters.length - missing.length} of `
+    + count(voters.length, "voter");
+  return missing.length ? note(`${text}; missing: ${missing.join(", ")}`, majority ? "warn" : "bad") : note(text);
+}
+
+function subscriptionList(find) {
+  const columns = {
+    Name: "wrap", Topic: "optional", State: "state", Oldest: "number optional", Backlog: "number",
+    "Dead letters": "number",
+  };
+  const found = readSubscriptions().filter(one => anyContains([one.subscriber, one.topic], find))
+    .sort((a, b) => !blockageOf(a) - !blockageOf(b) || !a.setAside - !b.setAside
+      || compareNames(a.subscriber, b.subscriber));
+  const rows = found.slice(0, maxShownGroups).map(one => ({
+    key: subscriptionQueue(one).url,
+    cells: [
+      [h("b", {}, one.subscriber), h("div", { class: "bad" }, blockageOf(one))], clipped(one.topic ?? "all topics"),
+      blockageOf(one) ? badge("bad", "blocked") : stateBadge(one.present ? "active" : "not-running"),
+      one.oldest && age(one.oldest), number(one.behind), deadLetterLink(subscriptionQueue(one)),
+    ],
+  }));
+  return rows.length > 0
+    && card("Durable subscriptions", omissionNote(rows.length, found.length, "subscription"), table(columns, rows));
 }

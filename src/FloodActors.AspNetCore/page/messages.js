@@ -1,133 +1,77 @@
-// The message list. More messages are buffered than rendered, so a search also finds messages that scrolled away.
-const shownMessages = 200, maxBufferedMessages = 2000;
-const stream = {
-  buffer: [], passedOver: 0, isPaused: false, isAtEnd: true, missed: 0, needsReset: false, changed: false,
-  filtered: false
-};
-const authors = new Map(), topics = new Map();
+// The Messages page. More messages are buffered than shown, so a search also finds those that have left the list.
+const shownMessages = 200, maxBufferedMessages = 2000, maxFilterOptions = 100;
 
-function lineOf(data) {
-  const notice = text => ({ notice: text, time: Date.now() });
-  switch (data.event) {
-    case "message": {
-      if (data.removed) return { ...data, text: "removed" };
-      const author = data.stream ? data.origin + "/" + data.stream : data.origin;
-      const route = data.peer === null
-        ? "published on this node"
-        : "received from " + data.peer + ", " + count(data.hops, "hop");
-      const text = typeof data.payload === "string" ? data.payload : JSON.stringify(data.payload);
-      return { ...data, author, route, text };
-    }
-    case "connected": return notice(data.peer + " connected");
-    case "disconnected":
-      return notice(data.left ? data.reason : data.peer + " disconnected: " + data.reason);
-    case "refused": return notice("Link with " + data.peer + " refused: " + data.reason);
-    case "unreachable": return notice(data.address + " is unreachable; retrying");
-    case "lagged":
-      return notice((data.peer || "This dashboard") + " is too slow: " + count(data.skipped, "message") + " skipped");
-    case "missed": return notice("This node may have missed " + count(data.count, "message"));
-    case "error": return notice(data.message);
+/** `lines` holds messages and notices, newest first. `listed` is the same list, except during a pause. */
+const feed = { lines: [], listed: [], lastId: 0, passedOver: 0, isPaused: false, sincePause: 0, isOutdated: false };
+
+function noticeOf(event) {
+  switch (event.event) {
+    case "connected": return `${event.peer} connected`;
+    case "disconnected": return event.left ? event.reason : `${event.peer} disconnected: ${event.reason}`;
+    case "refused": return `Link with ${event.peer} refused: ${event.reason}`;
+    case "unreachable": return `${event.address} is unreachable; retrying`;
+    case "lagged": return `${event.peer || "This dashboard"} is too slow: ${count(event.skipped, "message")} skipped`;
+    case "missed": return `This node may have missed ${count(event.count, "message")}`;
+    case "error": return event.message;
     default: return null;
   }
 }
 
-function receiveMessages(data) {
-  if (stream.needsReset) { stream.buffer = []; stream.needsReset = false; stream.filtered = true; }
-  stream.passedOver += data.passedOver;
-  for (const event of data.events) {
-    const line = lineOf(event);
-    if (!line) continue;
-    stream.buffer.push(line);
-    if (stream.isPaused && !line.notice) stream.missed++;
-    if (line.author) addFilterOption(byId("author"), authors, line.author);
-    if (line.topic) {
-      addFilterOption(byId("topic"), topics, line.topic);
-      if (!byId("stream").classList.contains("topics")) byId("stream").classList.add("topics");
-    }
-  }
-  if (stream.buffer.length > maxBufferedMessages) stream.buffer = stream.buffer.slice(-maxBufferedMessages);
-  stream.changed = true;
-  scheduleRender();
-}
-
-/** Adds a name to a filter's sorted options, up to 100 names. */
-function addFilterOption(select, known, name) {
-  if (known.has(name) || known.size === 100) return;
-  known.set(name, true);
-  const option = make("option", visible(name));
-  option.value = name;
-  const after = [...select.options].slice(1).find(other => other.value > name);
-  select.insertBefore(option, after || null);
-  select.hidden = false;
-  if (select.id === "topic") byId("topics").append(option.cloneNode());
+function receiveMessages({ events, passedOver }) {
+  if (feed.isOutdated) Object.assign(feed, { lines: [], passedOver: 0, isOutdated: false });
+  const lines = events.filter(event => event.event === "message" || noticeOf(event))
+    .map(event => ({ time: Date.now(), ...event, id: ++feed.lastId, notice: noticeOf(event) }));
+  feed.lines = [...lines.reverse(), ...feed.lines].slice(0, maxBufferedMessages);
+  feed.passedOver += passedOver;
+  feed.sincePause += lines.filter(line => !line.notice).length;
 }
 
 function matchesFilters(line) {
-  const search = byId("search").value.trim().toLowerCase(), author = byId("author").value, topic = byId("topic").value;
-  if (line.notice) return !search && !author && !topic;
-  return (!author || line.author === author) && (!topic || line.topic === topic)
-    && (!search || [line.text, line.author, line.topic, line.key, headersOf(line)]
-      .some(part => part && part.toLowerCase().includes(search)));
+  const { find, publisher, topic } = route.parameters;
+  if (line.notice) return !find && !publisher && !topic;
+  if ((publisher && publisherOf(line) !== publisher) || (topic && line.topic !== topic)) return false;
+  return !find
+    || anyContains([payloadText(line), publisherOf(line), line.topic, line.key, ...headerLines(line, "=")], find);
 }
 
 function showMessages() {
-  byId("pause").textContent = stream.isPaused
-    ? "Resume" + (stream.missed ? " (" + number(stream.missed) + " new)" : "")
-    : "Pause";
-  if (!stream.filtered && (stream.isPaused || !stream.changed)) return;
-  byId("passed-over").textContent = stream.passedOver > 0
-    ? count(stream.passedOver, "message") + " not shown (rate too high)"
-    : "";
-  const list = byId("messages");
-  const wanted = stream.buffer.filter(matchesFilters), lines = wanted.slice(-shownMessages);
-  // Reuse the elements of rendered lines, to preserve expanded payloads and text selection.
-  const shown = new Map([...list.children].map(li => [li.line, li]));
-  const items = lines.map(line => shown.get(line) || item(line)), stay = new Set(items);
-  for (const li of [...list.children]) if (!stay.has(li)) li.remove();
-  items.forEach((li, i) => { if (list.children[i] !== li) list.insertBefore(li, list.children[i] || null); });
-  stream.changed = stream.filtered = false;
-  byId("empty").hidden = items.length > 0;
-  byId("empty").textContent = stream.buffer.length > 0 ? "No matching messages." : "No messages yet.";
-  if (stream.isAtEnd) list.scrollTop = list.scrollHeight;
+  // The rows also stand still during a click and behind the details, so that the user keeps their place.
+  if (!feed.isPaused && !byId("details").open && !byId("log").matches(":active")) feed.listed = feed.lines;
+  render(byId("pause"), !feed.isPaused ? "Pause"
+    : feed.sincePause ? `Resume (${number(feed.sincePause)} new)` : "Resume");
+  showFilter(byId("publisher"), "All publishers", feed.listed.map(publisherOf));
+  showFilter(byId("topic"), "All topics", feed.listed.map(line => line.topic));
+  suggestTopics();
+  const columns = { Time: "time soft", Publisher: "name optional", Topic: "name", Key: "key optional", Payload: "" };
+  byId("log").classList.toggle("keyless", !feed.listed.some(line => line.key));
+  render(byId("log"), table(columns, feed.listed.filter(matchesFilters).slice(0, shownMessages).map(messageRow))
+    || placeholder(feed.listed.length > 0 ? "No recent message matches." : "No messages yet."));
+  render(byId("passed-over"), feed.passedOver && `${count(feed.passedOver, "message")} not shown (rate too high)`);
 }
 
-function item(line) {
-  const li = make("li");
-  li.line = line;
-  li.append(make("time", clock(line.time)));
-  if (line.notice) {
-    li.className = "news";
-    li.append(" " + visible(line.notice));
-    return li;
-  }
-  const cell = (text, className) => {
-    const e = make("span", visible(text || ""), className);
-    e.dir = "auto";
-    if (text) e.title = text;
-    return e;
-  };
-  const author = cell(line.author || line.origin);
-  if (line.route) author.title = line.route;
-  li.append(author, cell(line.topic, "for-topics"), cell(line.key, "for-topics"),
-    line.removed ? make("span", "removed", "text soft") : payload(line));
-  return li;
+function showFilter(select, label, names) {
+  const chosen = route.parameters[select.name] ?? "";
+  const options = [...new Set([chosen, ...names])].filter(Boolean).slice(0, maxFilterOptions).sort(compareNames);
+  render(select, ["", ...options].map(value => h("option", { key: value, value }, value || label)));
+  if (select.value !== chosen) select.value = chosen;
 }
 
-// Follow the newest message unless the user has scrolled up.
-byId("messages").addEventListener("scroll", e => {
-  const list = e.target;
-  if (list.clientHeight === stream.height) stream.isAtEnd = list.scrollHeight - list.scrollTop - list.clientHeight < 30;
+const noticeRow = ({ id, time, notice }) => ({
+  key: id, class: "opens notice", onclick: () => openDetails("Notice", copyable("Text", notice)),
+  cells: [clock(time), "", "", "", preview({ payload: notice })],
 });
-new ResizeObserver(([{ target }]) => {
-  stream.height = target.clientHeight;
-  if (stream.isAtEnd) target.scrollTop = target.scrollHeight;
-}).observe(byId("messages"));
-for (const id of ["search", "author", "topic"])
-  byId(id).addEventListener("input", () => { stream.filtered = true; scheduleRender(); });
+
+function messageRow(line) {
+  if (line.notice) return noticeRow(line);
+  const path = line.peer ? `Received from ${line.peer}, ${count(line.hops, "hop")}` : "Published on this node";
+  return {
+    key: line.id, class: "opens", onclick: () => openMessage("Message", line, { Route: path }),
+    cells: [clock(line.time), clipped(publisherOf(line)), clipped(line.topic), clipped(line.key), preview(line)],
+  };
+}
+
 byId("pause").addEventListener("click", () => {
-  stream.isPaused = !stream.isPaused;
-  stream.missed = 0;
-  byId("pause").setAttribute("aria-pressed", stream.isPaused);
-  stream.filtered = !stream.isPaused;
+  byId("pause").ariaPressed = feed.isPaused = !feed.isPaused;
+  feed.sincePause = 0;
   scheduleRender();
 });

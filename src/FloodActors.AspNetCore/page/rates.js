@@ -1,46 +1,41 @@
-// Charts of recent message rates. The node stores the history, so a newly opened dashboard shows it too.
-const minutes = 5, sampleIntervalMs = 1900;
-const rates = [
-  ["New messages", s => s.received + s.published], ["Published", s => s.published],
-  ["Sent to peers", s => s.forwarded], ["Duplicates", s => s.duplicates],
-].map(([label, read]) => {
-  const figure = make("figure"), caption = make("figcaption"), value = make("b", "–"), path = makeSvg("path", {});
-  const svg = makeSvg("svg", {
-    viewBox: "0 0 " + minutes * 60 + " 40", preserveAspectRatio: "none", role: "img",
-    "aria-label": label + ", messages per second over the last " + minutes + " minutes",
-  });
-  svg.append(path);
-  caption.append(make("span", label, "soft"), value);
-  figure.append(caption, svg);
-  byId("rates").append(figure);
-  return { read, value, path, figure };
-});
+// Message rates. The node stores their history, so a newly opened dashboard shows it too.
+const chartSeconds = 300, sampleIntervalMs = 1900, maxShownPublishers = 12;
+const rates = {
+  "New messages": stats => stats.received + stats.published, Published: stats => stats.published,
+  "Sent to peers": stats => stats.forwarded, Duplicates: stats => stats.duplicates,
+};
 
 /** Counter samples, timestamped by the node's clock so that network delay does not distort the rates. */
 let samples = [];
-function addSample(at, stats) {
+
+function addSample(sample) {
   // Overwrite the last sample until the sample before it is sampleIntervalMs old.
-  if (samples.length > 1 && at - samples.at(-2).at < sampleIntervalMs) samples.pop();
-  samples.push({ at, stats });
-  while (samples[0].at < at - minutes * 60_000) samples.shift();
+  if (samples.length > 1 && sample.at - samples.at(-2).at < sampleIntervalMs) samples.pop();
+  samples.push(sample);
+  while (samples[0].at < sample.at - chartSeconds * 1000) samples.shift();
 }
 
-function showRates() {
-  if (samples.length === 0) return;
-  const now = samples.at(-1).at;
-  for (const rate of rates) {
-    const points = [];
-    for (let i = 1; i < samples.length; i++) {
-      const [from, to] = [samples[i - 1], samples[i]];
-      const passed = Math.max(0.001, (to.at - from.at) / 1000);
-      points.push([minutes * 60 - (now - to.at) / 1000,
-        Math.max(0, (rate.read(to.stats) - rate.read(from.stats)) / passed)]);
-    }
-    const top = Math.max(1, ...points.map(([, v]) => v));
-    rate.path.setAttribute("d",
-      points.map(([x, v], i) => (i ? "L" : "M") + x.toFixed(1) + " " + (39 - 37 * v / top).toFixed(1)).join(""));
-    rate.value.textContent = perSecond(points.length > 0 ? points.at(-1)[1] : 0) + "/s";
-    rate.figure.title = "Peak: " + perSecond(points.length > 0 ? Math.max(...points.map(([, v]) => v)) : 0)
-      + " per second in the last " + minutes + " minutes";
-  }
+const rateBetween = (from, to, read) => Math.max(0, read(to) - read(from)) * 1000 / Math.max(1, to.at - from.at);
+const currentRate = read => samples.length > 1 ? rateBetween(samples.at(-2), samples.at(-1), read) : 0;
+
+/** The chart spans the available history, from half a minute up to `chartSeconds`. */
+function rateChart([label, read]) {
+  const points = samples.slice(1).map((sample, i) => ({ at: sample.at, rate: rateBetween(samples[i], sample, read) }));
+  const peak = Math.max(0, ...points.map(point => point.rate));
+  const end = samples.at(-1)?.at, spanMs = Math.max(30_000, points.length && end - points[0].at);
+  const x = point => (100 - 100 * (end - point.at) / spanMs).toFixed(2);
+  const line = "M" + points.map(point => `${x(point)} ${(39 - 37 * point.rate / (peak || 1)).toFixed(1)}`).join("L");
+  return h("figure", { class: "card" },
+    h("figcaption", {}, toned("soft", label), h("b", {}, connectionProblem ? "–" : perSecond(currentRate(read))),
+      h("small", { class: "soft" }, `peak ${perSecond(peak)} in ${age(Date.now() - spanMs)}`)),
+    h("svg", { viewBox: "0 0 100 40", preserveAspectRatio: "none", "aria-hidden": true },
+      points.length > 0 && [h("path", { d: line }), h("path", { class: "area", d: `${line}V40H${x(points[0])}` })]));
+}
+
+/** The history has no publishers, so their rates need two samples from this connection. */
+function publisherTable() {
+  const names = samples.at(-2)?.publishers ? [...samples.at(-1).publishers.keys()] : [];
+  const active = names.map(name => ({ name, rate: currentRate(sample => sample.publishers.get(name) ?? 0) }))
+    .filter(({ rate }) => rate > 0).sort((a, b) => b.rate - a.rate).slice(0, maxShownPublishers);
+  return table({ Publisher: "", Rate: "number" }, active.map(one => ({ cells: [one.name, perSecond(one.rate)] })));
 }

@@ -1,43 +1,36 @@
-// The form for publishing a message, and the button that copies the join command.
-byId("append").addEventListener("submit", async e => {
-  e.preventDefault();
-  const text = byId("text"), topic = byId("to-topic").value.trim(), key = byId("to-key").value.trim(), body = {};
-  const showResult = (reason, isGood) => {
-    byId("answer").className = isGood ? "soft" : "bad";
-    byId("answer").textContent = reason;
-  };
-  if (byId("as-json").checked) {
-    try { body.json = JSON.parse(text.value); }
-    catch (error) { showResult("Invalid JSON: " + error.message, false); return; }
-  } else body.text = text.value;
-  if (topic) body.topic = topic;
-  if (key) body.key = key;
-  if (key && !topic) { showResult("Enter a topic: a key requires one.", false); return; }
-  try {
-    const response = await fetch("api/messages", {
-      method: "POST", headers: { "Content-Type": "application/json" }, body: JSON.stringify(body),
-    });
-    const isJson = (response.headers.get("content-type") || "").startsWith("application/json");
-    const data = isJson ? await response.json() : { reason: await plainReason(response) };
-    showResult(
-      !response.ok ? data.reason : data.new ? "Sent." : "Duplicate: a message with the same content already exists.",
-      response.ok);
-    if (response.ok) text.value = "";
-  } catch (error) { showResult("The node is not responding.", false); }
-});
-/** Returns the error text of a non-JSON response. For a proxy's HTML error page, reports only the status code. */
-async function plainReason(response) {
-  const isText = (response.headers.get("content-type") || "").startsWith("text/plain");
-  return (isText && await response.text()) || "The message was not accepted (HTTP " + response.status + ").";
+// The form that publishes a message.
+const suggestionPoller = new Poller(10_000), maxSuggestions = 50;
+
+/** The node searches for the typed text, because it can know more topics than one response holds. */
+function suggestTopics() {
+  const topics = suggestionPoller.read(withQuery("api/topics", { find: byId("to-topic").value.trim() }))?.topics ?? [];
+  render(byId("known-topics"), subscribedFirst(topics).filter(isPublishable).slice(0, maxSuggestions)
+    .map(({ topic }) => h("option", { key: topic, value: topic })));
 }
-byId("text").addEventListener("keydown", e => {
-  if (e.key !== "Enter" || e.shiftKey || e.isComposing) return;
-  e.preventDefault();
-  byId("append").requestSubmit();
+
+function readSendForm() {
+  const text = byId("text").value;
+  const topic = byId("to-topic").value.trim() || undefined, key = byId("to-key").value.trim() || undefined;
+  if (key && !topic) throw new Error("Enter a topic: a key requires one.");
+  try {
+    return byId("as-json").checked ? { topic, key, json: parseJson(text) } : { topic, key, text };
+  } catch (error) { throw new Error("Invalid JSON: " + error.message); }
+}
+
+byId("send").addEventListener("submit", async event => {
+  event.preventDefault();
+  const answer = (tone, text) => render(byId("answer"), toned(tone, text));
+  try {
+    const message = readSendForm(), result = await callApi("api/messages", message, "The message was not accepted");
+    byId("text").value = "";
+    if (!result.new) answer("warn", "Duplicate: a message with the same content already exists.");
+    else if (message.topic) answer("good", `Sent to ${message.topic}.`);
+    else answer("warn", "Sent without a topic. Only subscribers to all messages receive it.");
+  } catch (error) { answer("bad", error.message); }
 });
-byId("copy").addEventListener("click", async () => {
-  // The clipboard API needs a secure context (HTTPS or localhost). Otherwise the command is only selected.
-  if (navigator.clipboard) await navigator.clipboard.writeText(byId("join").textContent);
-  getSelection().selectAllChildren(byId("join"));
-  byId("copy").textContent = navigator.clipboard ? "Copied" : "Selected";
+byId("to-topic").addEventListener("input", suggestTopics);
+byId("text").addEventListener("keydown", event => {
+  if (event.key !== "Enter" || event.shiftKey || event.isComposing) return;
+  event.preventDefault();
+  byId("send").requestSubmit();
 });

@@ -1,22 +1,23 @@
 "use strict";
-// DOM and formatting helpers. Data from peers is always rendered as text nodes, never as markup.
-const byId = id => document.getElementById(id);
-const make = (tag, text, className) => {
-  const e = document.createElement(tag);
-  if (text !== undefined) e.textContent = text;
-  if (className) e.className = className;
-  return e;
-};
-const makeSvg = (tag, attributes, text) => {
-  const e = document.createElementNS("http://www.w3.org/2000/svg", tag);
-  for (const name in attributes) e.setAttribute(name, attributes[name]);
-  if (text !== undefined) e.textContent = text;
-  return e;
-};
-const number = n => n.toLocaleString("en");
-const count = (n, what) => number(n) + " " + what + (n === 1 ? "" : "s");
-const perSecond = rate => rate >= 10 || rate === 0 ? number(Math.round(rate)) : rate.toFixed(1);
-const clock = time => new Date(time).toLocaleTimeString([], { hourCycle: "h23" });
+// Formats numbers, times and payloads as text.
+const number = new Intl.NumberFormat("en").format;
+const count = (n, what) => `${number(n)} ${what}${n === 1 ? "" : "s"}`;
+const perSecond = rate => (rate >= 10 || rate === 0 ? number(Math.round(rate)) : rate.toFixed(1)) + "/s";
+const megabytes = bytes => bytes < 1e9 ? (bytes / 1e6).toFixed(1) + "\u00a0MB" : (bytes / 1e9).toFixed(1) + "\u00a0GB";
+const sum = (items, read) => items.reduce((total, item) => total + read(item), 0);
+const compareNames = new Intl.Collator("en", { numeric: true }).compare;
+const anyContains = (texts, part) => texts.some(text => text?.toLowerCase().includes(part.trim().toLowerCase()));
+
+const clockFormat = new Intl.DateTimeFormat([], { timeStyle: "medium", hourCycle: "h23" });
+const clock = time => clockFormat.format(new Date(time));
+const dateAndTime = time => new Date(time).toLocaleString([], { hourCycle: "h23" });
+
+function age(time) {
+  const seconds = Math.max(0, Math.round((Date.now() - new Date(time)) / 1000));
+  return seconds < 120 ? seconds + "\u00a0s"
+    : seconds < 7200 ? Math.round(seconds / 60) + "\u00a0min"
+    : Math.round(seconds / 3600) + "\u00a0h";
+}
 
 /** Replaces bidirectional and control characters with visible symbols. Line breaks and tabs are preserved. */
 const visible = text => text
@@ -24,21 +25,15 @@ const visible = text => text
   .replace(/[\u0000-\u0008\u000B-\u001F]/g, c => String.fromCharCode(0x2400 + c.charCodeAt(0)))
   .replace(/\u007F/g, "\u2421");
 
-/** Formats JSON on a single line, with spaces at which it can wrap. */
-const oneLine = value => JSON.stringify(value, null, 1)
-  .replace(/([[{])\n */g, "$1").replace(/\n *([\]}])/g, "$1").replace(/\n */g, " ");
-
-const headersOf = data => Object.entries(data.headers || {}).map(header => header.join("=")).join(", ");
-
-/** Renders a payload and its headers: text verbatim, and long JSON as an expandable one-line summary. */
-function payload(data) {
-  const { payload: value, size } = data, isText = typeof value === "string";
-  const text = visible(isText ? value : oneLine(value)) + (size ? "… (" + number(size) + " bytes)" : "");
-  const e = make("span", undefined, "text");
-  e.dir = "auto";
-  if (isText || text.length <= 80) e.textContent = text;
-  else e.appendChild(make("details"))
-    .append(make("summary", text.slice(0, 200)), make("pre", visible(JSON.stringify(value, null, 2))));
-  if (data.headers) e.append(make("small", visible(headersOf(data)), "headers"));
-  return e;
+/** Parses JSON. Where the browser allows it, a number that a double would round, such as a 64-bit id, stays exact. */
+function parseJson(text) {
+  const longNumber = /[\d.]{16}/;
+  if (!JSON.rawJSON || !longNumber.test(text)) return JSON.parse(text);
+  return JSON.parse(text, (_, value, { source }) =>
+    typeof value === "number" && longNumber.test(source) && String(value) !== source ? JSON.rawJSON(source) : value);
 }
+
+const payloadText = ({ payload }, indent) =>
+  typeof payload === "string" ? payload : JSON.stringify(payload, null, indent);
+const publisherOf = message => message.stream ? `${message.origin}/${message.stream}` : message.origin;
+const headerLines = (message, separator) => Object.entries(message.headers ?? {}).map(pair => pair.join(separator));

@@ -1,52 +1,45 @@
-// The topics and their subscribers. Polled only while their tab is open.
-const topicsIntervalMs = 1500;
+// The Topics page: each topic with its subscribers on this node.
+const topicPoller = new Poller(1500);
 const topicProblems = { "no-subscriber": "no subscriber on this node", "no-messages": "no messages" };
-let nextTopicsPoll = 0;
 
-async function pollTopics() {
-  const start = performance.now();
-  if (byId("topic-view").hidden || start < nextTopicsPoll) return;
-  nextTopicsPoll = Infinity;
-  let note;
-  try {
-    const view = await callApi("api/topics?" + new URLSearchParams({ find: byId("find-topic").value.trim() }));
-    byId("topic-table").replaceChildren(byId("topic-table").tHead, ...view.topics.map(topicRows));
-    const omitted = view.total - view.topics.length;
-    note = view.total === 0 ? "No topics. " : omitted ? count(omitted, "further topic") + " not shown. " : "";
-    if (view.untracked) note += "Too many topics: " + count(view.untracked, "message") + " not counted.";
-  } catch (error) { note = "These figures are outdated. " + visible(error.message); }
-  byId("topics-note").textContent = note;
-  // A node with very many subscribers answers slowly, and is asked less often.
-  nextTopicsPoll = start + Math.max(topicsIntervalMs, 3 * (performance.now() - start));
+const subscribedFirst = topics => topics.toSorted((a, b) => !a.subscriberCount - !b.subscriberCount);
+const isPublishable = ({ topic }) => topic !== null && !topic.split(".").some(word => word === "*" || word === ">");
+
+/** Once the node has run out of counters, a topic without a counter may have had any number of messages. */
+const isCounted = (topic, view) => topic.messages > 0 || view.untracked === 0;
+const messageCount = (topic, view) => isCounted(topic, view) ? number(topic.messages) : toned("soft", "not counted");
+
+function showTopics() {
+  const { find } = route.parameters, view = topicPoller.read(withQuery("api/topics", { find: find?.trim() }));
+  const columns = {
+    "Topic and subscribers": "wrap", Messages: "number messages", Rate: "number optional",
+    Last: "number optional soft", Handled: "number", Failed: "number", Waiting: "number",
+  };
+  render(byId("topic-list"), topicPoller.notice, view && [
+    omissionNote(view.topics.length, view.total, "topic"),
+    view.untracked && note(`Too many topics: ${count(view.untracked, "message")} not counted.`, "warn"),
+    table(columns, subscribedFirst(view.topics).flatMap(topic => [topicRow(topic, view), ...subscriberRows(topic)]))
+      || placeholder(find ? "No topic matches." : "No topics yet."),
+  ]);
 }
 
-function topicRows(t) {
-  const body = make("tbody"), title = make("div", undefined, "line");
-  const addWideRow = content => Object.assign(body.insertRow().insertCell(), { colSpan: 4 }).append(content);
-  title.append(make("b", t.topic === null ? "(no topic)" : visible(t.topic)));
-  if (t.problem) title.append(make("span", topicProblems[t.problem], "badge slow"));
-  if (t.last) title.append(make("span",
-    count(t.messages, "message") + " · " + perSecond(t.rate) + "/s · last " + ago(t.last) + " ago", "soft"));
-  if (t.patterns.length) title.append(make("span", "matches " + visible(t.patterns.join(", ")), "soft"));
-  addWideRow(title);
-  for (const s of t.subscribers) {
-    const name = make("td", undefined, s.handled + s.failed + s.waiting ? "" : "slow");
-    // A long name wraps between its parts.
-    name.append(...visible(s.name).split(/(?<=[./])/).flatMap(part => [part, make("wbr")]), " ",
-      make("small", s.kind + (t.topic === null ? ", all topics" : ""), "soft"));
-    body.insertRow().append(name, make("td", number(s.handled), "number"),
-      make("td", number(s.failed), s.failed ? "number bad" : "number"), make("td", number(s.waiting), "number"));
-  }
-  const omitted = t.subscriberCount - t.subscribers.length;
-  if (omitted) addWideRow("and " + count(omitted, "further subscriber"));
-  return body;
+function topicRow(topic, view) {
+  const name = h("b", {}, topic.topic ?? "(no topic)");
+  const title = [
+    isPublishable(topic) ? link(urlOf("messages", { topic: topic.topic }), name) : name, " ",
+    topic.problem && isCounted(topic, view) && badge("warn", topicProblems[topic.problem]),
+    topic.patterns.length > 0 && toned("soft", " matches " + topic.patterns.join(", ")),
+  ];
+  const activity = topic.last ? [perSecond(topic.rate), age(topic.last) + " ago"] : ["", ""];
+  return { key: topic.topic, cells: [title, messageCount(topic, view), ...activity, "", "", ""] };
 }
 
-function showTab(isTopics) {
-  byId("topic-view").hidden = !isTopics;
-  byId("show-topics").ariaPressed = isTopics;
-  byId("show-messages").ariaPressed = !isTopics;
-  pollTopics();
+function subscriberRows({ topic, subscribers, subscriberCount }) {
+  const rows = subscribers.map(({ name, kind, handled, failed, waiting }) => [
+    [toned(handled + failed + waiting ? "" : "warn", name), " ", toned("soft", kind, topic === null && ", all topics")],
+    "", "", "", number(handled), toned(failed ? "bad" : "", number(failed)), number(waiting),
+  ]);
+  const omitted = subscriberCount - subscribers.length;
+  if (omitted) rows.push([toned("soft", "and " + count(omitted, "further subscriber"))]);
+  return rows.map(cells => ({ class: "child", cells }));
 }
-byId("show-topics").addEventListener("click", () => showTab(true));
-byId("show-messages").addEventListener("click", () => showTab(false));

@@ -1,5 +1,6 @@
 // An application with MapFlood, which proxy.test.mjs runs behind nginx. Arguments: --urls URL --name NODE_NAME.
-// With --store FILE, it also runs the consumers that groups.test.mjs operates.
+// With --store FILE, it also runs the consumers that groups.test.mjs operates, or with --large true as well, creates
+// the data for large.test.mjs. With --tutorial true, it is the tutorial's service instead.
 using Akka.Hosting;
 using FloodActors;
 using FloodActors.AspNetCore;
@@ -12,28 +13,35 @@ using Microsoft.Extensions.Logging;
 var builder = WebApplication.CreateSlimBuilder(args);
 builder.Logging.ClearProviders();
 var store = builder.Configuration["store"];
-builder.Services.AddAkka("application", akka => akka
-    .AddHocon(
-        """
-        akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
-        akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
-        """,
-        HoconAddMode.Prepend)
-    .WithFlood(flood =>
-    {
-        flood.Commands = false;
-        flood.Configure = settings => settings with
-        {
-            NodeName = builder.Configuration["name"]!,
-            StorePath = store ?? "",
-            MessageId = store is null ? MessageIdMode.Content : MessageIdMode.Sequence,
-        };
-    }));
-builder.Services.AddFlood();
-
-var app = builder.Build();
-app.MapFlood("/flood", options => options.MaxFollowers = 1).AllowAnonymous();
+var app = builder.Configuration["tutorial"] is null ? Build() : TutorialService.Build(builder);
 await app.StartAsync();
-if (store is not null) await Consumers.StartAsync(app.Services.GetRequiredService<Flood>());
+var node = app.Services.GetRequiredService<Flood>();
+if (builder.Configuration["large"] is not null) await LargeData.CreateAsync(node);
+else if (store is not null) await Consumers.StartAsync(node);
 Console.WriteLine(app.Urls.Single());
 await app.WaitForShutdownAsync();
+
+WebApplication Build()
+{
+    builder.Services.AddAkka("application", akka => akka
+        .AddHocon(
+            """
+            akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
+            akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
+            """,
+            HoconAddMode.Prepend)
+        .WithFlood(flood =>
+        {
+            flood.Commands = false;
+            flood.Configure = settings => settings with
+            {
+                NodeName = builder.Configuration["name"]!,
+                StorePath = store ?? "",
+                MessageId = store is null ? MessageIdMode.Content : MessageIdMode.Sequence,
+            };
+        }));
+    builder.Services.AddFlood();
+    var web = builder.Build();
+    web.MapFlood("/flood", options => options.MaxFollowers = store is null ? 1 : 8).AllowAnonymous();
+    return web;
+}
