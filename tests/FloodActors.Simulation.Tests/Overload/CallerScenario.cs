@@ -12,7 +12,7 @@ internal sealed record Callers(int Node, double PerSecond, int Bytes, double Sec
 
 /// <summary>What a <see cref="CallerScenario"/> has measured.</summary>
 /// <param name="LongestWaitMs">The longest wait of a caller.</param>
-/// <param name="RoomUsed">The largest backlog, as a fraction of <c>max-lag</c> or of the stores' retention.</param>
+/// <param name="RoomUsed">The largest backlog, as a fraction of <c>max-lag</c>.</param>
 /// <param name="Lost">The deliveries that did not happen.</param>
 internal sealed record CallerResult(long LongestWaitMs, double RoomUsed, long Lost);
 
@@ -43,7 +43,7 @@ internal sealed record CallerScenario(int Nodes, params Callers[] Loads)
         for (var i = 0; i < loads.Length; i++)
         {
             var (bytes, seconds) = (4000 << random.Next(4), random.Next(3) == 0 ? 0.1 : random.Next(1, 8));
-            var count = (random.Next(4, 11) << (hasStores ? 21 : 20)) / loads.Length / bytes;
+            var count = (random.Next(4, 11) << 20) / loads.Length / bytes;
             loads[i] = new(random.Next(nodes), count / seconds, bytes, seconds) { UseAdapter = random.Next(4) == 0 };
         }
         return new(nodes, loads)
@@ -83,7 +83,7 @@ internal sealed record CallerScenario(int Nodes, params Callers[] Loads)
         foreach (var (load, topic, at) in calls) world.Later(SimWorld.Micros(at), () => Call(load, topic));
         world.Run().Verify();
         return new CallerResult(
-            longestWaitMs, (double)backlog / (HasStores ? Settings.StoreKeepBytes : Settings.MaxLag),
+            longestWaitMs, (double)backlog / Settings.MaxLag,
             subscribers.Sum(subscriber => calls.Count - subscriber.Received));
 
         // Waits as PublisherThrottle does.

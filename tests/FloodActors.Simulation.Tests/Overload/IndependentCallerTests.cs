@@ -47,17 +47,8 @@ public sealed class IndependentCallerTests
     }
 
     [Fact]
-    public void Backlog_beyond_max_lag_holds_no_caller_if_the_stores_retain_it() => AssertHoldsNobody(s_stores.Run());
-
-    [Theory]
-    [InlineData(64, "t: keep-for = 1d"), InlineData(1024, "t: keep-bytes = 64 MiB")]
-    [InlineData(1024, "t: keep-for = 1m")]
-    public void Backlog_that_has_left_memory_holds_callers_if_it_threatens_a_retention_limit(int keepMiB, string rule)
-    {
-        var settings = s_stores.Settings with { MaxLag = 8 << 20, StoreKeepBytes = keepMiB << 20, Topics = [rule] };
-
-        Assert.True((s_stores with { Settings = settings }).Run().LongestWaitMs > 1000);
-    }
+    public void Backlog_that_approaches_max_lag_holds_callers_even_with_stores() =>
+        Assert.True(s_stores.Run().LongestWaitMs > 1000);
 
     private static void AssertHoldsNobody(CallerResult result)
     {

@@ -140,34 +140,19 @@ public sealed class OverloadTests
     [Theory, InlineData(ConsumerGroupKeyFormat.Topic, 0, 5), InlineData("map", 10, 60)]
     public void Backlog_between_stores_stays_short_only_if_groups_depend_on_it(string topic, int least, int most)
     {
-        var result = WithStoresOnNarrowLine(
-            options => options with { Keys = [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = topic }] }).Run();
+        var result = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
+        {
+            Cores = _ => 1, MessageBytes = 16_000, OfferedPerSecond = 180,
+            Adjust = options => options with
+            {
+                Settings = options.Settings with { MaxLag = 64 << 20 },
+                Disks = new HashSet<int> { 0, 1 }, Network = options.Network with { BytesPerSecond = 600_000 },
+                Keys = [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = topic }],
+            },
+        }.Run();
 
         Assert.InRange(result.DrainSeconds, least, most);
     }
-
-    [Fact]
-    public void Backlog_in_the_store_still_holds_publishers_after_a_reconnection()
-    {
-        var scenario = WithStoresOnNarrowLine(options => options with
-        {
-            Settings = options.Settings with { MaxLag = 2 << 20, MaxMessageSize = 100_000, StoreKeepBytes = 40 << 20 },
-            DiskKeeps = 2500,
-            Faults = [new LinkFailureFault(TimeSpan.FromSeconds(6), Node: 1, Neighbour: 0)],
-        });
-
-        AssertLossless((scenario with { Scale = 3 }).Run());
-    }
-
-    private static OverloadScenario WithStoresOnNarrowLine(Func<SimulationOptions, SimulationOptions> adjust) =>
-        new("complete", Nodes: 2, Publishers: 2)
-        {
-            Cores = _ => 1, MessageBytes = 16_000, OfferedPerSecond = 180,
-            Adjust = options => adjust(options with
-            {
-                Disks = new HashSet<int> { 0, 1 }, Network = options.Network with { BytesPerSecond = 600_000 },
-            }),
-        };
 
     [Fact]
     public void Publishers_with_slow_stores_leave_no_long_backlog() => AssertLossless(WithSlowStores(3).Run());

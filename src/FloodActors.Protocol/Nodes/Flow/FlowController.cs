@@ -67,7 +67,6 @@ internal sealed class FlowController
 
     private readonly NodeContext _node;
     private readonly FloodState _state;
-    private readonly StoreRoom _storeRoom;
     private Dictionary<ILogReader, ReaderProgress> _readers = [];
     private Dictionary<ILogReader, ReaderProgress> _previousReaders = [];
     private long _scannedBytes; // the log's TotalBytes at the last scan
@@ -86,7 +85,6 @@ internal sealed class FlowController
     public FlowController(NodeContext node)
     {
         (_node, _state) = (node, node.State);
-        _storeRoom = new StoreRoom(node.Settings, _state);
         Requests = new PauseRequests(_state);
         Overload = new OverloadController(_state, Requests);
         _state.Deadlines.TickWhile(() => !IsIdle);
@@ -216,8 +214,6 @@ internal sealed class FlowController
             if (!peer.Connected) continue;
             // Ids that this node delays on purpose are no backlog: the peer gets their messages over another link.
             var cursor = peer.Cursor;
-            if (!peer.AwaitsStart && cursor.Acked >= Math.Max(_state.Log.First, cursor.OfferEnd))
-                peer.KeptUpAt ??= cursor.Acked;
             var progress = Examine(peer, cursor.Scanned, (cursor.Acked, 0));
             progress.Needed = _state.Retention.Backpressure.NeededBy(peer);
             if (Now - (progress.AtRiskSince ?? progress.BehindSince) < LinkTimeoutMs)
@@ -250,20 +246,14 @@ internal sealed class FlowController
     [MethodImpl(Compilation.Untiered)]
     private ReaderProgress Examine(ILogReader reader, long position, (long, long) handled)
     {
-        var (log, previous) = (_state.Log, _previousReaders.GetValueOrDefault(reader));
-        var limits = reader is Peer && _state.Keys.HasSeenGroups
-            ? Limits with { DelaysGroups = true }
-            : Limits with { Room = Math.Max(Limits.MaxLag, _storeRoom.Of(reader)) };
-        var (hasStoreRoom, appended) = (limits.Room > limits.MaxLag, log.TotalBytes - _scannedBytes);
-        if (hasStoreRoom && reader is Subscriber subscriber) position = subscriber.Next;
-        // The store offers ids, so the scanned position can be far ahead of what the peer has received.
-        if (hasStoreRoom && reader is Peer { Cursor.Acked: var acked } && acked < log.First) position = acked;
-        var lag = position >= log.First ? log.BytesBetween(position, log.Next)
-            : hasStoreRoom ? EstimateStoredLag(reader, previous, position, appended) : long.MaxValue;
-        var progress = _readers[reader] = previous ?? new ReaderProgress(initialLag: Math.Max(0, lag - appended));
-        progress.Unread = (position, log.Next);
+        var log = _state.Log;
+        // A reader of messages that have left the log is catching up, and no pause helps it.
+        var lag = position < log.First ? long.MaxValue : log.BytesBetween(position, log.Next);
+        var progress = _readers[reader] = _previousReaders.GetValueOrDefault(reader)
+            ?? new ReaderProgress(initialLag: Math.Max(0, lag - (log.TotalBytes - _scannedBytes)));
         var (frames, skipped) = reader is Peer peer
             ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore) : default;
+        var limits = Limits with { DelaysGroups = reader is Peer && _state.Keys.HasSeenGroups };
         progress.Update(lag, handled, frames, skipped, limits, Now);
         var isDurable = reader is Subscriber { Name: not null };
         progress.MayLoseMessages = !_state.StoredLog.HasStore || (_state.Retention.HasUnstoredTopics && !isDurable);
@@ -273,22 +263,6 @@ internal sealed class FlowController
         _isAnyBehind |= progress.BehindSince is not null;
         if (progress.Classify(Limits, Overload.Rates.Shares, Now) == LagState.Behind) _pacedFor = reader;
         return progress;
-    }
-
-    /// <summary>
-    /// Estimates a lag whose messages have left memory. Returns <see cref="long.MaxValue"/> for a reader that began
-    /// with such messages, because that reader is catching up, and no pause helps it.
-    /// </summary>
-    private long EstimateStoredLag(ILogReader reader, ReaderProgress? previous, long position, long appended)
-    {
-        if (reader is Peer peer)
-        {
-            if (position < (peer.KeptUpAt ?? peer.Cursor.OfferEnd)) return long.MaxValue;
-            // The backlog outlasts a link, although its measurements do not.
-            if (peer.KeptUpAt is not null && previous is not { Lag: < long.MaxValue })
-                return (long)((_state.Log.Next - position) * _storeRoom.MeanMessageSize);
-        }
-        return previous?.EstimateLag(position, appended) ?? long.MaxValue;
     }
 
     /// <summary>Moves the end of a pause, and tells the driver if that changes anything.</summary>

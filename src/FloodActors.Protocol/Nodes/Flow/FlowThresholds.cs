@@ -4,9 +4,6 @@ namespace FloodActors.Nodes;
 /// <param name="MaxLag">The value of <c>max-lag</c>.</param>
 internal readonly record struct FlowThresholds(long MaxLag)
 {
-    /// <summary>The backlog at which a reader loses messages. A store extends it (<see cref="StoreRoom"/>).</summary>
-    public long Room { get; init; } = MaxLag;
-
     /// <summary>
     /// True if the records of consumer groups or singleton tasks wait behind the backlog. A member whose records are
     /// seconds late loses its work to another member, so even a small backlog is a risk.
@@ -26,15 +23,15 @@ internal readonly record struct FlowThresholds(long MaxLag)
     public long Behind => MaxLag / 8;
 
     /// <summary>No smaller total backlog threatens a loss of messages.</summary>
-    public long AtRisk => Room / 4;
+    public long AtRisk => MaxLag / 4;
 
     /// <summary>
     /// A reader may join or return with this lag, and a backlog may slowly grow to this size, without holding anybody.
     /// </summary>
-    public long Tolerated => Room / 2;
+    public long Tolerated => MaxLag / 2;
 
     /// <summary>A reader with this lag cannot keep up even with paced publishers.</summary>
-    public long FarBehind => Room / 4 * 3;
+    public long FarBehind => MaxLag / 4 * 3;
 
     /// <summary>The lag at which adapters wait even for a stalled link.</summary>
     public long NearLoss => MaxLag / 8 * 7;

@@ -111,8 +111,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         if (isFrozen || !progress.SlowsPublishers || progress.Lag == long.MaxValue || peer is { IsStream: true }
             || progress.Needed < peer?.Cursor.OfferEnd) return progress.Starvation.Reset();
         var handlerMs = reader is Subscriber subscriber ? subscriber.HandlerMs ?? Now : 0;
-        var position = Math.Min(Math.Clamp(progress.Needed, log.First, log.Next), progress.Unread.From);
-        var backlog = position < log.First ? progress.Lag : log.BytesBetween(position, log.Next);
+        var position = Math.Clamp(progress.Needed, log.First, log.Next);
+        var backlog = log.BytesBetween(position, log.Next);
         var sample = new ReaderSample(Now, position, log.TotalBytes - backlog, handlerMs, backlog);
         return progress.Starvation.Classify(sample, progress.Lag, weight, progress.Limits);
     }

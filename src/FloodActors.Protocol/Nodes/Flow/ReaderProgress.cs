@@ -7,7 +7,7 @@ namespace FloodActors.Nodes;
 /// <para>
 /// A reader falls behind when its lag has grown by an eighth of <c>max-lag</c>, and recovers at half of that. The lag
 /// with which it joined or returned from a stall does not count, so a reader that is catching up slows nobody. A reader
-/// at three quarters of its room cannot keep up even with a paced publisher, and is ignored unless the flood
+/// at three quarters of <c>max-lag</c> cannot keep up even with a paced publisher, and is ignored unless the flood
 /// is overloaded.
 /// </para>
 /// </summary>
@@ -29,10 +29,7 @@ internal sealed class ReaderProgress(long initialLag)
     /// <summary>The accounted bytes that wait, or <see cref="long.MaxValue"/> if that is unknown.</summary>
     public long Lag { get; private set; }
 
-    /// <summary>The log positions that <see cref="Lag"/> covers.</summary>
-    public (long From, long To) Unread { get; set; }
-
-    /// <summary>The thresholds for this reader's room.</summary>
+    /// <summary>The thresholds for this reader.</summary>
     public FlowThresholds Limits { get; private set; }
 
     /// <summary>False if the store serves the reader once it is <c>max-lag</c> behind.</summary>
@@ -94,12 +91,6 @@ internal sealed class ReaderProgress(long initialLag)
         BehindSince = isBehind ? BehindSince ?? now : null;
         AtRiskSince = !isBehind ? null : lag > limits.AtRisk ? AtRiskSince ?? now : AtRiskSince;
     }
-
-    /// <summary>
-    /// Estimates the lag from the previous one, for messages that have left memory and whose sizes are unknown.
-    /// </summary>
-    public long EstimateLag(long position, long appendedBytes) => Lag == long.MaxValue ? Lag : appendedBytes
-        + (long)(Lag * Math.Clamp((Unread.To - position) / Math.Max(1.0, Unread.To - Unread.From), 0, 1));
 
     /// <summary>Returns whether the reader needs pacing, if this many nodes share the floor.</summary>
     public LagState Classify(FlowThresholds limits, int shares, long now) =>
