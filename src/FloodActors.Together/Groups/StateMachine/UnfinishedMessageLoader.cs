@@ -315,7 +315,8 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         {
             SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
             ReceivedUnixMs = entry.StoredUnixMs, AppendedUnixMs = entry.AppendedUnixMs,
-            IsSibling = entry.Payload is { } payload && context.Driver.IsSibling(payload),
+            IsSibling = context.Driver.TypeName is not null && entry.Payload is { } payload
+                && context.Driver.IsSibling(payload),
         };
         // A message that is read ahead may wait for long, so it leaves room for the payloads that are needed sooner.
         var keepsPayload = queues.Count < context.Timeouts.WindowSize
