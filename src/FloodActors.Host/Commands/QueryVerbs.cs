@@ -69,7 +69,7 @@ internal static class QueryVerbs
 
     public static Command CreateGet()
     {
-        var command = new CliSubcommand("get", "Prints the latest value of a key.", "flood get prices EUR/USD");
+        var command = new CliSubcommand("get", "Prints the value of a key in a map.", "flood get prices EUR/USD");
         var node = AddNode(command, OrAddress);
         var json = command.AddFlag("--json", "Write the value with its time and publisher, as a JSON object.");
         var topic = command.AddArgument<string>("TOPIC", ArgumentArity.ExactlyOne, "The topic of the key.");

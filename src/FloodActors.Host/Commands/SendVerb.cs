@@ -25,7 +25,7 @@ internal static class SendVerb
             "date | flood send --peer 127.0.0.1:4053 -");
         var peer = command.AddPeer("The node to send the message to.");
         var topic = command.AddText("--topic", "TOPIC", "The topic to send to. Default: no topic.");
-        var key = command.AddText("--key", "KEY", "Set the latest value of this key in the topic.");
+        var key = command.AddText("--key", "KEY", "Set this key in the topic's map.");
         var header = command.AddRepeatable(
             "--header", "NAME=VALUE", "Add this header to each message; curl's form 'NAME: VALUE' works too.");
         var remove = command.AddFlag("--remove", "Remove the key. Takes no TEXT.");
