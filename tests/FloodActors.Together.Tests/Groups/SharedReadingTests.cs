@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Akka.Actor;
 using Akka.Event;
+using FloodActors.Storage;
 using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Tests;
@@ -40,9 +41,10 @@ public sealed class SharedReadingTests : InFolder
             _handled.GroupBy(one => one.Group, one => one.Number),
             numbers => Assert.Equal(Enumerable.Range(0, 100), numbers));
         // The messages of the other topic would leave a gap after each job.
+        var others = await node.Flood.ReadAsync(new FloodRange()).Where(one => one.Topic == "other").ToListAsync();
         Assert.All(
             await NonMemberGroupSnapshot.LoadAsync(node.Flood, keyHash: null),
-            group => Assert.InRange(group.Finished.RangeCount, 1, 5));
+            group => Assert.Equal(100, others.Count(one => group.Finished.Contains(one.SequenceId()))));
     }
 
     [Fact]
