@@ -91,6 +91,18 @@ await withNodes(180, async () => {
   await send(page, "sent after the restart");
   await page.getByRole("log").getByText("sent after the restart").waitFor();
 
+  // The details do not rewrite text that looks like JSON.
+  const almostJson = `{"cents":1.0,"a":1,"a":2}`;
+  await send(page, almostJson);
+  await page.getByRole("log").getByText(almostJson).click();
+  assert.equal(await page.getByRole("dialog").locator("pre").innerText(), almostJson);
+  await page.keyboard.press("Escape");
+
+  // A user with read-only access is not told to sign in again.
+  await page.route("**/api/messages", route => route.fulfill({ status: 403 }));
+  await send(page, "forbidden");
+  await page.locator("#answer").getByText("you may not make changes").waitFor();
+
   assert.deepEqual(problems, []);
   await browser.close();
   await rm(folder, { recursive: true });

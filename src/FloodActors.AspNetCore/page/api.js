@@ -15,6 +15,7 @@ async function callApi(url, body, failure = "The request failed") {
   const text = await response.text(), data = hasType(response, "application/json") && parseJson(text);
   if (response.ok && data) return data;
   throw new Error(data?.reason || (hasType(response, "text/plain") && text)
+    || (post && response.status === 403 && "Access denied: you may not make changes (HTTP 403).")
     || (isDenied(response) ? "Access denied: reload to sign in." : `${failure} (HTTP ${response.status}).`));
 }
 

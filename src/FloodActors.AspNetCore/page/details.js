@@ -9,11 +9,12 @@ function preview(message) {
     h("bdi", {}, text || (!message.size && toned("soft", "empty"))));
 }
 
-/** Indents JSON, including JSON that was published as text. */
+/** Indents JSON. Text is indented only if nothing else changes, because parsing turns 1.0 into 1, for example. */
 function formatPayload(message) {
   const text = payloadText(message, 2);
   try {
-    return /^\s*[[{]/.test(text) ? JSON.stringify(parseJson(text), null, 2) : text;
+    const indented = /^\s*[[{]/.test(text) ? JSON.stringify(parseJson(text), null, 2) : text;
+    return indented.replace(/\s/g, "") === text.replace(/\s/g, "") ? indented : text;
   } catch {
     return text; // It only starts like JSON, or it is truncated.
   }

@@ -42,7 +42,9 @@ function showMessages() {
   showFilter(byId("publisher"), "All publishers", feed.listed.map(publisherOf));
   showFilter(byId("topic"), "All topics", feed.listed.map(line => line.topic));
   suggestTopics();
-  const columns = { Time: "time soft", Publisher: "name optional", Topic: "name", Key: "key optional", Payload: "" };
+  const columns = {
+    Time: "time soft", Publisher: "name publisher optional", Topic: "name", Key: "key optional", Payload: "",
+  };
   byId("log").classList.toggle("keyless", !feed.listed.some(line => line.key));
   render(byId("log"), table(columns, feed.listed.filter(matchesFilters).slice(0, shownMessages).map(messageRow))
     || placeholder(feed.listed.length > 0 ? "No recent message matches." : "No messages yet."));
