@@ -38,6 +38,7 @@ public sealed partial class EventTypeFormatTests : EventTypeTest
 
     [Theory]
     [InlineData("""{"Id":1}""")]
+    [InlineData("""{"$type":null,"Id":1}""")]
     [InlineData("""{"Id":1,"Cause":{"$type":"refunded"}}""")]
     [InlineData("""{ "\u0024type" : "p\u0061id" , "id":1}""")]
     [InlineData("""{"Id":1 , "$type":"paid" }""")]

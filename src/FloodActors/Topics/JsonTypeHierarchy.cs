@@ -86,7 +86,7 @@ internal sealed class JsonTypeHierarchy
     {
         if (RefusesDiscriminator || (EntryOf(valueType) ?? EntryOf(_contract.Type)) is not { } entry) return json;
         // Extension data can hold a discriminator already.
-        if (json.Span.IndexOf(entry.Utf8Property) >= 0 && Find(json.Span) is not null) return json;
+        if (json.Span.IndexOf(entry.Utf8Property) >= 0 && Find(json.Span, countsNull: true) is not null) return json;
         return (byte[])[.. "{"u8, .. entry.Member, .. json.Span.SequenceEqual("{}"u8) ? [] : ","u8, .. json.Span[1..]];
     }
 
@@ -126,8 +126,9 @@ internal sealed class JsonTypeHierarchy
 
     /// <summary>
     /// Finds the discriminator among the top-level members; null if there is none. Its entry is null if it is unknown.
+    /// A JSON null names no type, so readers treat it as a missing discriminator.
     /// </summary>
-    private (Entry? Entry, int Start, int End)? Find(ReadOnlySpan<byte> json)
+    private (Entry? Entry, int Start, int End)? Find(ReadOnlySpan<byte> json, bool countsNull = false)
     {
         var reader = JsonMemberScanner.ReaderOf(json, _contract.Options);
         if (!reader.Read() || reader.TokenType != JsonTokenType.StartObject) return null;
@@ -135,6 +136,7 @@ internal sealed class JsonTypeHierarchy
         {
             var name = reader;
             reader.Skip();
+            if (reader.TokenType == JsonTokenType.Null && !countsNull) continue;
             var isDiscriminator = false;
             Entry? found = null;
             foreach (var entry in _entries)
