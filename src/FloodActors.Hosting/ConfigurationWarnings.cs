@@ -77,8 +77,8 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
     }
 
     /// <summary>
-    /// Reports appended settings that lose to a value of the library. Akka reads these values before any extension
-    /// loads, so they cannot rank last as the <see cref="HostedDefaults"/> do.
+    /// Reports appended settings that lose to a value of the library. These values replace Akka's own defaults,
+    /// so they cannot rank last as the <see cref="HostedDefaults"/> do.
     /// </summary>
     public void CheckOutrankedHocon(IEnumerable<Config> libraryValues, Config hocon)
     {

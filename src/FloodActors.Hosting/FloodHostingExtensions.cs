@@ -202,8 +202,7 @@ public static class FloodHostingExtensions
             var warnings = new ConfigurationWarnings(system, options);
             if (overrides is not null) warnings.CheckErasedHocon(overrides, builder.Configuration.Value);
             if (options.Name == setup.Names.First())
-                warnings.CheckOutrankedHocon(
-                    [LibraryDefaults.Placeholders, .. akkaValues], builder.Configuration.Value);
+                warnings.CheckOutrankedHocon(akkaValues, builder.Configuration.Value);
             var flood = Start(system, options, warnings);
             warnings.CheckSection(flood.Settings);
             if (options.AdminSocket) FloodAdminSocket.Open(flood);

@@ -172,7 +172,7 @@ public sealed class RegistrationTableTests : IAsyncLifetime
     public async Task Misspelled_extension_is_reported()
     {
         await StartAsync("WithFlood", Section, [], "akka.extensions = [Misspelled]");
-        await _log.ExpectAsync("'Misspelled' in akka.extensions");
+        await _log.ExpectAsync("[Misspelled]");
     }
 
     [Theory]
@@ -219,6 +219,23 @@ public sealed class RegistrationTableTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Extension_that_is_added_before_the_flood_can_read_the_defaults()
+    {
+        var services = new ServiceCollection()
+            .AddAkka("table", akka => akka.WithExtension<CapacityReader>().WithFlood());
+        await using var provider = services.BuildServiceProvider();
+        Assert.Equal(100, provider.GetRequiredService<ActorSystem>().GetExtension<CapacityReader>().Capacity);
+    }
+
+    [Fact]
+    public async Task Appended_executor_applies()
+    {
+        var system = await StartAsync("WithFlood", "Append after", ["Dispatcher:Executor=thread-pool-executor"]);
+        var config = system.Dispatchers.Lookup("flood.dispatcher").Configurator.Config;
+        Assert.Equal("thread-pool-executor", config.GetString("executor"));
+    }
+
+    [Fact]
     public async Task Akka_may_use_the_dispatcher_of_the_flood()
     {
         var system = await StartAsync("WithFlood", Section, Tls, "akka.remote.use-dispatcher = flood.dispatcher");
@@ -229,7 +246,7 @@ public sealed class RegistrationTableTests : IAsyncLifetime
     }
 
     [Theory]
-    [InlineData("akka.remote.retry-gate-closed-for = 3s", 1), InlineData("flood.dispatcher.executor = default", 1)]
+    [InlineData("akka.remote.retry-gate-closed-for = 3s", 1)]
     [InlineData("akka.remote.retry-gate-closed-for = 250ms", 0), InlineData("flood.capacity = 7", 0)]
     [InlineData("akka.coordinated-shutdown.run-by-clr-shutdown-hook = false", 0)]
     [InlineData("akka.coordinated-shutdown.run-by-clr-shutdown-hook = true", 1)]
@@ -335,5 +352,13 @@ public sealed class RegistrationTableTests : IAsyncLifetime
             if (source.Split(' ') is [var mode, var when] && when == position)
                 akka.AddHocon(HoconOf(settings), Enum.Parse<HoconAddMode>(mode));
         }
+    }
+
+    public sealed class CapacityReader : ExtensionIdProvider<CapacityReader>, IExtension
+    {
+        public int Capacity { get; private init; }
+
+        public override CapacityReader CreateExtension(ExtendedActorSystem system) =>
+            new() { Capacity = system.Settings.Config.GetInt("flood.capacity") };
     }
 }

@@ -13,14 +13,10 @@ internal static class LibraryDefaults
         ConfigurationFactory.FromResource("FloodActors.reference.conf", typeof(LibraryDefaults).Assembly);
 
     /// <summary>
-    /// What a registration with Akka.Hosting appends in place of the section <c>flood</c>. A setting such as
-    /// <c>akka.remote.use-dispatcher</c> may name these dispatchers, and Akka resolves it before any extension loads.
+    /// What a registration with Akka.Hosting appends in place of the section <c>flood</c>. It sets nothing, and marks
+    /// the registration's position among the application's fallbacks.
     /// </summary>
-    public static Config Placeholders { get; } =
-        $$"""
-        flood.dispatcher.executor = "{{s_config.GetString("flood.dispatcher.executor")}}"
-        flood.listener-dispatcher {}
-        """;
+    public static Config Placeholder { get; } = "flood.listener-dispatcher {}";
 
     /// <summary>Returns a copy, in which the caller may add, replace and remove values.</summary>
     public static Config Copy() => new(new HoconRoot(Copy(s_config.Root)));

@@ -53,7 +53,7 @@ internal static class TlsChecks
     public static void ReportUnsupported(ActorSystem system, bool hasAkkaTls, string problem)
     {
         var config = system.Settings.Config;
-        var isAppended = FallbacksOf(config).SkipWhile(fallback => fallback.Root != LibraryDefaults.Placeholders.Root)
+        var isAppended = FallbacksOf(config).SkipWhile(fallback => fallback.Root != LibraryDefaults.Placeholder.Root)
             .Any(fallback => fallback.GetString(CertificateKey) == config.GetString(CertificateKey));
         if (!hasAkkaTls || !isAppended) throw new FloodConfigurationException(problem);
         EscapingLogger.For(system, typeof(Flood)).Warning(
