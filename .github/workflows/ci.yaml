@@ -36,7 +36,7 @@ jobs:
         uses: actions/cache@v5
         with:
           path: /tmp/cache/flood-actors/releases
-          key: releases-${{ matrix.stage }}-${{ hashFiles('tests/compatibility/[Rr]elease*') }}
+          key: releases-${{ matrix.stage }}-${{ hashFiles('tests/**/releases.txt', 'tests/**/Release.cs') }}
       - name: Install actionlint
         if: matrix.stage == 'lint'
         run: GOBIN=/usr/local/bin go install github.com/rhysd/actionlint/cmd/actionlint@v1.7.7

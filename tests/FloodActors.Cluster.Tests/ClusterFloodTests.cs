@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using FloodActors.Tests.Actors;
 using Xunit.Abstractions;
 
 namespace FloodActors.Cluster.Tests;

@@ -79,7 +79,7 @@ public sealed partial class ExampleTests
     [Fact]
     public void Each_instance_of_the_README_example_has_a_fixed_port_by_which_peers_recognise_it()
     {
-        var commands = File.ReadLines(Path.Combine(MarkdownPageReader.Root, "README.md"))
+        var commands = File.ReadLines(Repository.PathOf("README.md"))
             .Where(line => line.Contains("--Flood:Seeds", StringComparison.Ordinal)).ToList();
 
         Assert.Equal(2, commands.Count);
@@ -112,7 +112,7 @@ public sealed partial class ExampleTests
 
     private static IEnumerable<string> Sources(string folder)
     {
-        var path = Path.Combine(MarkdownPageReader.Root, folder);
+        var path = Repository.PathOf(folder);
         return Directory.GetFiles(path, "*.cs").Concat(Directory.GetDirectories(path)
             .Where(inner => Path.GetFileName(inner) is not ("bin" or "obj" or "node_modules")).SelectMany(Sources));
     }

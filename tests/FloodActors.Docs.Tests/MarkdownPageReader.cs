@@ -9,17 +9,15 @@ internal sealed record CodeBlock(string Language, string Text, int Line);
 /// <summary>Reads the code blocks of the repository's Markdown pages.</summary>
 internal static partial class MarkdownPageReader
 {
-    public static string Root { get; } = Path.GetFullPath(Path.Combine(ThisFile(), "../../.."));
-
-    /// <summary>Returns the paths of the manual's pages and the READMEs, relative to <see cref="Root"/>.</summary>
+    /// <summary>Returns the paths of the manual's pages and the READMEs, relative to <see cref="Repository.Root"/>.</summary>
     public static IEnumerable<string> Pages() =>
-        Directory.GetDirectories(Path.Combine(Root, "src")).Append(Root)
+        Directory.GetDirectories(Repository.PathOf("src")).Append(Repository.Root)
             .SelectMany(folder => Directory.GetFiles(folder, "README.md"))
-            .Concat(Directory.GetFiles(Path.Combine(Root, "docs"), "*.md", SearchOption.AllDirectories))
-            .Select(path => Path.GetRelativePath(Root, path).Replace('\\', '/')).Order();
+            .Concat(Directory.GetFiles(Repository.PathOf("docs"), "*.md", SearchOption.AllDirectories))
+            .Select(path => Path.GetRelativePath(Repository.Root, path).Replace('\\', '/')).Order();
 
-    /// <param name="page">The page's path, relative to <see cref="Root"/>.</param>
-    public static IReadOnlyList<CodeBlock> Blocks(string page) => Parse(File.ReadAllText(Path.Combine(Root, page)));
+    /// <param name="page">The page's path, relative to <see cref="Repository.Root"/>.</param>
+    public static IReadOnlyList<CodeBlock> Blocks(string page) => Parse(File.ReadAllText(Repository.PathOf(page)));
 
     public static IReadOnlyList<CodeBlock> Parse(string markdown)
     {
@@ -31,8 +29,6 @@ internal static partial class MarkdownPageReader
                 match.Groups[2].Value, text.AsSpan(0, match.Index).Count('\n') + 1)),
         ];
     }
-
-    private static string ThisFile([CallerFilePath] string path = "") => path;
 
     [GeneratedRegex(@"^ *```(\S*)[^\n]*\n(.*?)^ *```", RegexOptions.Singleline | RegexOptions.Multiline)]
     private static partial Regex Fence();

@@ -23,7 +23,7 @@ public sealed class SecurityGuideTests : IDisposable
     [InlineData(0), InlineData(1)]
     public async Task Program_names_each_missing_step_and_then_joins_its_cluster_with_TLS(int program)
     {
-        var page = File.ReadAllText(Path.Combine(MarkdownPageReader.Root, Page));
+        var page = File.ReadAllText(Repository.PathOf(Page));
         Assert.All([Registration, Import, Scheme], step => Assert.Contains(step, page));
         var start = new ProcessStartInfo("bash", ["-ec", FirstBlock("sh")]) { WorkingDirectory = _folder };
         await using (var openssl = new ChildProcess(start, _ => { })) Assert.Equal(0, await openssl.WaitForExitAsync());

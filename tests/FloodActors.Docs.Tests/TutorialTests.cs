@@ -25,7 +25,7 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
     public async Task Every_step_prints_what_the_tutorial_says()
     {
         // The last section needs other machines.
-        var page = File.ReadAllText(Path.Combine(MarkdownPageReader.Root, Page));
+        var page = File.ReadAllText(Repository.PathOf(Page));
         page = page[..page.IndexOf("## Run on several machines", StringComparison.Ordinal)];
         var ports = new ConcurrentDictionary<string, int>();
         page = Port().Replace(page, port => $"{ports.GetOrAdd(port.Value, _ => FreePort.Next())}");

@@ -11,7 +11,7 @@ namespace FloodActors.Host.Tests;
 /// <summary>Checks that docs/reference/cli.md matches the program.</summary>
 public sealed class CliDocumentationTests
 {
-    private static readonly string Page = File.ReadAllText(PathOfPage());
+    private static readonly string Page = File.ReadAllText(Repository.PathOf("docs/reference/cli.md"));
 
     [Fact]
     public void Docs_have_a_section_for_each_verb_with_exactly_its_options()
@@ -85,7 +85,4 @@ public sealed class CliDocumentationTests
     private static IEnumerable<string> Constants(Type type) =>
         type.GetFields(BindingFlags.Public | BindingFlags.Static).Where(field => field.IsLiteral).Select(
             field => field.GetRawConstantValue()!.ToString()!);
-
-    private static string PathOfPage([CallerFilePath] string here = "") =>
-        Path.Combine(Path.GetDirectoryName(here)!, "..", "..", "docs/reference/cli.md");
 }

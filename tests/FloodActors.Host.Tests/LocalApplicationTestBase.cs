@@ -1,5 +1,4 @@
 using FloodActors.Hosting.Admin;
-using FloodActors.Store.Tests;
 
 namespace FloodActors.Host.Tests;
 

@@ -36,7 +36,7 @@ public sealed class ContainerGuideTests : IDisposable
     public void Template_conforms_to_the_Kubernetes_schema(string file, Type workload) => Assert.Equal(
         [typeof(V1Service), workload, typeof(V1PodDisruptionBudget)],
         KubernetesYaml.LoadAllFromString(
-            File.ReadAllText(HoconReferenceTests.PathOf($"deploy/service/{file}")), strict: true)
+            File.ReadAllText(Repository.PathOf($"deploy/service/{file}")), strict: true)
             .Select(parsed => parsed.GetType()));
 
     [Fact]

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using FloodActors.Store.Tests;
 
 namespace FloodActors.Hosting.Tests;
 

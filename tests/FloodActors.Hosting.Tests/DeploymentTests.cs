@@ -36,7 +36,7 @@ public sealed partial class DeploymentTests
             .. JsonSerializer.Deserialize<string[]>(Instruction("CMD"))!]);
         foreach (var copy in lines.Where(line => line.StartsWith("COPY ", StringComparison.Ordinal)
             && !line.Contains("--from", StringComparison.Ordinal)))
-            foreach (var source in copy.Split(' ')[1..^1]) Assert.True(Path.Exists(HoconReferenceTests.PathOf(source)),
+            foreach (var source in copy.Split(' ')[1..^1]) Assert.True(Path.Exists(Repository.PathOf(source)),
                 $"there is no {source}");
         var sdk = JsonDocument.Parse(Read("global.json")).RootElement.GetProperty("sdk").GetProperty("version")
             .GetString()!;
@@ -74,7 +74,7 @@ public sealed partial class DeploymentTests
         }
         // Compose rebuilds the image for every service with a build section, so only one service has one.
         var build = Assert.Single(services.Values.Select(Map), service => service.ContainsKey("build"))["build"];
-        Assert.True(File.Exists(HoconReferenceTests.PathOf((string)Map(build)["dockerfile"])));
+        Assert.True(File.Exists(Repository.PathOf((string)Map(build)["dockerfile"])));
     }
 
     [Fact]
@@ -250,7 +250,7 @@ public sealed partial class DeploymentTests
     private static int Seconds(string text) => int.Parse(text[..^1], System.Globalization.CultureInfo.InvariantCulture);
 
     private static string Read(string file) =>
-        File.ReadAllText(HoconReferenceTests.PathOf(file)).ReplaceLineEndings("\n");
+        File.ReadAllText(Repository.PathOf(file)).ReplaceLineEndings("\n");
 
     private static List<Dictionary<string, object>> Yaml(string file)
     {

@@ -1,8 +1,6 @@
 using Akka.Actor;
 using Akka.Hosting;
 using FloodActors.AspNetCore;
-using FloodActors.Tests;
-using FloodActors.Tests.Actors;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;

@@ -13,7 +13,7 @@ public sealed class FalseAlarmTests : PlainSystemTest
     private readonly string _name = $"alarms-{Guid.NewGuid():N}";
     private int _actors;
 
-    private static string Alerts => File.ReadAllText(HoconReferenceTests.PathOf("deploy/prometheus/alerts.yml"));
+    private static string Alerts => File.ReadAllText(Repository.PathOf("deploy/prometheus/alerts.yml"));
 
     [Theory]
     [InlineData("loop", true, 1), InlineData("loop", false, 1), InlineData("lambda", false, 1)]

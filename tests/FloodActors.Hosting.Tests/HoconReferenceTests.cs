@@ -48,7 +48,7 @@ public sealed class HoconReferenceTests
     [Fact]
     public void Settings_reference_page_matches_reference_conf()
     {
-        var projects = Directory.GetDirectories(PathOf("src"))
+        var projects = Directory.GetDirectories(Repository.PathOf("src"))
             .Where(project => File.Exists(Path.Combine(project, "reference.conf"))).Order(StringComparer.Ordinal);
         foreach (var project in projects)
         {
@@ -57,7 +57,7 @@ public sealed class HoconReferenceTests
             Write(Path.GetFileName(project), [.. lines]);
         }
         // The earlier part of host.conf only overrides Akka's settings and settings that are already listed.
-        var program = File.ReadAllLines(PathOf("src/FloodActors.Host/host.conf"));
+        var program = File.ReadAllLines(Repository.PathOf("src/FloodActors.Host/host.conf"));
         Write("The CLI", program[(Array.IndexOf(program, "flood-http {") - 1)..]);
         Write("The transport", NodeAddressSettings.Defaults.Split('\n'));
         var common = s_common.Select(row =>
@@ -104,7 +104,7 @@ public sealed class HoconReferenceTests
 
     private static void AssertPage(string name, string expected)
     {
-        var page = PathOf(name);
+        var page = Repository.PathOf(name);
         // A reader of the page sees neither the HOCON file nor its syntax.
         Assert.DoesNotMatch(@"this\s+file|its\s+reference\.conf|## .*[{}]", expected);
         if (Environment.GetEnvironmentVariable("FLOOD_WRITE_DOCS") == "1") File.WriteAllText(page, expected);
@@ -178,14 +178,5 @@ public sealed class HoconReferenceTests
         }
         if (inCode) text.Append("```\n");
         comment.Clear();
-    }
-
-    internal static string PathOf(string file) => Path.Combine(Root(), file);
-
-    private static string Root()
-    {
-        var directory = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(directory.FullName, "FloodActors.sln"))) directory = directory.Parent!;
-        return directory.FullName;
     }
 }

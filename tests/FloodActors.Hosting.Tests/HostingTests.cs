@@ -25,7 +25,7 @@ public sealed class HostingTests
                 config.GetTimeSpan("akka.remote.system-message-ack-piggyback-timeout"),
             config.GetTimeSpan("akka.remote.retry-gate-closed-for")));
         var program = Akka.Configuration.ConfigurationFactory.ParseString(
-            await File.ReadAllTextAsync(HoconReferenceTests.PathOf("src/FloodActors.Host/host.conf")));
+            await File.ReadAllTextAsync(Repository.PathOf("src/FloodActors.Host/host.conf")));
         foreach (var (key, value) in LowIdleCpuConfig.Config().AsEnumerable()
             .SelectMany(pair => Leaves(pair.Key, pair.Value)))
             Assert.Equal(program.GetString(key), value);

@@ -289,9 +289,7 @@ public sealed class NodeConfigurationTests : IDisposable
     [InlineData("leaf")]
     public async Task Sample_file_enables_remoting_in_an_actor_system_of_the_application(string name)
     {
-        var root = new DirectoryInfo(AppContext.BaseDirectory);
-        while (!File.Exists(Path.Combine(root.FullName, "FloodActors.sln"))) root = root.Parent!;
-        var file = await File.ReadAllTextAsync(Path.Combine(root.FullName, "hocon", $"{name}.conf"));
+        var file = await File.ReadAllTextAsync(Repository.PathOf($"hocon/{name}.conf"));
         using var system = ActorSystem.Create(
             "flood",
             $"{file}\nakka {{ loglevel = OFF, remote.dot-netty.tcp.port = 0 }}\nflood {{ peers = [], seeds = [] }}");

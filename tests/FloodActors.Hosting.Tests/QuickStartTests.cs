@@ -47,12 +47,10 @@ public sealed class QuickStartTests
     [Fact]
     public void Application_has_at_most_ten_lines()
     {
-        var lines = File.ReadLines(ThisFile()).Select(line => line.Trim())
+        var lines = File.ReadLines(Repository.ThisFile()).Select(line => line.Trim())
             .SkipWhile(line => line != "// begin Program.cs").Skip(1).TakeWhile(line => line != "// end Program.cs");
         Assert.InRange(lines.Count() + OtherLines, OtherLines + 1, 10);
     }
-
-    private static string ThisFile([CallerFilePath] string path = "") => path;
 
     public sealed record Order(int Id, string Customer);
 

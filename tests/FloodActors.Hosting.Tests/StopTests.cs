@@ -3,7 +3,6 @@ using Akka.Actor;
 using Akka.Hosting;
 using FloodActors;
 using FloodActors.Hosting;
-using FloodActors.Tests;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;

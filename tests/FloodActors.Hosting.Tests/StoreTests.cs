@@ -3,7 +3,6 @@ using Akka.Hosting;
 using FloodActors;
 using FloodActors.Hosting;
 using FloodActors.Hosting.Tests;
-using FloodActors.Tests;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;

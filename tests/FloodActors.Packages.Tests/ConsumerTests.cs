@@ -73,7 +73,7 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
         var folder = packages.NewFolder("readme");
         WriteProject(
             folder, packages.Libraries.Where(package => package.Id != FusionCachePackage), s_olderHostingDependencies);
-        ReadmeCodeExtractor.Write(RepositoryLayout.Root, folder);
+        ReadmeCodeExtractor.Write(Repository.Root, folder);
         File.Delete(Path.Combine(folder, $"{FusionCachePackage}.cs"));
         await packages.RunAsync(folder, "dotnet", "build", "--nologo", "-v", "q");
     }
@@ -83,7 +83,7 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
     {
         var folder = packages.NewFolder("readme-all");
         WriteProject(folder, packages.Libraries, []);
-        ReadmeCodeExtractor.Write(RepositoryLayout.Root, folder);
+        ReadmeCodeExtractor.Write(Repository.Root, folder);
         await packages.RunAsync(folder, "dotnet", "build", "--nologo", "-v", "q");
     }
 
@@ -110,7 +110,7 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
 
     [Fact]
     public void Samples_reference_the_packed_version() => Assert.Equal(
-        RepositoryLayout.Version, XDocument.Load(RepositoryLayout.PathOf("samples/Directory.Build.props"))
+        RepositoryLayout.Version, XDocument.Load(Repository.PathOf("samples/Directory.Build.props"))
             .Descendants("FloodActorsVersion").Single().Value);
 
     [Fact]

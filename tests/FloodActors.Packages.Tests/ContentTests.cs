@@ -42,7 +42,7 @@ public sealed partial class ContentTests(NuGetFeedFixture packages)
     {
         var folder = packages.NewFolder($"release-{isPacked}");
         var (exitCode, output) = await Dotnet.TryRunAsync(
-            RepositoryLayout.Root, Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "",
+            Repository.Root, Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "",
             "dotnet", "pack", "src/FloodActors.Protocol", "--no-build", "-c", RepositoryLayout.Configuration, "-o",
             folder,
             $"-p:RepositoryUrl={url}", "--nologo");
@@ -55,14 +55,14 @@ public sealed partial class ContentTests(NuGetFeedFixture packages)
     public void Every_package_has_its_licence() => Assert.All(packages.All, package =>
     {
         Assert.Equal("MIT", package.Value("license"));
-        Assert.Equal(File.ReadAllText(RepositoryLayout.PathOf("LICENSE")), package.Text("LICENSE"));
+        Assert.Equal(File.ReadAllText(Repository.PathOf("LICENSE")), package.Text("LICENSE"));
     });
 
     [Fact]
     public void Tool_package_includes_the_third_party_notices() =>
         Assert.All(packages.All.Where(package => package.IsTool), package =>
             Assert.Equal(
-                File.ReadAllText(RepositoryLayout.PathOf("THIRD-PARTY-NOTICES.md")),
+                File.ReadAllText(Repository.PathOf("THIRD-PARTY-NOTICES.md")),
                 package.Text("THIRD-PARTY-NOTICES.md")));
 
     [Fact]
@@ -78,7 +78,7 @@ public sealed partial class ContentTests(NuGetFeedFixture packages)
     [Fact]
     public void Release_notes_equal_the_changelog_section_of_the_version()
     {
-        var changelog = File.ReadAllText(RepositoryLayout.PathOf("CHANGELOG.md"));
+        var changelog = File.ReadAllText(Repository.PathOf("CHANGELOG.md"));
         var begin = changelog.IndexOf(
             '\n', changelog.IndexOf($"## {RepositoryLayout.Version}", StringComparison.Ordinal));
         var end = changelog.IndexOf("\n## ", begin, StringComparison.Ordinal);
@@ -103,7 +103,7 @@ public sealed partial class ContentTests(NuGetFeedFixture packages)
             {
                 Assert.StartsWith(repository, target, StringComparison.Ordinal);
                 Assert.True(
-                    File.Exists(RepositoryLayout.PathOf(target[repository.Length..].Split('#')[0])),
+                    File.Exists(Repository.PathOf(target[repository.Length..].Split('#')[0])),
                     $"{package}'s README links to {target}, which is not there.");
             });
         });

@@ -17,7 +17,7 @@ public sealed class DependencyTests(NuGetFeedFixture packages)
     [Fact]
     public void Package_requires_the_minimum_versions_that_it_is_built_against()
     {
-        var lowest = XDocument.Load(RepositoryLayout.PathOf("Directory.Packages.props")).Descendants("PackageVersion")
+        var lowest = XDocument.Load(Repository.PathOf("Directory.Packages.props")).Descendants("PackageVersion")
             .ToDictionary(e => e.Attribute("Include")!.Value, e => e.Attribute("Version")!.Value);
         Assert.All(packages.Libraries, package => Assert.All(package.Dependencies, dependency =>
             Assert.Equal(

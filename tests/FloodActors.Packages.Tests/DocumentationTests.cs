@@ -9,13 +9,13 @@ public sealed partial class DocumentationTests
     private static readonly string[] s_generatedFolders = ["bin", "obj", "artifacts", "node_modules", "TestResults"];
 
     public static TheoryData<string> Documents =>
-        [.. Find(RepositoryLayout.Root).Select(path => Path.GetRelativePath(RepositoryLayout.Root, path)).Order()];
+        [.. Find(Repository.Root).Select(path => Path.GetRelativePath(Repository.Root, path)).Order()];
 
     [Theory]
     [MemberData(nameof(Documents))]
     public void Every_relative_link_and_anchor_resolves(string document)
     {
-        var path = RepositoryLayout.PathOf(document);
+        var path = Repository.PathOf(document);
         foreach (var target in Targets(File.ReadAllText(path)))
         {
             var (file, anchor) = (target.Split('#')[0], target.Contains('#') ? target.Split('#')[1] : "");
@@ -30,7 +30,7 @@ public sealed partial class DocumentationTests
     [Fact]
     public void Every_document_is_reachable_from_the_README()
     {
-        var (found, open) = (new HashSet<string>(), new Queue<string>([RepositoryLayout.PathOf("README.md")]));
+        var (found, open) = (new HashSet<string>(), new Queue<string>([Repository.PathOf("README.md")]));
         while (open.TryDequeue(out var document))
         {
             if (!found.Add(document)) continue;
@@ -40,13 +40,13 @@ public sealed partial class DocumentationTests
                 if (linked.EndsWith(".md", StringComparison.Ordinal) && File.Exists(linked)) open.Enqueue(linked);
             }
         }
-        Assert.All(Find(RepositoryLayout.PathOf("docs")), document => Assert.Contains(document, found));
+        Assert.All(Find(Repository.PathOf("docs")), document => Assert.Contains(document, found));
     }
 
     [Fact]
     public void Dependency_diagram_matches_the_project_references()
     {
-        var page = File.ReadAllText(RepositoryLayout.PathOf("docs/internals/architecture.md"));
+        var page = File.ReadAllText(Repository.PathOf("docs/internals/architecture.md"));
         var drawn = Arrow().Matches(page).Select(arrow => $"{arrow.Groups[1].Value} --> {arrow.Groups[2].Value}");
         var real = RepositoryLayout.Packages.SelectMany(project => project.References
             .Where(reference => RepositoryLayout.Packages.Any(other => other.Name == reference))
@@ -57,7 +57,7 @@ public sealed partial class DocumentationTests
     [Fact]
     public void Every_counter_is_documented()
     {
-        var page = File.ReadAllText(RepositoryLayout.PathOf("docs/reference/metrics.md"));
+        var page = File.ReadAllText(Repository.PathOf("docs/reference/metrics.md"));
         Assert.NotEmpty(CounterInfo.All);
         Assert.All(CounterInfo.All, counter =>
         {

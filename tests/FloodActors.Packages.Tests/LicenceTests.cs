@@ -34,11 +34,11 @@ public sealed partial class LicenceTests
         ["xunit.abstractions"] = "Apache-2.0",
     };
 
-    private static readonly string s_file = RepositoryLayout.PathOf("THIRD-PARTY-NOTICES.md");
+    private static readonly string s_file = Repository.PathOf("THIRD-PARTY-NOTICES.md");
 
     private static readonly string[] s_projects = [.. new[] { "src", "tests", "bench" }
         .SelectMany(
-            folder => Directory.GetFiles(RepositoryLayout.PathOf(folder), "*.csproj", SearchOption.AllDirectories))
+            folder => Directory.GetFiles(Repository.PathOf(folder), "*.csproj", SearchOption.AllDirectories))
         .Select(project => Path.GetDirectoryName(project)!)];
 
     [Fact]
@@ -98,7 +98,7 @@ public sealed partial class LicenceTests
                 : s_lookedUp.GetValueOrDefault(
                     id, $"unknown: {nuspec} names no SPDX licence; look it up and add it to {nameof(s_lookedUp)}");
             yield return (id, licence, (Element("copyright") ?? Element("authors"))!.Value.Trim(), project.StartsWith(
-                RepositoryLayout.PathOf("src"), StringComparison.Ordinal));
+                Repository.PathOf("src"), StringComparison.Ordinal));
 
             XElement? Element(string name) =>
                 metadata.Elements().FirstOrDefault(e => e.Name.LocalName == name && e.Value.Trim().Length > 0);

@@ -11,7 +11,7 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
         var folder = packages.NewFolder("quick-start");
         WriteProject(folder, "Microsoft.NET.Sdk.Web", "net10.0", ["FloodActors.Hosting"]);
         // QuickStartTests runs the same lines.
-        var lines = File.ReadLines(RepositoryLayout.PathOf("tests/FloodActors.Hosting.Tests/QuickStartTests.cs"))
+        var lines = File.ReadLines(Repository.PathOf("tests/FloodActors.Hosting.Tests/QuickStartTests.cs"))
             .Select(line => line.Trim())
             .SkipWhile(line => line != "// begin Program.cs").Skip(1).TakeWhile(line => line != "// end Program.cs");
         string[] program =
@@ -27,7 +27,7 @@ public sealed class NewProjectTests(NuGetFeedFixture packages)
     [ToolFact("bash")]
     public async Task Installation_commands_of_the_README_work_with_an_empty_home_folder_and_package_cache()
     {
-        var readme = File.ReadAllText(RepositoryLayout.PathOf("README.md")).ReplaceLineEndings("\n");
+        var readme = File.ReadAllText(Repository.PathOf("README.md")).ReplaceLineEndings("\n");
         var section = readme[readme.IndexOf("## Install", StringComparison.Ordinal)..];
         // Between the fences are the commands for the checkout, and those for another folder.
         var blocks = section.Split("```").Where((_, i) => i % 2 == 1).Select(block => block.Split('\n', 2)[1]).ToList();

@@ -19,7 +19,7 @@ public sealed class NuGetFeedFixture : IAsyncLifetime
     public async Task InitializeAsync()
     {
         await Dotnet.RunAsync(
-            RepositoryLayout.Root, Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "",
+            Repository.Root, Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "",
             "dotnet", "pack", "FloodActors.sln", "--no-build", "-c", RepositoryLayout.Configuration, "-o", Feed,
             "--nologo",
             "-p:TrialPack=true");

@@ -14,7 +14,7 @@ public sealed class PublicApiTests
     [MemberData(nameof(Libraries))]
     public void The_public_API_is_the_approved_one(string library)
     {
-        var approved = Path.Combine(RepositoryLayout.SourceFolder(), "PublicApi", $"{library}.txt");
+        var approved = Repository.Beside($"PublicApi/{library}.txt");
         var actual = Assembly.Load(library).GeneratePublicApi(new ApiGeneratorOptions
         {
             ExcludeAttributes =
@@ -42,6 +42,6 @@ public sealed class PublicApiTests
     [Fact]
     public void Approved_API_files_correspond_one_to_one_to_the_library_projects() => Assert.Equal(
         RepositoryLayout.Libraries.Select(project => project.Name),
-        Directory.GetFiles(Path.Combine(RepositoryLayout.SourceFolder(), "PublicApi"))
+        Directory.GetFiles(Repository.Beside("PublicApi"))
             .Select(Path.GetFileNameWithoutExtension).Order(StringComparer.Ordinal));
 }

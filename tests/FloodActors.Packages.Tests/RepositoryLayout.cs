@@ -5,11 +5,9 @@ using System.Xml.Linq;
 
 namespace FloodActors.Packages.Tests;
 
-/// <summary>The repository that these tests were built in.</summary>
+/// <summary>The projects and the version of the repository.</summary>
 internal static class RepositoryLayout
 {
-    public static string Root { get; } = Path.GetFullPath(Path.Combine(SourceFolder(), "../.."));
-
     /// <summary>
     /// The build configuration, Debug or Release. Only this configuration can be packed without a rebuild.
     /// </summary>
@@ -18,7 +16,7 @@ internal static class RepositoryLayout
 
     /// <summary>Every project under <c>src</c> that is packed.</summary>
     public static IReadOnlyList<SourceProject> Packages { get; } =
-        Directory.GetFiles(PathOf("src"), "*.csproj", SearchOption.AllDirectories)
+        Directory.GetFiles(Repository.PathOf("src"), "*.csproj", SearchOption.AllDirectories)
             .Select(path => new SourceProject(path)).Where(project => project.IsPackable)
             .OrderBy(project => project.Name, StringComparer.Ordinal).ToList();
 
@@ -26,11 +24,7 @@ internal static class RepositoryLayout
 
     /// <summary>The version of all packages.</summary>
     public static string Version { get; } =
-        XDocument.Load(PathOf("src/Directory.Build.props")).Descendants("Version").Single().Value;
-
-    public static string PathOf(string file) => Path.Combine(Root, file);
-
-    public static string SourceFolder([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;
+        XDocument.Load(Repository.PathOf("src/Directory.Build.props")).Descendants("Version").Single().Value;
 }
 
 /// <summary>A project file and its packaging properties.</summary>

@@ -87,7 +87,7 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
     }
 
     /// <summary>Builds and runs the current samples once for all tests, and returns their folder.</summary>
-    private Task<string> RunCurrentSamples() => s_currentSamples ??= Run(RepositoryLayout.Root, "samples", s_programs);
+    private Task<string> RunCurrentSamples() => s_currentSamples ??= Run(Repository.Root, "samples", s_programs);
 
     private static string ProgramOf(string folder, string sample) =>
         Path.Combine(folder, sample, "bin/Release/net10.0", $"{sample}.dll");

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using FloodActors.Tests;
 
 namespace FloodActors.Packages.Tests;
 

@@ -13,7 +13,7 @@ public sealed class TwoVersionsTests(NuGetFeedFixture packages)
     {
         var folder = packages.NewFolder("versions");
         foreach (var file in Directory.GetFiles(
-            RepositoryLayout.PathOf("tests/FloodActors.Packages.Tests/TwoVersions")))
+            Repository.PathOf("tests/FloodActors.Packages.Tests/TwoVersions")))
             File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
         File.WriteAllText(Path.Combine(folder, "Trading.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
-using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests;
 

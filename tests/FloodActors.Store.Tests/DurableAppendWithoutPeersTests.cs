@@ -1,5 +1,3 @@
-using FloodActors.Tests;
-
 namespace FloodActors.Store.Tests;
 
 /// <summary>

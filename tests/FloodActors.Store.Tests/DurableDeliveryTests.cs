@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Actor;
 using FloodActors.Subscriptions;
-using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Akka.Actor;
-using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests;
 

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Reflection;
 using Akka.Actor;
-using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests;
 

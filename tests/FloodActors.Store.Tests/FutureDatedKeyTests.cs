@@ -1,6 +1,4 @@
 using Akka.Actor;
-using FloodActors.Tests;
-using FloodActors.Tests.Actors;
 
 namespace FloodActors.Store.Tests;
 

@@ -23,7 +23,7 @@ public sealed class MessageNumberTests : StoreTestBase
     [Fact]
     public void File_of_an_earlier_release_keeps_its_messages_without_numbers_and_stores_new_numbers()
     {
-        System.IO.File.Copy(Path.Combine(Path.GetDirectoryName(Source())!, "Formats", "1.db"), File);
+        System.IO.File.Copy(Repository.PathOf("tests/FloodActors.Store.Tests/Formats/1.db"), File);
         using var disk = Open();
         var added = Numbered(disk.Load().Next);
         var earlier = ReadAll(disk);
@@ -61,6 +61,4 @@ public sealed class MessageNumberTests : StoreTestBase
 
     private static List<(long, bool)> NumbersOf(IEnumerable<FloodMessage> messages) =>
         [.. messages.Select(message => (message.Number, message.IsLate))];
-
-    private static string Source([CallerFilePath] string path = "") => path;
 }

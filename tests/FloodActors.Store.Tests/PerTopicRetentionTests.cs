@@ -1,5 +1,4 @@
 using System.Text;
-using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests;
 

@@ -1,5 +1,4 @@
 using System.Text;
-using FloodActors.Tests;
 using FloodActors.Wire;
 
 namespace FloodActors.Store.Tests;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using FloodActors.Tests;
 using Microsoft.Data.Sqlite;
 
 namespace FloodActors.Store.Tests;

@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests;
 

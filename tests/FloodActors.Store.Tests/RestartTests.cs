@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
-using FloodActors.Tests;
 using Microsoft.Data.Sqlite;
 
 namespace FloodActors.Store.Tests;
@@ -194,8 +193,8 @@ public sealed partial class RestartTests : IDisposable
     }
 
     /// <summary>Extracts the <c>sqlite3</c> commands from docs/guides/persistence.md.</summary>
-    private static List<string> DocumentedCommands(string verb, [CallerFilePath] string path = "") =>
-        SqlCommand().Matches(File.ReadAllText(Path.Combine(path, "../../../docs/guides/persistence.md")))
+    private static List<string> DocumentedCommands(string verb) =>
+        SqlCommand().Matches(File.ReadAllText(Repository.PathOf("docs/guides/persistence.md")))
             .Select(match => match.Groups[1].Value)
             .Where(command => command.StartsWith(verb, StringComparison.Ordinal)).ToList();
 

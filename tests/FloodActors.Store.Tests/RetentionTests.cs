@@ -1,4 +1,3 @@
-using FloodActors.Tests;
 using Microsoft.Data.Sqlite;
 
 namespace FloodActors.Store.Tests;

@@ -11,7 +11,7 @@ public sealed class StoreFileFormatTests : StoreTestBase
 {
     private const string Approve = "FLOOD_APPROVE_FORMAT";
 
-    private static readonly string s_formats = Path.Combine(Path.GetDirectoryName(Source())!, "Formats");
+    private static readonly string s_formats = Repository.PathOf("tests/FloodActors.Store.Tests/Formats");
 
     public static TheoryData<string> Formats => [.. Directory.GetFiles(s_formats, "*.db")
         .Select(file => Path.GetFileNameWithoutExtension(file)).Append($"{StoreSchema.Version}").Distinct()];
@@ -137,6 +137,4 @@ public sealed class StoreFileFormatTests : StoreTestBase
 
         return text.ToString();
     }
-
-    private static string Source([CallerFilePath] string path = "") => path;
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics.Metrics;
 using FloodActors.Diagnostics;
-using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests;
 

@@ -1,5 +1,3 @@
-using FloodActors.Tests;
-
 namespace FloodActors.Store.Tests;
 
 /// <summary>Messages that a durable subscription has not handled have a longer retention period.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using FloodActors.Tests.Actors;
 
 namespace FloodActors.TestKit.Tests;
 

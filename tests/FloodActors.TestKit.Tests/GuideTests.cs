@@ -159,15 +159,13 @@ public sealed partial class GuideTests : FloodActors.TestKit.Tests.LongTimeoutTe
     [InlineData("internals/simulator.md")]
     public void Every_code_block_of_the_documentation_page_appears_in_this_file_or_a_sample(string path)
     {
-        var source = Squeezed(File.ReadAllText(ThisFile()) + File.ReadAllText(
-            Path.Combine(Path.GetDirectoryName(ThisFile())!, "../../samples/JobService.Tests/JobTests.cs")));
-        var page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(ThisFile())!, "../../docs", path));
+        var source = Squeezed(File.ReadAllText(Repository.ThisFile()) + File.ReadAllText(
+            Repository.PathOf("samples/JobService.Tests/JobTests.cs")));
+        var page = File.ReadAllText(Repository.PathOf($"docs/{path}"));
         var blocks = CodeBlock().Matches(page).Select(match => match.Groups[1].Value).ToList();
         Assert.NotEmpty(blocks);
         Assert.All(blocks, block => Assert.Contains(Squeezed(block), source));
     }
-
-    private static string ThisFile([CallerFilePath] string path = "") => path;
 
     private static string Squeezed(string code) => Whitespace().Replace(code, " ").Trim();
 

@@ -20,7 +20,7 @@ public sealed class LayeringTests
         "Routing", "Retention", "Ingest", "Replication", "Core", "Durability", "Overlays", "Nodes",
     ];
 
-    private static readonly string Sources = Path.Combine(Root(), "src");
+    private static readonly string Sources = Repository.PathOf("src");
 
     [Fact]
     public void Protocol_assembly_references_neither_Akka_nor_other_FloodActors_assemblies()
@@ -138,7 +138,4 @@ public sealed class LayeringTests
         XDocument.Load(Path.Combine(Sources, project, $"{project}.csproj")).Descendants("ProjectReference")
             .Select(reference =>
                 Path.GetFileNameWithoutExtension(reference.Attribute("Include")!.Value.Replace('\\', '/'))).Order();
-
-    private static string Root([CallerFilePath] string path = "") =>
-        Path.GetFullPath(Path.Combine(Path.GetDirectoryName(path)!, "..", ".."));
 }

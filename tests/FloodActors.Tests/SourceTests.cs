@@ -27,7 +27,7 @@ public sealed class SourceTests
         var needing =
             (from file in Files()
              where !file.StartsWith("tests/Wan/", StringComparison.Ordinal) // The whole assembly has the trait.
-             let text = File.ReadAllText(Path.Combine(Root(), file))
+             let text = File.ReadAllText(Repository.PathOf(file))
              from test in Regex.Matches(text, @"(?s)\[(?:Tool|Release|Wan)(?:Fact|Theory).*?\n    public .*?(\w+)\(")
              select (Name: $"{file}: {test.Groups[1]}",
                  IsMarked: text.Contains($"\n{Trait}") || test.Value.Contains(Trait)))
@@ -41,16 +41,13 @@ public sealed class SourceTests
     /// <summary>Returns the C# files relative to the repository root, excluding build output.</summary>
     private static IEnumerable<string> Files() => Folders
         .SelectMany(folder => Directory.EnumerateFiles(
-            Path.Combine(Root(), folder), "*.cs", SearchOption.AllDirectories))
-        .Select(file => Path.GetRelativePath(Root(), file).Replace('\\', '/'))
+            Repository.PathOf(folder), "*.cs", SearchOption.AllDirectories))
+        .Select(file => Path.GetRelativePath(Repository.Root, file).Replace('\\', '/'))
         .Where(file => !file.Split('/').Any(part => part is "bin" or "obj"))
         .Order(StringComparer.Ordinal);
 
-    private static IEnumerable<string> LongLines(string file) => File.ReadLines(Path.Combine(Root(), file))
+    private static IEnumerable<string> LongLines(string file) => File.ReadLines(Repository.PathOf(file))
         .Select((text, i) => (text.Length, Line: $"{file}:{i + 1}"))
         .Where(line => line.Length > Columns)
         .Select(line => line.Line);
-
-    private static string Root([CallerFilePath] string path = "") =>
-        Path.GetFullPath(Path.Combine(Path.GetDirectoryName(path)!, "..", ".."));
 }

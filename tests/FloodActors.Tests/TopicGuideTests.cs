@@ -5,7 +5,6 @@ using System.Text.Json.Serialization;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using FloodActors;
-using FloodActors.Tests;
 using FloodActors.Tests.Actors;
 using Google.Protobuf;
 using Google.Protobuf.WellKnownTypes;
@@ -160,8 +159,8 @@ public sealed partial class TopicGuideTests
     [InlineData("reference/serialization.md")]
     public void Every_code_block_of_the_guide_appears_in_this_file(string path)
     {
-        var source = CollapseWhitespace(File.ReadAllText(ThisFile()));
-        var page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(ThisFile())!, "..", "..", "docs", path));
+        var source = CollapseWhitespace(File.ReadAllText(Repository.ThisFile()));
+        var page = File.ReadAllText(Repository.PathOf($"docs/{path}"));
         var blocks = CodeBlock().Matches(page).Select(match => match.Groups[1].Value).ToList();
         Assert.NotEmpty(blocks);
         Assert.All(blocks, block => Assert.Contains(CollapseWhitespace(block), source, StringComparison.Ordinal));
@@ -233,8 +232,6 @@ public sealed partial class TopicGuideTests
         var latest = await topic.LatestAsync("last");
         Assert.Equal((values[^1], codec.Name), (latest!.Value, latest.Message.Codec));
     }
-
-    private static string ThisFile([CallerFilePath] string path = "") => path;
 
     private static string CollapseWhitespace(string code) => Whitespace().Replace(code, " ").Trim();
 

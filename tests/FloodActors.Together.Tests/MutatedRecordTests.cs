@@ -141,8 +141,8 @@ public sealed class MutatedRecordTests : InFolder
             async () => await presence.ReadPeerAsync(presence.Address) is not null, "the record is valid again");
     }
 
-    private static string[] GoldenRecords(string topic, [CallerFilePath] string source = "") =>
-        File.ReadAllLines(Path.Combine(Path.GetDirectoryName(source)!, "Formats", $"{topic}.jsonl"));
+    private static string[] GoldenRecords(string topic) =>
+        File.ReadAllLines(Repository.PathOf($"tests/FloodActors.Together.Tests/Formats/{topic}.jsonl"));
 
     private static bool IsInvalidRecordWarning(LogEvent line) =>
         line.Message.ToString()!.StartsWith("Skipped an invalid record", StringComparison.Ordinal);

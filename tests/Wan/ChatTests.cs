@@ -31,7 +31,7 @@ public sealed class ChatTests
     private static Process Start(EmulatedWan network, int region, string who)
     {
         var command = Assert.Single(
-            File.ReadLines(Path.Combine(Path.GetDirectoryName(Here())!, "../../docs/getting-started.md")),
+            File.ReadLines(Repository.PathOf("docs/getting-started.md")),
             line => line.StartsWith($"flood --name {who} ", StringComparison.Ordinal)
                 && line.Contains("10.0.0.7", StringComparison.Ordinal));
         var arguments = command.Split('#')[0].Replace("10.0.0.7", EmulatedWan.AddressOf(1, 1), StringComparison.Ordinal)
@@ -53,6 +53,4 @@ public sealed class ChatTests
         }
         Assert.Fail($"The process never printed '{text}'. Its output was: {string.Join('\n', lines)}");
     }
-
-    private static string Here([CallerFilePath] string path = "") => path;
 }

@@ -18,8 +18,7 @@ public sealed class ProgramInterfaceTests : IDisposable
 {
     private const string ApproveVariable = "FLOOD_APPROVE_INTERFACE";
 
-    private static readonly string s_list = Path.Combine(
-        UserFacingSurfaceLister.Root, "tests/compatibility/interface.txt");
+    private static readonly string s_list = Repository.PathOf("tests/compatibility/interface.txt");
 
     /// <summary>The routes to request from a running node.</summary>
     private static readonly string[] s_routes =

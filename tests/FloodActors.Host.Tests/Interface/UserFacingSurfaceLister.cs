@@ -25,13 +25,11 @@ internal static partial class UserFacingSurfaceLister
         ("FloodActors.Streams/reference.conf", "flood-streams."), ("FloodActors.Host/host.conf", "flood-http."),
     ];
 
-    public static string Root { get; } = Path.GetFullPath(Path.Combine(SourceFolder(), "../../.."));
-
     /// <summary>
     /// Lists each setting with its default and, if the settings table or a comment states it, its allowed range.
     /// </summary>
     public static IEnumerable<string> Settings() => s_defaults.SelectMany(defaults =>
-        SettingsOf(File.ReadLines(Path.Combine(Root, "src", defaults.File)))
+        SettingsOf(File.ReadLines(Path.Combine(Repository.Root, "src", defaults.File)))
             .Where(setting => setting.Key.StartsWith(defaults.Section, StringComparison.Ordinal))
             .Select(setting =>
             {
@@ -125,8 +123,6 @@ internal static partial class UserFacingSurfaceLister
         JsonValueKind.True or JsonValueKind.False => "boolean",
         var kind => kind.ToString().ToLowerInvariant(),
     };
-
-    private static string SourceFolder([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;
 
     /// <summary>
     /// Matches a range in a setting's comment. A separate test checks those ranges against the program.

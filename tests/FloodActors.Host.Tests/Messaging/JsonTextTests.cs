@@ -3,7 +3,6 @@ using System.Collections.Concurrent;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using Akka.Actor;
-using FloodActors.Store.Tests;
 
 namespace FloodActors.Host.Tests.Messaging;
 

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
-using FloodActors.Store.Tests;
 
 namespace FloodActors.Host.Tests.Persistence;
 

@@ -1,5 +1,4 @@
 using FloodActors.Host.Commands;
-using FloodActors.Store.Tests;
 using static FloodActors.Host.Tests.InProcessCli;
 
 namespace FloodActors.Host.Tests.Persistence;

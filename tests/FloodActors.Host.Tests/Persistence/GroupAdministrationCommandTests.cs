@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Text.Json;
 using FloodActors.Host.Tests.Http;
-using FloodActors.Store.Tests;
 
 namespace FloodActors.Host.Tests.Persistence;
 

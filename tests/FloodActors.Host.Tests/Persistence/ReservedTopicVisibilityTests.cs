@@ -1,5 +1,3 @@
-using FloodActors.Store.Tests;
-
 namespace FloodActors.Host.Tests.Persistence;
 
 /// <summary>

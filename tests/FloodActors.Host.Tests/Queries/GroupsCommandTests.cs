@@ -1,7 +1,6 @@
 using System.Text.Json;
 using FloodActors.Host.Commands;
 using FloodActors.Hosting.Admin;
-using FloodActors.Store.Tests;
 
 namespace FloodActors.Host.Tests.Queries;
 

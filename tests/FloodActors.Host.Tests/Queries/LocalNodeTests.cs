@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using FloodActors.Hosting.Admin;
-using FloodActors.Store.Tests;
 using static FloodActors.Host.Tests.InProcessCli;
 
 namespace FloodActors.Host.Tests.Queries;
@@ -189,7 +188,7 @@ public sealed class LocalNodeTests : IAsyncLifetime, IDisposable
     [Fact]
     public async Task Systemd_unit_has_no_restart_limit_and_its_example_command_finds_the_running_node()
     {
-        var unit = await File.ReadAllTextAsync(PathOfUnit());
+        var unit = await File.ReadAllTextAsync(Repository.PathOf("deploy/systemd/flood.service"));
         Assert.Matches(@"(?ms)^\[Unit\].*^StartLimitIntervalSec=0$.*^\[Service\].*^RestartSec=[1-9]", unit);
 
         _cli.Set("XDG_DATA_HOME", _cli.Folder + Regex.Match(unit, @"(?m)^Environment=XDG_DATA_HOME=(\S+)").Groups[1]);
@@ -199,9 +198,6 @@ public sealed class LocalNodeTests : IAsyncLifetime, IDisposable
         _cli.Set("XDG_DATA_HOME", _cli.Folder + example.Groups[1]);
         Assert.Contains("\"peers\"", await Run("peers", "--json"));
     }
-
-    private static string PathOfUnit([CallerFilePath] string here = "") =>
-        Path.Combine(Path.GetDirectoryName(here)!, "../../../deploy/systemd/flood.service");
 
     private AdminSocketServer OpenAdminSocket() =>
         AdminSocketServer.Open(new LocalNodeDescription(_shop.Flood), Assert.Fail)!;

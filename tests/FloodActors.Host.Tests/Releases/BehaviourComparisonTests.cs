@@ -22,7 +22,7 @@ public sealed class BehaviourComparisonTests : IDisposable
     [MemberData(nameof(LastReleases))]
     public async Task Program_of_a_release_behaves_the_same_on_the_current_build(string version)
     {
-        Copy(ProbeSources(), _folder);
+        Copy(Repository.PathOf("tests/compatibility/probes"), _folder);
         var earlier = await ProgramOfRelease.BuildAsync(
             await Release.Built(version), _folder, "FloodActors.Hosting", "FloodActors.Store");
         var current = WithCurrentLibraries(earlier);
@@ -53,9 +53,6 @@ public sealed class BehaviourComparisonTests : IDisposable
                 (before[$"{direction}/{probe}"], now[$"{direction}/{probe}"]) = (before[probe], result);
         }
     }
-
-    private static string ProbeSources([CallerFilePath] string path = "") =>
-        Path.GetFullPath("../../compatibility/probes", Path.GetDirectoryName(path)!);
 
     private static void Copy(string from, string to)
     {

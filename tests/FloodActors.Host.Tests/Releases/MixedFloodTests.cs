@@ -2,7 +2,6 @@ using System.Diagnostics;
 using Akka.Actor;
 using FloodActors.Compatibility;
 using FloodActors.Hosting;
-using FloodActors.Tests;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -3,7 +3,6 @@ using System.Runtime.CompilerServices;
 using FloodActors.Compatibility;
 using FloodActors.Store.Tests.Killed;
 using FloodActors.Store.Tests.PowerCut;
-using FloodActors.Tests;
 using Xunit.Abstractions;
 
 namespace FloodActors.Store.Tests.AllAtOnce;
@@ -99,11 +98,9 @@ public sealed class CombinedFailureSoakTests(ITestOutputHelper output)
         var release = await Release.Built(Earlier);
         Directory.CreateDirectory(folder);
         foreach (var source in new[] { "OrderProgram.cs", "../Killed/ProcessFlood.cs" })
-            File.Copy(Path.Combine(Here(), source), Path.Combine(folder, Path.GetFileName(source)));
+            File.Copy(Repository.Beside(source), Path.Combine(folder, Path.GetFileName(source)));
         await File.WriteAllTextAsync(
             Path.Combine(folder, "Program.cs"), "await FloodActors.Store.Tests.AllAtOnce.OrderProgram.Run(args);");
         return await ProgramOfRelease.BuildAsync(release, folder, "FloodActors", "FloodActors.Store");
     }
-
-    private static string Here([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;
 }

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using FloodActors.Tests;
 
 namespace FloodActors.Store.Tests.Killed;
 

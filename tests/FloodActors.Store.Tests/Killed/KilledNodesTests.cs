@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Globalization;
-using FloodActors.Tests;
 using Xunit.Abstractions;
 
 namespace FloodActors.Store.Tests.Killed;

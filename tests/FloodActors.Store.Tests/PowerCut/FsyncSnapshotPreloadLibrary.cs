@@ -13,12 +13,10 @@ internal static class FsyncSnapshotPreloadLibrary
     public static async Task<string> BuildAsync(string folder)
     {
         var library = Path.Combine(folder, "synced.so");
-        var source = Path.Combine(Path.GetDirectoryName(Here())!, "synced.c");
+        var source = Repository.Beside("synced.c");
         using var compiler = Process.Start("gcc", ["-shared", "-fPIC", "-o", library, source, "-ldl"]);
         await compiler.WaitForExitAsync();
         Assert.Equal(0, compiler.ExitCode);
         return library;
     }
-
-    private static string Here([CallerFilePath] string path = "") => path;
 }

@@ -61,9 +61,9 @@ public sealed class GuideTests
     [Fact]
     public void Guide_shows_the_tested_peer_verbatim_and_links_to_the_other_tested_files()
     {
-        var guide = File.ReadAllText(Path.Combine(NodeJsTestSetup.Repository(), "docs/guides/javascript-peers.md"))
+        var guide = File.ReadAllText(Repository.PathOf("docs/guides/javascript-peers.md"))
             .ReplaceLineEndings("\n");
-        var text = File.ReadAllText(Path.Combine(NodeJsTestSetup.Repository(), "tests", "javascript", "peer-net.js"));
+        var text = File.ReadAllText(Path.Combine(Repository.Root, "tests", "javascript", "peer-net.js"));
         Assert.Contains($"```js\n{text.ReplaceLineEndings("\n")}```\n", guide);
         Assert.All(
             ["flood.js", "text.js", "peer-pull-net.js", "pull-net-on-node-20.js"],

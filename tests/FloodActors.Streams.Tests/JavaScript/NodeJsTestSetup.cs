@@ -14,7 +14,7 @@ internal static class NodeJsTestSetup
 
     private static async Task<string> InstallAsync()
     {
-        var folder = Path.Combine(Repository(), "tests", "javascript");
+        var folder = Path.Combine(Repository.Root, "tests", "javascript");
         var version = (await RunAsync("node", ["--version"], folder)).Trim();
         if (!int.TryParse(version.TrimStart('v').Split('.')[0], out var major) || major < 20)
             throw new InvalidOperationException(
@@ -24,15 +24,6 @@ internal static class NodeJsTestSetup
         if (!File.Exists(Path.Combine(folder, "node_modules", ".package-lock.json")))
             await RunAsync(OperatingSystem.IsWindows() ? "npm.cmd" : "npm", ["ci", "--no-audit", "--no-fund"], folder);
         return folder;
-    }
-
-    public static string Repository()
-    {
-        var folder = new DirectoryInfo(AppContext.BaseDirectory);
-        while (folder is not null && !File.Exists(Path.Combine(folder.FullName, "FloodActors.sln")))
-            folder = folder.Parent;
-        return folder?.FullName ?? throw new InvalidOperationException(
-            $"FloodActors.sln is in none of the folders above {AppContext.BaseDirectory}.");
     }
 
     private static async Task<FileStream> GateAsync(string path)

@@ -68,7 +68,7 @@ public sealed class ReadmeSamplesTests
     [Fact]
     public void Guide_contains_the_tested_samples_verbatim()
     {
-        var repository = NodeJsTestSetup.Repository();
+        var repository = Repository.Root;
         var guide = File.ReadAllText(Path.Combine(repository, "docs/guides/javascript-peers.md"))
             .ReplaceLineEndings("\n");
         var source = File.ReadAllText(Path.Combine(

@@ -93,6 +93,5 @@ public sealed class RecordFormatTests
         : type.Properties.Where(property => property.Get is not null)
             .SelectMany(property => PropertiesOf(type.Options.GetTypeInfo(property.PropertyType)).Prepend(property));
 
-    private static string GoldenFile(string topic, [CallerFilePath] string source = "") =>
-        Path.Combine(Path.GetDirectoryName(source)!, $"{topic}.jsonl");
+    private static string GoldenFile(string topic) => Repository.Beside($"{topic}.jsonl");
 }

@@ -123,6 +123,6 @@ public sealed class GroupRecordValidationTests : InFolder
         Assert.Equal([1, 2, 5], Enumerable.Range(0, 9).Where(i => finished.Contains(new MessageId(21, (ulong)i))));
     }
 
-    private static string[] Golden(string name, [CallerFilePath] string source = "") =>
-        File.ReadAllLines(Path.Combine(Path.GetDirectoryName(source)!, "..", "Formats", $"{name}.jsonl"));
+    private static string[] Golden(string name) =>
+        File.ReadAllLines(Repository.PathOf($"tests/FloodActors.Together.Tests/Formats/{name}.jsonl"));
 }

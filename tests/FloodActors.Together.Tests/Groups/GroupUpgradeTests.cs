@@ -81,14 +81,12 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
 
         public Task<string> AssemblyOf(string version) => _assemblies.GetOrAdd(version, BuildAsync);
 
-        private static string Here([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;
-
         private async Task<string> BuildAsync(string version)
         {
             var release = await Release.Built(version);
             var folder = Directory.CreateDirectory(Path.Combine(Folder, version)).FullName;
             foreach (var source in new[] { "ShareProgram.cs", "../TogetherNode.cs" })
-                File.Copy(Path.Combine(Here(), source), Path.Combine(folder, Path.GetFileName(source)));
+                File.Copy(Repository.Beside(source), Path.Combine(folder, Path.GetFileName(source)));
             await File.WriteAllTextAsync(
                 Path.Combine(folder, "Program.cs"), "await FloodActors.Together.Tests.ShareProgram.RunAsync(args);");
             return await ProgramOfRelease.BuildAsync(release, folder, "FloodActors.Together", "FloodActors.Store");

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using FloodActors.Tests;
 using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Tests;

@@ -77,7 +77,9 @@ internal sealed class ReleaseTestProject(string projectFile)
         {
             var name = Path.GetRelativePath(Built, file);
             var (current, copy) = (Path.Combine(AppContext.BaseDirectory, name), Path.Combine(Upgraded, name));
+            // The support project belongs to the release's tests, so it stays.
             var isReplaced = File.Exists(current) && Path.GetDirectoryName(name) == ""
+                && !name.StartsWith("FloodActors.TestSupport.", StringComparison.Ordinal)
                 && (name.StartsWith("FloodActors", StringComparison.Ordinal) || VersionOf(current) > VersionOf(file));
             Directory.CreateDirectory(Path.GetDirectoryName(copy)!);
             File.Copy(isReplaced ? current : file, copy);

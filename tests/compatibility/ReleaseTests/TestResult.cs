@@ -1,5 +1,4 @@
 using System.Text.RegularExpressions;
-using FloodActors.Host.Tests.Releases;
 
 namespace FloodActors.Compatibility;
 

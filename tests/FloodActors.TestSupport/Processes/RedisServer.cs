@@ -4,7 +4,7 @@ using System.Diagnostics;
 namespace FloodActors.Tests;
 
 /// <summary>A <c>redis-server</c> child process on a free loopback port, without persistence.</summary>
-internal sealed class RedisServer : IAsyncDisposable
+public sealed class RedisServer : IAsyncDisposable
 {
     private readonly Process _process;
 

@@ -6,7 +6,7 @@ using System.Net.Sockets;
 namespace FloodActors.Tests;
 
 /// <summary>A TCP proxy between two loopback ports that can cut, pause or throttle its connections.</summary>
-internal sealed class TcpProxy : IDisposable
+public sealed class TcpProxy : IDisposable
 {
     private readonly TcpListener _listener = new(IPAddress.Loopback, 0);
     private readonly int _targetPort;

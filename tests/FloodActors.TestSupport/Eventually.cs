@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace FloodActors.Tests;
 
-internal static class Eventually
+public static class Eventually
 {
     /// <summary>
     /// The timeout exists only to end a failing test. It is generous because the machine may be heavily loaded.

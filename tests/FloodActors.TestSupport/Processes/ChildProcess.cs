@@ -3,7 +3,7 @@ using System.Diagnostics;
 namespace FloodActors.Tests;
 
 /// <summary>A process that a test has started. Disposing it kills the process if it is still running.</summary>
-internal sealed class ChildProcess : IAsyncDisposable
+public sealed class ChildProcess : IAsyncDisposable
 {
     private readonly Process _process;
 

@@ -4,10 +4,10 @@ using Akka.Configuration;
 using Akka.Event;
 using Microsoft.Data.Sqlite;
 
-namespace FloodActors.Store.Tests;
+namespace FloodActors.Tests;
 
 /// <summary>A node with a store in its own actor system, which can be restarted with the same file.</summary>
-internal sealed class RestartableNode(string name, string folder, Func<FloodSettings, FloodSettings>? configure = null)
+public sealed class RestartableNode(string name, string folder, Func<FloodSettings, FloodSettings>? configure = null)
     : IAsyncDisposable
 {
     private ActorSystem? _system;

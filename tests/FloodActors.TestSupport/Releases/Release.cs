@@ -1,5 +1,5 @@
 using System.IO.Compression;
-using System.Runtime.CompilerServices;
+using FloodActors.Tests;
 
 namespace FloodActors.Compatibility;
 
@@ -7,7 +7,7 @@ namespace FloodActors.Compatibility;
 /// An earlier release, built from the git history, for compatibility tests against the current build. Builds are cached
 /// per user and keyed by commit, so work trees and test processes share them.
 /// </summary>
-internal sealed class Release
+public sealed class Release
 {
     /// <summary>
     /// Part of the cache folder's name. Increment this when the output of <see cref="Build"/> changes.
@@ -27,7 +27,7 @@ internal sealed class Release
 
     /// <summary>The releases in <c>releases.txt</c>, oldest first.</summary>
     public static IReadOnlyList<Release> All { get; } =
-        File.ReadLines(Path.Combine(SourceFolder(), "releases.txt"))
+        File.ReadLines(Repository.PathOf("tests/compatibility/releases.txt"))
             .Where(line => line.Length > 0 && line[0] != '#').Select(line => line.Split(' '))
             .Select(words => new Release(words[0], words[1])).ToList();
 
@@ -51,8 +51,6 @@ internal sealed class Release
 
     /// <summary>The path of the release's CLI assembly, to be run with <c>dotnet</c>.</summary>
     public string Node => Path.Combine(_folder, "node", "FloodActors.Host.dll");
-
-    private static string Root { get; } = Path.GetFullPath(Path.Combine(SourceFolder(), "../.."));
 
     /// <summary>Returns the release with the given version, building it if necessary.</summary>
     public static async Task<Release> Built(string version)
@@ -142,7 +140,7 @@ internal sealed class Release
     {
         Directory.CreateDirectory(folder);
         var archive = $"{folder}.zip";
-        await Run(Root, "git", "archive", "--format=zip", "-o", archive, Commit);
+        await Run(Repository.Root, "git", "archive", "--format=zip", "-o", archive, Commit);
         await ZipFile.ExtractToDirectoryAsync(archive, folder);
         File.Delete(archive);
     }
@@ -176,18 +174,16 @@ internal sealed class Release
         var caches = Environment.GetEnvironmentVariable("XDG_CACHE_HOME") is { Length: > 0 } named ? named
             : OperatingSystem.IsWindows() ? Environment.GetFolderPath(Environment.SpecialFolder.LocalApplicationData)
             : home.Length > 0 ? Path.Combine(home, ".cache")
-            : Path.Combine(Root, "artifacts");
+            : Path.Combine(Repository.Root, "artifacts");
         return Path.Combine(caches, "flood-actors", "releases");
     }
-
-    private static string SourceFolder([CallerFilePath] string path = "") => Path.GetDirectoryName(path)!;
 
     private string? WhyMissing()
     {
         if (Directory.Exists(_folder)) return null;
         try
         {
-            var (exitCode, _) = Dotnet.TryRunAsync(Root, "", "git", "cat-file", "-e", $"{Commit}^{{commit}}")
+            var (exitCode, _) = Dotnet.TryRunAsync(Repository.Root, "", "git", "cat-file", "-e", $"{Commit}^{{commit}}")
                 .GetAwaiter().GetResult();
             return exitCode == 0 ? null
                 : $"Release {Version} cannot be built: there is no commit {Commit[..7]} here. Take a clone with its "

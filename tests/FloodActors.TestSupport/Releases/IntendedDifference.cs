@@ -1,13 +1,13 @@
 using System.Text.RegularExpressions;
 
-namespace FloodActors.Host.Tests.Releases;
+namespace FloodActors.Compatibility;
 
 /// <summary>A way in which the current build behaves differently from earlier releases on purpose.</summary>
 /// <param name="Releases">The versions that behave differently.</param>
 /// <param name="Probes">A regular expression for the start of the probes' names.</param>
 /// <param name="Result">The probes' current result; null if the comparison with another release checks it.</param>
 /// <param name="Reason">Why the behaviour has changed.</param>
-internal sealed partial record IntendedDifference(string[] Releases, string Probes, string? Result, string Reason)
+public sealed partial record IntendedDifference(string[] Releases, string Probes, string? Result, string Reason)
 {
     private const string Main5 = "0.2.0-main.5";
     private const string Main6 = "0.2.0-main.6";

@@ -1,7 +1,7 @@
 namespace FloodActors.Compatibility;
 
 /// <summary>Builds a program against the packages of an earlier release.</summary>
-internal static class ProgramOfRelease
+public static class ProgramOfRelease
 {
     /// <summary>
     /// Builds the sources in a folder with <c>EARLIER</c> defined, and returns the path of the assembly.

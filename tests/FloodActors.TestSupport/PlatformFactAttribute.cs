@@ -1,25 +1,25 @@
 namespace FloodActors;
 
 /// <summary>Marks a test that is skipped on every system except Linux.</summary>
-internal sealed class LinuxFactAttribute : FactAttribute
+public sealed class LinuxFactAttribute : FactAttribute
 {
     public LinuxFactAttribute() => Skip = OperatingSystem.IsLinux() ? null : "This test needs Linux.";
 }
 
 /// <inheritdoc cref="LinuxFactAttribute"/>
-internal sealed class LinuxTheoryAttribute : TheoryAttribute
+public sealed class LinuxTheoryAttribute : TheoryAttribute
 {
     public LinuxTheoryAttribute() => Skip = new LinuxFactAttribute().Skip;
 }
 
 /// <summary>Marks a test that is skipped on Windows.</summary>
-internal sealed class UnixFactAttribute : FactAttribute
+public sealed class UnixFactAttribute : FactAttribute
 {
     public UnixFactAttribute() => Skip = OperatingSystem.IsWindows() ? "This test needs a Unix system." : null;
 }
 
 /// <inheritdoc cref="UnixFactAttribute"/>
-internal sealed class UnixTheoryAttribute : TheoryAttribute
+public sealed class UnixTheoryAttribute : TheoryAttribute
 {
     public UnixTheoryAttribute() => Skip = new UnixFactAttribute().Skip;
 }

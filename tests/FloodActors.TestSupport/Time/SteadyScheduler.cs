@@ -3,7 +3,7 @@ using Akka.Configuration;
 using Akka.Dispatch;
 using Akka.Event;
 
-namespace FloodActors.Tests.Actors;
+namespace FloodActors.Tests;
 
 /// <summary>
 /// An Akka scheduler whose monotonic clock, which nodes use for timeouts, is the <see cref="SteadyClock"/>. A test can

@@ -1,7 +1,7 @@
 namespace FloodActors.Wan;
 
 /// <summary>An emulated one-way network path between two regions, shared by all their hosts.</summary>
-internal sealed class NetworkPath
+public sealed class NetworkPath
 {
     private const int Synchronize = 2;
 

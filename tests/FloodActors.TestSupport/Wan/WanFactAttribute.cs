@@ -4,7 +4,7 @@ namespace FloodActors.Wan;
 /// A test on a <see cref="EmulatedWan"/>, which requires Linux, root and the <c>ip</c> command. Otherwise the test is
 /// skipped with a reason.
 /// </summary>
-internal sealed class WanFactAttribute : FactAttribute
+public sealed class WanFactAttribute : FactAttribute
 {
     private static readonly Lazy<string?> s_whySkipped = new(WhySkipped);
 

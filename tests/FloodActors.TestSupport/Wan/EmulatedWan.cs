@@ -7,7 +7,7 @@ namespace FloodActors.Wan;
 /// An emulated WAN: hosts in several regions, each in its own network namespace, and the paths between the regions. No
 /// traffic leaves the emulation, and disposal removes all namespaces.
 /// </summary>
-internal sealed class EmulatedWan : IAsyncDisposable
+public sealed class EmulatedWan : IAsyncDisposable
 {
     private static int s_count;
 

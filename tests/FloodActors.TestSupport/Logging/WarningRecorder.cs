@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.Tests;
 
 /// <summary>Collects the warnings and errors of an application.</summary>
-internal sealed class WarningRecorder : ILoggerProvider, ILogger
+public sealed class WarningRecorder : ILoggerProvider, ILogger
 {
     private readonly ConcurrentQueue<string> _warnings = new();
 

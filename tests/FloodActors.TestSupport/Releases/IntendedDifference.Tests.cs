@@ -1,7 +1,7 @@
-namespace FloodActors.Host.Tests.Releases;
+namespace FloodActors.Compatibility;
 
 /// <content>The tests of earlier releases that fail on purpose in <c>tests/compatibility/ReleaseTests</c>.</content>
-internal sealed partial record IntendedDifference
+public sealed partial record IntendedDifference
 {
     /// <summary>
     /// Here <see cref="Probes"/> matches the start of <c>Class.Method(arguments)</c>, the failure's message

@@ -4,13 +4,13 @@ namespace FloodActors.Compatibility;
 /// Marks a test that needs an earlier release. Without git history, as in a source archive, the test is skipped with a
 /// reason. In CI the test runs anyway and fails, so that no compatibility check is silently skipped.
 /// </summary>
-internal sealed class ReleaseFactAttribute : FactAttribute
+public sealed class ReleaseFactAttribute : FactAttribute
 {
     public ReleaseFactAttribute() => Skip = Releases.WhySkipped;
 }
 
 /// <inheritdoc cref="ReleaseFactAttribute"/>
-internal sealed class ReleaseTheoryAttribute : TheoryAttribute
+public sealed class ReleaseTheoryAttribute : TheoryAttribute
 {
     public ReleaseTheoryAttribute() => Skip = Releases.WhySkipped;
 }

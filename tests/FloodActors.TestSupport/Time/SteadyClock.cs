@@ -6,7 +6,7 @@ namespace FloodActors.Tests;
 /// A test clock that nearly stands still while the machine stalls or the thread pool is starved. With a real clock, a
 /// node would time out a healthy peer whose messages were delayed by the same stall.
 /// </summary>
-internal static class SteadyClock
+public static class SteadyClock
 {
     /// <summary>
     /// The most that the clock advances between two samples of the real time. A longer gap is a stall, because samples

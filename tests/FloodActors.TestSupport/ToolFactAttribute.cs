@@ -4,21 +4,21 @@ namespace FloodActors;
 /// Marks a test that needs an external program, such as Node.js. If the program is missing, the test is skipped and
 /// says what to install. With <c>CI=true</c>, the test runs and fails instead.
 /// </summary>
-internal sealed class ToolFactAttribute : FactAttribute
+public sealed class ToolFactAttribute : FactAttribute
 {
     public ToolFactAttribute(string program, bool needsLinux = false) =>
         Skip = ExternalProgramLocator.WhySkipped(program, needsLinux);
 }
 
 /// <inheritdoc cref="ToolFactAttribute"/>
-internal sealed class ToolTheoryAttribute : TheoryAttribute
+public sealed class ToolTheoryAttribute : TheoryAttribute
 {
     public ToolTheoryAttribute(string program, bool needsLinux = false) =>
         Skip = ExternalProgramLocator.WhySkipped(program, needsLinux);
 }
 
 /// <summary>Locates the external programs that tests use.</summary>
-internal static class ExternalProgramLocator
+public static class ExternalProgramLocator
 {
     private static readonly Dictionary<string, string> s_packages = new()
     {

@@ -1,7 +1,7 @@
 namespace FloodActors.Tests;
 
 /// <summary>A monotonic clock that the test advances explicitly.</summary>
-internal sealed class ManualClock : TimeProvider
+public sealed class ManualClock : TimeProvider
 {
     private long _ticks = TimeSpan.TicksPerDay;
     private bool _hasTimer;

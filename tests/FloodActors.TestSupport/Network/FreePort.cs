@@ -9,7 +9,7 @@ namespace FloodActors.Tests;
 /// the ephemeral range, so the OS never assigns them to another socket, including the dialling socket. Each port is
 /// handed out once.
 /// </summary>
-internal static class FreePort
+public static class FreePort
 {
     private const int Lowest = 10_240;
     private const string Range = "/proc/sys/net/ipv4/ip_local_port_range";

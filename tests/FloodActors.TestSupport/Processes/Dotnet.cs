@@ -4,7 +4,7 @@ using System.Text;
 namespace FloodActors.Compatibility;
 
 /// <summary>Runs <c>dotnet</c> or another program as a child process, as a user would.</summary>
-internal static class Dotnet
+public static class Dotnet
 {
     /// <summary>A program that runs longer than this is killed, so that the test fails instead of hanging.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
