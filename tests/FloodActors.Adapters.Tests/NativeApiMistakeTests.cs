@@ -21,7 +21,7 @@ public sealed class NativeApiMistakeTests
     [InlineData("group", "Receive<MessageContext<Paid>>")]
     public async Task Actor_that_handles_the_bare_value_causes_one_warning_with_the_fix(string form, string fix)
     {
-        using var warnings = new WarningRecorder();
+        using var warnings = new LogCollector();
         var builder = Host.CreateEmptyApplicationBuilder(new()
         {
             Args = ["--Flood:Isolated=true", "--Flood:Store:Path=flood.db"],

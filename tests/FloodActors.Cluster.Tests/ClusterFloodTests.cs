@@ -41,13 +41,13 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
         foreach (var node in nodes)
         {
             var wanted = Overlay.Neighbours(node.Address.ToString(), addresses, 2, 2);
-            await Eventually.Holds(
+            await Eventually.HoldsAsync(
                 async () =>
                     (await node.Flood.PeersAsync()).Where(p => p.Connected).Select(p =>
                         p.Address.Replace("/system/flood", "", StringComparison.Ordinal)).ToHashSet().SetEquals(wanted),
                 $"{node.Name} is connected only to its ring neighbours");
             // Other members may dial this node before its own membership view includes them.
-            await Eventually.Holds(
+            await Eventually.HoldsAsync(
                 async () => wanted.SetEquals((await node.Clustered.ViewAsync()).Neighbours),
                 $"{node.Name} reports the expected ring neighbours");
         }
@@ -62,13 +62,13 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
         var nodes = await ClusterNode.StartCluster(2);
         await nodes[0].Flood.LeaveAsync();
         await Assert.ThrowsAsync<ObjectDisposedException>(() =>
-            nodes[0].Clustered.ViewAsync().WaitAsync(Eventually.Limit));
+            nodes[0].Clustered.ViewAsync().WaitAsync(Eventually.DefaultTimeout));
 
         var again = ClusterFlood.Get(nodes[0].System);
         Assert.NotSame(nodes[0].Clustered, again);
-        await again.Flood.WhenConnected().WaitAsync(Eventually.Limit);
+        await again.Flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
         // The other member may dial this node before this node has chosen its neighbours.
-        await Eventually.Holds(
+        await Eventually.HoldsAsync(
             async () => (await again.ViewAsync()).Neighbours.Count > 0, "the restarted flood has a neighbour");
         Assert.NotEmpty((await again.ViewAsync()).Neighbours);
         await TerminateAll(nodes);
@@ -101,13 +101,13 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
         await Eventually.Holds(() => nodes.All(n => n.Links == 2), "all nodes are connected");
         // Stopping the heartbeat receiver makes the member unreachable while the rest of its system keeps running.
         var beats = await nodes[2].System.ActorSelection("/system/cluster/heartbeatReceiver")
-            .ResolveOne(Eventually.Limit);
+            .ResolveOne(Eventually.DefaultTimeout);
         ((IInternalActorRef)beats).Stop();
 
         await Eventually.Holds(
             () => nodes[0].Cluster.State.Unreachable.Any(m => m.Address == nodes[2].Address),
             "the cluster marks n2 as unreachable");
-        await Eventually.Holds(
+        await Eventually.HoldsAsync(
             async () => (await nodes[0].Clustered.ViewAsync()).Unreachable.Contains(nodes[2].Address.ToString()),
             "the flood lists n2 as unreachable");
         await nodes[2].Flood.AppendAsync("still here");
@@ -135,11 +135,11 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
         foreach (var node in new[] { a, b, c }) node.Cluster.Join(a.Address);
         var everywhere = new[] { a, b, c }.Select(n => ClusterFlood.Get(n.System)).ToList();
         await Eventually.Holds(() => a.Links == 1 && b.Links == 1, "the two members with the role are connected");
-        foreach (var flood in everywhere) await flood.Flood.WhenConnected(2).WaitAsync(Eventually.Limit);
+        foreach (var flood in everywhere) await flood.Flood.WhenConnected(2).WaitAsync(Eventually.DefaultTimeout);
         await a.Flood.AppendAsync("price");
         await everywhere[2].Flood.AppendAsync("news");
         await Eventually.Holds(() => b.Texts.Contains("price"), "b has the price");
-        await Eventually.Holds(
+        await Eventually.HoldsAsync(
             async () => (await everywhere[1].Flood.DataAsync()).Messages.Any(m => m.AsText() == "news"),
             "b has the news");
         Assert.Equal(["price"], b.Texts);
@@ -156,10 +156,10 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
         await using var lower = nodes.MinBy(node => node.Address.ToString(), StringComparer.Ordinal)!;
         await using var higher = nodes.Single(node => node != lower);
         var running = Start(lower);
-        await Eventually.Holds(
+        await Eventually.HoldsAsync(
             async () => (await running.ViewAsync()).WithoutFlood.Count == 1, "the other member has denied the flood");
 
-        await Start(higher).Flood.WhenConnectedAsync().WaitAsync(Eventually.Limit);
+        await Start(higher).Flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
     }
 
     [Fact]
@@ -174,10 +174,10 @@ public sealed class ClusterFloodTests(ITestOutputHelper output)
         foreach (var node in nodes) node.Cluster.Join(nodes[0].Address);
         await Eventually.Holds(() => nodes.All(n => n.CountUp == nodes.Count), "all members are up");
         var floods = nodes[..3];
-        foreach (var node in floods) await node.Flood.WhenConnected().WaitAsync(Eventually.Limit);
+        foreach (var node in floods) await node.Flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
         foreach (var node in floods) await node.Flood.AppendAsync(node.Name);
         await Eventually.Holds(() => floods.All(n => n.Texts.Count == 3), "every node has all messages");
-        await Eventually.Holds(
+        await Eventually.HoldsAsync(
             async () =>
             {
                 var views = await Task.WhenAll(floods.Select(node => node.Clustered.ViewAsync()));

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Configuration;
@@ -8,7 +7,7 @@ using Akka.Remote.Transport;
 namespace FloodActors.Cluster.Tests;
 
 /// <summary>A cluster member with its own actor system on a free port. Records the events of its flood.</summary>
-internal sealed class ClusterNode : IAsyncDisposable
+internal sealed class ClusterNode : NodeFixture
 {
     /// <summary>HOCON that enables the throttle adapter, which <see cref="Blackhole"/> requires.</summary>
     public const string Throttled = """akka.remote.dot-netty.tcp.applied-adapters = ["trttl"]""";
@@ -40,23 +39,11 @@ internal sealed class ClusterNode : IAsyncDisposable
         flood { peer-timeout = 2 m, leave-timeout = 2 m }
         """;
 
-    private ClusterNode(string name, ActorSystem system, ClusterFlood clustered, ConcurrentQueue<FloodEvent> events)
-    {
-        (Name, System, Clustered, Events) = (name, system, clustered, events);
-        Cluster = Akka.Cluster.Cluster.Get(system);
-    }
+    public required string Name { get; init; }
 
-    public string Name { get; }
+    public Akka.Cluster.Cluster Cluster => Akka.Cluster.Cluster.Get(System);
 
-    public ActorSystem System { get; }
-
-    public Akka.Cluster.Cluster Cluster { get; }
-
-    public ClusterFlood Clustered { get; }
-
-    public Flood Flood => Clustered.Flood;
-
-    public ConcurrentQueue<FloodEvent> Events { get; }
+    public ClusterFlood Clustered { get; private set; } = null!;
 
     public Address Address => Cluster.SelfAddress;
 
@@ -78,11 +65,12 @@ internal sealed class ClusterNode : IAsyncDisposable
         var config = ConfigurationFactory.ParseString(hocon).WithFallback(ConfigurationFactory.ParseString(Base));
         var system = ActorSystem.Create(
             "clustered", hasFloodPhases ? config.WithFallback(FloodExtension.DefaultConfig()) : config);
-        var events = new ConcurrentQueue<FloodEvent>();
-        var clustered = ClusterFlood.Start(
-            system, new FloodCallbacks { OnEvent = events.Enqueue },
+        var node = new ClusterNode { Name = name, System = system };
+        node.Clustered = ClusterFlood.Start(
+            system, new FloodCallbacks { OnEvent = node.Events.Enqueue },
             s => (configure ?? (x => x))(s with { NodeName = name }), cluster, flood);
-        return new ClusterNode(name, system, clustered, events);
+        node.Flood = node.Clustered.Flood;
+        return node;
     }
 
     /// <summary>Starts nodes, joins them to the first node, and waits until all members are up.</summary>
@@ -112,37 +100,4 @@ internal sealed class ClusterNode : IAsyncDisposable
     public bool SeesUnreachable(ClusterNode other) => Cluster.State.Unreachable.Any(m => m.Address == other.Address);
 
     public int CountUp => Cluster.State.Members.Count(m => m.Status == MemberStatus.Up);
-
-    public async ValueTask DisposeAsync() => await System.Terminate();
-}
-
-internal static class Eventually
-{
-    private const int TimeoutSeconds = 120;
-
-    /// <summary>The timeout for waits that do not poll a condition.</summary>
-    public static TimeSpan Limit => TimeSpan.FromSeconds(TimeoutSeconds);
-
-    /// <summary>Polls until the condition is true. The timeout exists only to end a failing test.</summary>
-    public static async Task Holds(Func<bool> condition, string what, int seconds = TimeoutSeconds)
-    {
-        var deadline = DateTime.UtcNow.AddSeconds(seconds);
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(10));
-        while (!condition())
-        {
-            if (DateTime.UtcNow > deadline) Assert.Fail($"Within {seconds} s it did not hold that {what}.");
-            await timer.WaitForNextTickAsync();
-        }
-    }
-
-    public static async Task Holds(Func<Task<bool>> condition, string what, int seconds = TimeoutSeconds)
-    {
-        var deadline = DateTime.UtcNow.AddSeconds(seconds);
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
-        while (!await condition())
-        {
-            if (DateTime.UtcNow > deadline) Assert.Fail($"Within {seconds} s it did not hold that {what}.");
-            await timer.WaitForNextTickAsync();
-        }
-    }
 }

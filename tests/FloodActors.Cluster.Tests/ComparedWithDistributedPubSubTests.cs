@@ -116,7 +116,7 @@ public sealed class ComparedWithDistributedPubSubTests(ITestOutputHelper output)
             var texts = new ConcurrentQueue<string>();
             var subscribed = new TaskCompletionSource();
             node.System.ActorOf(Props.Create(() => new PubSubSubscriberActor(texts, subscribed)));
-            await subscribed.Task.WaitAsync(Eventually.Limit);
+            await subscribed.Task.WaitAsync(Eventually.DefaultTimeout);
             return new PubSubRecorder(texts);
         }
     }

@@ -77,7 +77,7 @@ public sealed class ForwardingTests
         using var cancellation = new CancellationTokenSource();
         await node.Flood.Topic<Order>("orders").SubscribeAsync(inbox.Receiver);
         await node.Flood.Topic<Order>("orders").RemoveAsync("key");
-        var removal = (TopicMessage<Order>)await inbox.ReceiveAsync(Eventually.Limit);
+        var removal = (TopicMessage<Order>)await inbox.ReceiveAsync(Eventually.DefaultTimeout);
         var context = new MessageContext<Order>(new Order(7), removal.Message)
         {
             Attempt = 3, FencingToken = 9, Cancellation = cancellation.Token,
@@ -107,9 +107,9 @@ public sealed class ForwardingTests
     [InlineData("json"), InlineData("hyperion")]
     public async Task Durable_actor_can_forward_the_context_that_awaits_its_reply(string serializer)
     {
-        var folder = Directory.CreateTempSubdirectory();
+        using var folder = new TempFolder();
         await using (var node = ClusterNode.Start(
-            "node", Using(serializer), s => s with { StorePath = Path.Combine(folder.FullName, "node.db") }))
+            "node", Using(serializer), s => s with { StorePath = folder.PathOf("node.db") }))
         {
             var (orders, copy) = (node.Flood.Topic<Order>("orders"), new TaskCompletionSource<object>());
             await orders.SubscribeAsync(
@@ -117,10 +117,9 @@ public sealed class ForwardingTests
                 new SubscriptionOptions { DurableName = "audit" });
             await orders.PublishAsync(new Order(7));
 
-            var received = await copy.Task.WaitAsync(Eventually.Limit);
+            var received = await copy.Task.WaitAsync(Eventually.DefaultTimeout);
             Assert.Equal(new Order(7), Assert.IsType<MessageContext<Order>>(received).Value);
         }
-        folder.Delete(recursive: true);
     }
 
     [Theory]
@@ -130,14 +129,14 @@ public sealed class ForwardingTests
         string serializer, int size, string boundType = "System.Object")
     {
         const int Count = 300;
-        var folder = Directory.CreateTempSubdirectory();
+        using var folder = new TempFolder();
         await using (var publisher = ClusterNode.Start("publisher", Using(serializer, boundType)))
         await using (var receiver = ClusterNode.Start(
-            "receiver", Using(serializer, boundType), s => s with { StorePath = Path.Combine(folder.FullName, "db") }))
+            "receiver", Using(serializer, boundType), s => s with { StorePath = folder.PathOf("db") }))
         {
             var received = new ConcurrentQueue<FloodMessage>();
             await receiver.Flood.SubscribeAsync<string>("t", async context => received.Enqueue(context.Message));
-            await publisher.Flood.ConnectAsync($"{((ExtendedActorSystem)receiver.System).Provider.DefaultAddress}");
+            await publisher.Flood.ConnectAsync($"{receiver.System.OwnAddress()}");
             await Task.WhenAll(Enumerable.Range(0, Count).Select(
                 number => publisher.Flood.Topic<string>("t").PublishAsync($"secret {number}".PadRight(size, '.'))));
             await Eventually.Holds(() => received.Count == Count, "all messages have arrived");
@@ -151,7 +150,6 @@ public sealed class ForwardingTests
                 Assert.Equal(bytes.Count, bytes.Array!.Length);
             });
         }
-        folder.Delete(recursive: true);
     }
 
     /// <summary>Hyperion reads fields by position, so any change here breaks forwarding in a rolling upgrade.</summary>
@@ -196,7 +194,7 @@ public sealed class ForwardingTests
         await one.Flood.AppendAsync("hello");
 
         await Eventually.Holds(() => other.Texts.Contains("hello"), "the message has arrived");
-        Assert.Equal(2, (await one.Clustered.ViewAsync().WaitAsync(Eventually.Limit)).Members.Count);
+        Assert.Equal(2, (await one.Clustered.ViewAsync().WaitAsync(Eventually.DefaultTimeout)).Members.Count);
     }
 
     [Fact]

@@ -45,7 +45,8 @@ public sealed class MixedTransportTests
             foreach (var other in nodes)
             {
                 var path = echo.Path.ToStringWithAddress(node.Address);
-                Assert.Equal(when, await other.System.ActorSelection(path).Ask<string>(when, Eventually.Limit));
+                Assert.Equal(
+                    when, await other.System.ActorSelection(path).Ask<string>(when, Eventually.DefaultTimeout));
             }
         }
         await Eventually.Holds(

@@ -9,7 +9,7 @@ public sealed class PartitionTests
         await Eventually.Holds(() => nodes.All(n => n.Links == 2), "all nodes are connected");
         await SetPartitioned(nodes[2], nodes, true);
         await AppendOnBothSides(nodes, "during");
-        await Eventually.Holds(
+        await Eventually.HoldsAsync(
             async () => (await nodes[0].Flood.PeersAsync()).Any(p => p.Id == "n2" && p.Behind > 0),
             "n0 has messages that n2 has not acknowledged");
         await SetPartitioned(nodes[2], nodes, false);
@@ -35,7 +35,7 @@ public sealed class PartitionTests
             () => nodes[2].Links == 0 && nodes[0].Links == 1, "the links across the partition have timed out");
         Assert.All(nodes[2].Events.OfType<PeerDisconnected>(), e => Assert.Equal(LinkEnd.Timeout, e.Cause));
         // An unreachable member has not been removed, so it remains a neighbour.
-        await Eventually.Holds(
+        await Eventually.HoldsAsync(
             async () => (await nodes[0].Clustered.ViewAsync()).Unreachable.Contains(nodes[2].Address.ToString()),
             "the flood lists n2 as unreachable");
         Assert.Contains(nodes[2].Address.ToString(), (await nodes[0].Clustered.ViewAsync()).Neighbours);

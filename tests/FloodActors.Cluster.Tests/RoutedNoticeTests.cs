@@ -7,12 +7,9 @@ using Akka.Routing;
 namespace FloodActors.Cluster.Tests;
 
 /// <summary>Restarts a node whose subscriber routes by content, and is therefore due a loss notice.</summary>
-public sealed class RoutedNoticeTests : IDisposable
+public sealed class RoutedNoticeTests : InFolder
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-routed-");
     private readonly ConcurrentQueue<object> _received = [];
-
-    public void Dispose() => _folder.Delete(recursive: true);
 
     [Theory]
     [InlineData(true, false), InlineData(true, true), InlineData(false, false)]
@@ -50,7 +47,7 @@ public sealed class RoutedNoticeTests : IDisposable
         {
             await using var node = (await ClusterNode.StartCluster(
                 1, "akka { loglevel = WARNING, loggers = [] }",
-                configure: settings => settings with { StorePath = Path.Combine(_folder.FullName, "node.db") }))[0];
+                configure: settings => settings with { StorePath = Path.Combine(Folder, "node.db") }))[0];
             var (props, sharding) = (Props.Create(() => new Recorder(_received)), ClusterSharding.Get(node.System));
             var recorder = node.System.ActorOf(props, "recorder");
             node.System.EventStream.Subscribe(recorder, typeof(LogEvent));

@@ -30,7 +30,7 @@ public sealed class ShutdownTests
         var results = new ConcurrentQueue<Task<AppendResult>>();
         await leaving.Cluster.JoinAsync(leaving.Address);
         var region = await StartActorsAsync(leaving.System, results);
-        await region.Ask<string>("entity", Eventually.Limit);
+        await region.Ask<string>("entity", Eventually.DefaultTimeout);
         await LinkAsync(leaving, staying);
         await StartActorsAsync(staying.System, []);
 
@@ -52,13 +52,12 @@ public sealed class ShutdownTests
     [Fact]
     public async Task Entities_and_singletons_of_a_stopping_host_publish_and_receive()
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddAkka("clustered", akka => akka
             .AddHocon(ClusterNode.Base, HoconAddMode.Prepend).AddHocon(LongPhases, HoconAddMode.Prepend)
             .WithClusteredFlood());
         builder.Services.AddFlood();
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
 
         await AssertReceivesWhileStoppingAsync(host.Services.GetRequiredService<ActorSystem>(), () => host.StopAsync());
     }
@@ -96,7 +95,7 @@ public sealed class ShutdownTests
             return verified.Task;
         });
         var shutdown = ShutDownAsync(node);
-        await reached.Task.WaitAsync(Eventually.Limit);
+        await reached.Task.WaitAsync(Eventually.DefaultTimeout);
 
         Assert.Same(node.Flood, Flood.Get(node.System));
         Assert.Same(node.Clustered, ClusterFlood.Get(node.System));
@@ -116,7 +115,7 @@ public sealed class ShutdownTests
         var (cluster, answers) = (Akka.Cluster.Cluster.Get(system), new ConcurrentQueue<string>());
         var props = Props.Create(() => new AsksBeforeStop(answers));
         await cluster.JoinAsync(cluster.SelfAddress);
-        await (await StartActorsAsync(system, props, "stop")).Ask<string>("entity", Eventually.Limit);
+        await (await StartActorsAsync(system, props, "stop")).Ask<string>("entity", Eventually.DefaultTimeout);
         await staying.Cluster.JoinAsync(cluster.SelfAddress);
         await Eventually.Holds(() => staying.Links == 1 && staying.CountUp == 2, "the nodes are linked");
         await StartActorsAsync(staying.System, Props.Empty, PoisonPill.Instance);

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Event;
 
 namespace FloodActors.Cluster.Tests;
@@ -10,24 +8,15 @@ public sealed class UnlinkedFloodWarningTests
     public async Task Cluster_member_warns_of_missing_peers_only_for_a_flood_started_without_ClusterFlood()
     {
         await using var node = ClusterNode.Start("node", "akka.loglevel = WARNING");
-        var warnings = new ConcurrentQueue<string>();
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new WarningRecorderActor(warnings))), typeof(Warning));
+        var warnings = AkkaLogCollector.Of(node.System, typeof(Warning)).Messages
+            .Where(line => line.Contains("has no peers"));
         static FloodSettings Impatient(FloodSettings settings) =>
             settings with { PeerTimeout = TimeSpan.FromSeconds(2) };
 
         ClusterFlood.Start(node.System, configure: Impatient, name: "prices");
         Flood.Start(node.System, configure: Impatient, name: "orders");
 
-        await Eventually.Holds(() => !warnings.IsEmpty, "the node warns");
+        await Eventually.Holds(() => warnings.Any(), "the node warns");
         Assert.Contains("ClusterFlood.Get(system, \"orders\")", Assert.Single(warnings));
-    }
-
-    private sealed class WarningRecorderActor : ReceiveActor
-    {
-        public WarningRecorderActor(ConcurrentQueue<string> lines) => Receive<Warning>(warning =>
-        {
-            if (warning.Message.ToString() is { } line && line.Contains("has no peers")) lines.Enqueue(line);
-        });
     }
 }

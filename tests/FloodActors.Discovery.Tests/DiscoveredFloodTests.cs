@@ -34,10 +34,12 @@ public sealed class DiscoveredFloodTests
 
         foreach (var found in floods) await found.Flood.WhenConnected(2).WaitAsync(Limit);
         await floods[0].Flood.AppendAsync("found you");
-        foreach (var found in floods) await Holds(async () => await Has(found.Flood, "found you"),
-            "every node has the message");
+        foreach (var found in floods)
+            await Eventually.HoldsAsync(async () => await Has(found.Flood, "found you"),
+                "every node has the message");
         // The other nodes may dial this node before its own first lookup has finished.
-        await Holds(async () => (await floods[0].ViewAsync()).Neighbours.Count >= 2, "the node has its neighbours");
+        await Eventually.HoldsAsync(
+            async () => (await floods[0].ViewAsync()).Neighbours.Count >= 2, "the node has its neighbours");
         var view = await floods[0].ViewAsync();
         Assert.Equal((2, 2, true, null), (view.Addresses.Count, view.Neighbours.Count, view.IsListed, view.Failure));
         await TerminateAll(systems);
@@ -65,11 +67,12 @@ public sealed class DiscoveredFloodTests
         foreach (var gone in systems.Take(2)) registry.Deregister(AddressOf(gone));
         floods.RemoveRange(0, 2);
         Start();
-        foreach (var found in floods) await Holds(async () => (await found.ViewAsync()).Addresses.Count == 6,
-            "the addresses of the stopped nodes are removed");
+        foreach (var found in floods)
+            await Eventually.HoldsAsync(async () => (await found.ViewAsync()).Addresses.Count == 6,
+                "the addresses of the stopped nodes are removed");
         await AssertReachesAll(floods, "seven");
         foreach (var found in floods)
-            await Holds(async () => (await found.Flood.PeersAsync()).Count(p => p.Connected) <= 4,
+            await Eventually.HoldsAsync(async () => (await found.Flood.PeersAsync()).Count(p => p.Connected) <= 4,
                 "no node has more than 2 x cycles links");
         await TerminateAll(systems);
     }
@@ -84,24 +87,27 @@ public sealed class DiscoveredFloodTests
             d with { Method = "scripted", ServiceName = registry.Name })).ToList();
         foreach (var found in floods) await found.Flood.WhenConnected().WaitAsync(Limit);
         // The other node may dial this node before its own first lookup has finished.
-        await Holds(async () => (await floods[0].ViewAsync()).Addresses.Count > 0, "the first lookup has succeeded");
+        await Eventually.HoldsAsync(
+            async () => (await floods[0].ViewAsync()).Addresses.Count > 0, "the first lookup has succeeded");
 
         registry.Failure = "the registry is down";
-        await Holds(async () => (await floods[0].ViewAsync()).Failure is not null, "the lookup failure is reported");
+        await Eventually.HoldsAsync(
+            async () => (await floods[0].ViewAsync()).Failure is not null, "the lookup failure is reported");
         Assert.Contains("the registry is down", (await floods[0].ViewAsync()).Failure, StringComparison.Ordinal);
         registry.Failure = null;
         foreach (var system in systems) registry.Deregister(AddressOf(system));
-        await Holds(async () => (await floods[0].ViewAsync()).Failure == "it found no address",
+        await Eventually.HoldsAsync(async () => (await floods[0].ViewAsync()).Failure == "it found no address",
             "the empty lookup result is reported as a failure");
         // Wait for ten more lookups per node. That is far longer than flood.discovery.grace, the time for which an
         // address that is missing from the results is kept.
         var asked = registry.LookupCount;
-        await Holds(() => Task.FromResult(registry.LookupCount > asked + 20), "twenty more lookups have run");
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(registry.LookupCount > asked + 20), "twenty more lookups have run");
         Assert.Single((await floods[0].ViewAsync()).Addresses);
         Assert.True((await floods[0].Flood.PeersAsync()).Single().Connected);
 
         foreach (var system in systems) registry.Register(AddressOf(system));
-        await Holds(async () => (await floods[0].ViewAsync()).Failure is null, "lookups succeed again");
+        await Eventually.HoldsAsync(async () => (await floods[0].ViewAsync()).Failure is null, "lookups succeed again");
         await TerminateAll(systems);
     }
 
@@ -111,13 +117,12 @@ public sealed class DiscoveredFloodTests
         var registry = ScriptedDiscovery.New();
         var system = ActorSystem.Create("found",
             ConfigurationFactory.ParseString("akka.remote.dot-netty.tcp.hostname = localhost").WithFallback(Quick));
-        var warnings = new ConcurrentQueue<string>();
-        system.EventStream.Subscribe(
-            system.ActorOf(Props.Create(() => new LogRecorderActor(warnings))), typeof(Warning));
-        registry.Register($"127.0.0.1:{((ExtendedActorSystem)system).Provider.DefaultAddress.Port}");
+        var warnings = AkkaLogCollector.Of(system, typeof(Warning)).Lines;
+        registry.Register($"127.0.0.1:{system.OwnAddress().Port}");
         var found = DiscoveredFlood.Start(system, configureDiscovery: s =>
             s with { Method = "scripted", ServiceName = registry.Name });
-        await Holds(() => Task.FromResult(warnings.Any(w => w.Contains("public-hostname", StringComparison.Ordinal))),
+        await Eventually.HoldsAsync(
+            () => Task.FromResult(warnings.Any(w => w.Contains("public-hostname", StringComparison.Ordinal))),
             "the public-hostname warning is logged");
         var view = await found.ViewAsync();
         Assert.True(view.IsListed);
@@ -165,7 +170,7 @@ public sealed class DiscoveredFloodTests
     private static TimeSpan Limit => TimeSpan.FromMinutes(2);
 
     private static string AddressOf(ActorSystem system) =>
-        $"127.0.0.1:{((ExtendedActorSystem)system).Provider.DefaultAddress.Port}";
+        $"127.0.0.1:{system.OwnAddress().Port}";
 
     private static async Task<bool> Has(Flood flood, string text) =>
         (await flood.DataAsync()).Messages.Any(message => message.AsText() == text);
@@ -173,27 +178,12 @@ public sealed class DiscoveredFloodTests
     private static async Task AssertReachesAll(List<DiscoveredFlood> floods, string text)
     {
         await floods[^1].Flood.AppendAsync(text);
-        foreach (var found in floods) await Holds(() => Has(found.Flood, text), $"every node has '{text}'");
+        foreach (var found in floods)
+            await Eventually.HoldsAsync(() => Has(found.Flood, text), $"every node has '{text}'");
     }
 
     private static Task TerminateAll(IEnumerable<ActorSystem> systems) =>
         Task.WhenAll(systems.Select(system => system.Terminate()));
-
-    private static async Task Holds(Func<Task<bool>> condition, string what)
-    {
-        var deadline = DateTime.UtcNow + Limit;
-        using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(20));
-        while (!await condition())
-        {
-            if (DateTime.UtcNow > deadline) Assert.Fail($"Within {Limit} it did not hold that {what}.");
-            await timer.WaitForNextTickAsync();
-        }
-    }
-
-    private sealed class LogRecorderActor(ConcurrentQueue<string> lines) : UntypedActor
-    {
-        protected override void OnReceive(object message) => lines.Enqueue(message.ToString()!);
-    }
 }
 
 /// <summary>An Akka.Discovery method backed by an in-memory registry that the test controls.</summary>

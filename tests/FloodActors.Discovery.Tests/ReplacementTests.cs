@@ -115,7 +115,7 @@ public sealed class ReplacementTests : IAsyncLifetime
     }
 
     private static string AddressOf(ActorSystem system) =>
-        $"127.0.0.1:{((ExtendedActorSystem)system).Provider.DefaultAddress.Port}";
+        $"127.0.0.1:{system.OwnAddress().Port}";
 
     private ActorSystem CreateSystem(bool isListed)
     {

@@ -22,7 +22,7 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
 {
     private static readonly AsyncLocal<DocExampleRunner> s_current = new();
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-example-");
+    private readonly TempFolder _folder = new();
     private readonly ConcurrentDictionary<string, int> _ports = new();
     private readonly TaskCompletionSource _ready = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource _checked = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -43,7 +43,7 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
         }
         finally
         {
-            run._folder.Delete(recursive: true);
+            run._folder.Dispose();
         }
     }
 
@@ -75,7 +75,8 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
             return _checked.Task;
         });
         WriteSettings();
-        string[] args = [$"--contentRoot={_folder}", "--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=Error"];
+        string[] args =
+            [$"--contentRoot={_folder.Path}", "--urls=http://127.0.0.1:0", "--Logging:LogLevel:Default=Error"];
         var program = Task.Factory.StartNew(
             () => main.Invoke(null, BindingFlags.DoNotWrapExceptions, null, [args], null),
             CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
@@ -126,7 +127,7 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
         foreach (var json in _example.Settings)
             merged.AddJsonStream(new MemoryStream(Encoding.UTF8.GetBytes(Localize(json))));
         var values = merged.Build().AsEnumerable().Where(setting => setting.Value is not null).ToDictionary();
-        File.WriteAllText(Path.Combine(_folder.FullName, "appsettings.json"), JsonSerializer.Serialize(values));
+        File.WriteAllText(_folder.PathOf("appsettings.json"), JsonSerializer.Serialize(values));
     }
 
     private string Localize(string text)
@@ -134,7 +135,7 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
         // Each remote address gets its own unused port, so that peers stay distinct from each other and from the node.
         text = RemoteAddress().Replace(text, address => $"127.0.0.1:{FreePortFor(address)}");
         return Port().Replace(Host().Replace(text, "127.0.0.1"), FreePortFor)
-            .Replace("\"data/", $"\"{_folder.FullName.Replace('\\', '/')}/", StringComparison.Ordinal);
+            .Replace("\"data/", $"\"{_folder.Path.Replace('\\', '/')}/", StringComparison.Ordinal);
     }
 
     private string FreePortFor(Match documented) =>

@@ -9,7 +9,7 @@ internal sealed record CodeBlock(string Language, string Text, int Line);
 /// <summary>Reads the code blocks of the repository's Markdown pages.</summary>
 internal static partial class MarkdownPageReader
 {
-    /// <summary>Returns the paths of the manual's pages and the READMEs, relative to <see cref="Repository.Root"/>.</summary>
+    /// <summary>Returns the paths of the manual's pages and the READMEs, relative to the repository.</summary>
     public static IEnumerable<string> Pages() =>
         Directory.GetDirectories(Repository.PathOf("src")).Append(Repository.Root)
             .SelectMany(folder => Directory.GetFiles(folder, "README.md"))

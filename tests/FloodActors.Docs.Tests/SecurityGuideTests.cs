@@ -8,16 +8,12 @@ namespace FloodActors.Docs.Tests;
 
 /// <summary>Applies the steps of the security guide, one at a time, to the programs of the Akka.NET guide.</summary>
 [Trait("Tier", "Integration")]
-public sealed class SecurityGuideTests : IDisposable
+public sealed class SecurityGuideTests : InFolder
 {
     private const string Page = "docs/guides/security.md";
     private const string Registration = ".WithClusteredFlood(builder.Configuration.GetSection(\"Flood\"))";
     private const string Import = "using FloodActors.Hosting;";
     private const string Scheme = "akka.ssl.tcp://";
-
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-guide-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [ToolTheory("openssl", needsLinux: true)]
     [InlineData(0), InlineData(1)]
@@ -25,7 +21,7 @@ public sealed class SecurityGuideTests : IDisposable
     {
         var page = File.ReadAllText(Repository.PathOf(Page));
         Assert.All([Registration, Import, Scheme], step => Assert.Contains(step, page));
-        var start = new ProcessStartInfo("bash", ["-ec", FirstBlock("sh")]) { WorkingDirectory = _folder };
+        var start = new ProcessStartInfo("bash", ["-ec", FirstBlock("sh")]) { WorkingDirectory = Folder };
         await using (var openssl = new ChildProcess(start, _ => { })) Assert.Equal(0, await openssl.WaitForExitAsync());
         var blocks = MarkdownPageReader.Blocks("docs/guides/akka.md");
 
@@ -45,7 +41,7 @@ public sealed class SecurityGuideTests : IDisposable
         Task RunAsync()
         {
             var example = DocExampleProgram.Assemble(blocks)[program];
-            example.Settings.Add(FirstBlock("json").Replace("/tls/", $"{_folder}/"));
+            example.Settings.Add(FirstBlock("json").Replace("/tls/", $"{Folder}/"));
             return Task.Run(() => DocExampleRunner.RunAsync(example, AssertJoinsWithTlsAsync));
         }
     }

@@ -8,18 +8,18 @@ namespace FloodActors.Docs.Tests;
 /// </summary>
 internal sealed class TutorialWorkspace : IDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-tutorial-");
+    private readonly TempFolder _folder = new();
     private readonly string _bin;
 
     public TutorialWorkspace()
     {
-        _bin = _folder.CreateSubdirectory("bin").FullName;
+        _bin = Directory.CreateDirectory(_folder.PathOf("bin")).FullName;
         foreach (var entry in Directory.GetFileSystemEntries(AppContext.BaseDirectory))
             File.CreateSymbolicLink(Path.Combine(_bin, Path.GetFileName(entry)), entry);
     }
 
     public void WriteSettings(string json) =>
-        File.WriteAllText(Path.Combine(_folder.FullName, "appsettings.json"), json);
+        File.WriteAllText(_folder.PathOf("appsettings.json"), json);
 
     public void BuildService(string program) => Build("Orders", [program, ExampleCompiler.WebSdk]);
 
@@ -45,18 +45,18 @@ internal sealed class TutorialWorkspace : IDisposable
     /// <summary>Starts a shell command in the folder.</summary>
     public TutorialTerminal Start(string command) => new(new ProcessStartInfo("sh", ["-c", $"exec {command}"])
     {
-        WorkingDirectory = _folder.FullName,
+        WorkingDirectory = _folder.Path,
         Environment =
         {
             ["ASPNETCORE_ENVIRONMENT"] = "Development", // as in the template's launchSettings.json
-            ["ASPNETCORE_TEST_CONTENTROOT_ORDERS"] = _folder.FullName,
-            ["XDG_DATA_HOME"] = _folder.FullName, // hides the machine's other nodes from the flood command
-            ["XDG_CONFIG_HOME"] = _folder.FullName,
+            ["ASPNETCORE_TEST_CONTENTROOT_ORDERS"] = _folder.Path,
+            ["XDG_DATA_HOME"] = _folder.Path, // hides the machine's other nodes from the flood command
+            ["XDG_CONFIG_HOME"] = _folder.Path,
             ["no_proxy"] = "localhost",
         },
     });
 
-    public void Dispose() => _folder.Delete(recursive: true);
+    public void Dispose() => _folder.Dispose();
 
     private void Build(string name, string[] sources, params string[] references)
     {

@@ -4,12 +4,8 @@ namespace FloodActors.Host.Tests;
 
 /// <summary>Tests a service with a single instance, or with only one instance left.</summary>
 [Trait("Tier", "Integration")]
-public sealed class LoneInstanceTests : IDisposable
+public sealed class LoneInstanceTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Fact]
     public async Task Last_remaining_node_stays_ready_and_stops_waiting_for_replicas_after_the_AloneAfter_timeout()
     {
@@ -68,7 +64,7 @@ public sealed class LoneInstanceTests : IDisposable
             """);
         return (system, Flood.Start(system, configure: settings => settings with
         {
-            NodeName = name, StorePath = Path.Combine(_folder, $"{name}.db"),
+            NodeName = name, StorePath = Path.Combine(Folder, $"{name}.db"),
             AloneAfter = aloneAfter ?? TimeSpan.FromHours(1),
         }));
     }

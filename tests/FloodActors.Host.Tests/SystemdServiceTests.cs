@@ -10,28 +10,21 @@ public sealed class SystemdServiceTests
     [Fact]
     public async Task Service_manager_is_notified_when_the_node_is_ready_and_when_it_stops()
     {
-        var folder = Directory.CreateTempSubdirectory("flood-");
-        try
-        {
-            var path = Path.Combine(folder.FullName, "notify");
-            using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
-            manager.Bind(new UnixDomainSocketEndPoint(path));
-            await using var node = await NodeProcess.StartIn(
-                folder.FullName, new Dictionary<string, string> { ["NOTIFY_SOCKET"] = path });
-            Assert.Equal("READY=1", await NextNotification());
-            await node.Type("/quit");
-            Assert.Equal("STOPPING=1", await NextNotification());
+        using var folder = new TempFolder();
+        var path = folder.PathOf("notify");
+        using var manager = new Socket(AddressFamily.Unix, SocketType.Dgram, ProtocolType.Unspecified);
+        manager.Bind(new UnixDomainSocketEndPoint(path));
+        await using var node = await NodeProcess.StartIn(
+            folder.Path, new Dictionary<string, string> { ["NOTIFY_SOCKET"] = path });
+        Assert.Equal("READY=1", await NextNotification());
+        await node.Type("/quit");
+        Assert.Equal("STOPPING=1", await NextNotification());
 
-            async Task<string> NextNotification()
-            {
-                using var timeout = TestTimeouts.Limit();
-                var buffer = new byte[100];
-                return Encoding.UTF8.GetString(buffer, 0, await manager.ReceiveAsync(buffer, timeout.Token));
-            }
-        }
-        finally
+        async Task<string> NextNotification()
         {
-            folder.Delete(recursive: true);
+            using var timeout = TestTimeouts.Limit();
+            var buffer = new byte[100];
+            return Encoding.UTF8.GetString(buffer, 0, await manager.ReceiveAsync(buffer, timeout.Token));
         }
     }
 

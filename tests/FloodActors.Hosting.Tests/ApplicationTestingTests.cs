@@ -8,14 +8,11 @@ using Microsoft.Extensions.Hosting;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests what an application's own tests use: isolated nodes, the publisher and message contexts.</summary>
-public sealed class ApplicationTestingTests : IDisposable
+public sealed class ApplicationTestingTests : InFolder
 {
     private static readonly (string, string) Isolated = ("Isolated", "true");
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-testing-");
     private readonly int _port = FreePort.Next();
-
-    public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
     public async Task Isolated_nodes_share_nothing_with_a_running_service_whose_configuration_they_have()
@@ -166,9 +163,9 @@ public sealed class ApplicationTestingTests : IDisposable
 
     private IHost Build(params (string, string)[] settings)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodNode(TestHostHelpers.Configuration(
-            [("Port", $"{_port}"), ("Store:Path", Path.Combine(_folder.FullName, "flood.db")), .. settings]));
+            [("Port", $"{_port}"), ("Store:Path", Path.Combine(Folder, "flood.db")), .. settings]));
         builder.Services.AddSingleton<ChainHandler>()
             .AddFloodSubscriber<ChainHandler, int>("plain")
             .AddFloodSubscriber<ChainHandler, int>("durable", new() { DurableName = "audit" })

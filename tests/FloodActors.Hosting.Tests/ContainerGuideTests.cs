@@ -19,7 +19,7 @@ namespace FloodActors.Hosting.Tests;
 /// <summary>The setup of docs/guides/containers.md, and those of its promises that need no DNS server.</summary>
 public sealed class ContainerGuideTests : IDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-containers-");
+    private readonly TempFolder _folder = new();
     private readonly int _seedPort = FreePort.Next();
     private readonly LogCollector _log = new();
 
@@ -28,7 +28,7 @@ public sealed class ContainerGuideTests : IDisposable
     public void Dispose()
     {
         _log.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     [Theory]
@@ -189,7 +189,7 @@ public sealed class ContainerGuideTests : IDisposable
     {
         var builder = WebApplication.CreateSlimBuilder(
         [
-            $"Flood:Seeds=127.0.0.1:{_seedPort}", $"Flood:Store:Path={Path.Combine(_folder.FullName, name)}.db",
+            $"Flood:Seeds=127.0.0.1:{_seedPort}", $"Flood:Store:Path={_folder.PathOf(name)}.db",
             "Flood:PeerTimeout=2m", .. settings,
         ]);
         builder.Logging.ClearProviders().AddProvider(_log);
@@ -238,7 +238,7 @@ public sealed class ContainerGuideTests : IDisposable
     private (string Certificate, string Authority) CreateCertificates(string name)
     {
         using RSA authorityKey = RSA.Create(2048), key = RSA.Create(2048);
-        var (now, path) = (DateTimeOffset.UtcNow, Path.Combine(_folder.FullName, name));
+        var (now, path) = (DateTimeOffset.UtcNow, _folder.PathOf(name));
         var request = RequestOf(name, authorityKey);
         request.CertificateExtensions.Add(X509BasicConstraintsExtension.CreateForCertificateAuthority());
         using var authority = request.CreateSelfSigned(now.AddDays(-2), now.AddDays(200));

@@ -8,15 +8,12 @@ using Microsoft.Extensions.Hosting;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests <c>AddFloodNode</c> and the message handler classes that run with the host.</summary>
-public sealed class FloodNodeTests : IDisposable
+public sealed class FloodNodeTests : InFolder
 {
     private readonly HandlerCallLog _journal = new();
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-node-");
 
     private (string, string)[] StoreSettings =>
-        [("MessageId", "sequence"), ("Store:Path", Path.Combine(_folder.FullName, "flood.db"))];
-
-    public void Dispose() => _folder.Delete(recursive: true);
+        [("MessageId", "sequence"), ("Store:Path", Path.Combine(Folder, "flood.db"))];
 
     [Fact]
     public async Task Nodes_connect_from_configuration_and_each_message_is_handled_in_its_own_DI_scope()
@@ -43,11 +40,10 @@ public sealed class FloodNodeTests : IDisposable
         // The prefix hides the variable from the tests that run in parallel.
         var prefix = $"TEST_{Guid.NewGuid():N}_";
         Environment.SetEnvironmentVariable($"{prefix}FLOOD__TOPICS", value);
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Configuration.AddEnvironmentVariables(prefix);
         builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood"));
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
         Environment.SetEnvironmentVariable($"{prefix}FLOOD__TOPICS", null);
 
         Assert.Equal(rules, host.Services.GetRequiredService<Flood>().Settings.Topics);
@@ -158,14 +154,13 @@ public sealed class FloodNodeTests : IDisposable
     {
         using var first = Build(null);
         await first.StartAsync();
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodNode(
             TestHostHelpers.Configuration(("Discovery:ServiceName", "nodes"), ("Discovery:Method", "config")),
             configureAkka: akka => akka.AddHocon(
                 $"akka.discovery.config.services.nodes.endpoints = [\"{TestHostHelpers.AddressOf(first)}\"]",
                 HoconAddMode.Prepend));
-        using var second = builder.Build();
-        await second.StartAsync();
+        using var second = await builder.BuildAndStartAsync();
         await first.Services.GetRequiredService<Flood>().WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
         await Task.WhenAll(first.StopAsync(), second.StopAsync());
     }
@@ -189,7 +184,7 @@ public sealed class FloodNodeTests : IDisposable
     [Fact]
     public async Task Wrong_service_registration_throws_an_error_that_shows_the_code_to_add()
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodSubscriber<RecordingHandler, string>("notes");
         using var host = builder.Build();
         var noFlood = await Assert.ThrowsAsync<FloodConfigurationException>(() => host.StartAsync());
@@ -205,7 +200,7 @@ public sealed class FloodNodeTests : IDisposable
 
     private IHost Build(Action<IServiceCollection>? handlers, params (string Key, string Value)[] settings)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         // Handlers are registered before the node, which must not affect their start or stop.
         handlers?.Invoke(builder.Services.AddSingleton(_journal));
         builder.Services.AddFloodNode(TestHostHelpers.Configuration([("PeerTimeout", "2m"), .. settings]));

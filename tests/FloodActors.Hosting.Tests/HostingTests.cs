@@ -3,7 +3,6 @@ using System.Diagnostics;
 using Akka.Actor;
 using Akka.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using OpenTelemetry.Metrics;
 using OpenTelemetry.Trace;
 using static FloodActors.Hosting.Tests.TestHostHelpers;
@@ -50,15 +49,13 @@ public sealed class HostingTests
     [InlineData("0.0.0.0", true), InlineData("", true), InlineData("127.0.0.1", false)]
     public async Task Undialable_hostname_logs_a_warning(string hostname, bool expectWarning)
     {
-        var lines = new ConcurrentQueue<string>();
         var hocon = $$"""
             akka { loglevel = WARNING, stdout-loglevel = OFF, actor.provider = remote }
             akka.remote.dot-netty.tcp { hostname = "{{hostname}}", port = 0 }
             """;
         using var host = Build(hocon, akka => akka.WithFlood().ConfigureLoggers(setup => setup.ClearLoggers()));
         var system = host.Services.GetRequiredService<ActorSystem>();
-        system.EventStream.Subscribe(
-            system.ActorOf(Props.Create(() => new LogCollector(lines))), typeof(Akka.Event.Warning));
+        var lines = AkkaLogCollector.Of(system, typeof(Akka.Event.Warning)).Lines;
         await host.StartAsync();
         // Log events are ordered, so this marker arrives after all startup warnings.
         system.EventStream.Publish(new Akka.Event.Warning("test", typeof(HostingTests), "the end"));
@@ -126,10 +123,5 @@ public sealed class HostingTests
     private sealed class ActivityCollector(ConcurrentQueue<Activity> ended) : OpenTelemetry.BaseProcessor<Activity>
     {
         public override void OnEnd(Activity data) => ended.Enqueue(data);
-    }
-
-    private sealed class LogCollector(ConcurrentQueue<string> lines) : UntypedActor
-    {
-        protected override void OnReceive(object message) => lines.Enqueue(message.ToString()!);
     }
 }

@@ -9,17 +9,17 @@ namespace FloodActors.Hosting.Tests;
 /// <summary>Tests the registrations of maps, singleton classes and loss handlers.</summary>
 public sealed class InjectionTests : IDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-injection-");
+    private readonly TempFolder _folder = new();
     private readonly Stack<IHost> _hosts = [];
     private readonly LogCollector _log = new();
 
     private (string Key, string Path) NewStore =>
-        ("Store:Path", Path.Combine(_folder.FullName, $"{Guid.NewGuid()}.db"));
+        ("Store:Path", Path.Combine(_folder.Path, $"{Guid.NewGuid()}.db"));
 
     public void Dispose()
     {
         foreach (var host in _hosts) host.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     [Theory]

@@ -1,6 +1,5 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -10,7 +9,7 @@ public sealed class KeyQuotaTests
     [Fact]
     public async Task Overflowed_maps_log_the_first_refusal_and_converge_once_there_is_room()
     {
-        WarningRecorder[] logs = [new(), new()];
+        LogCollector[] logs = [new(), new()];
         using IHost one = await StartAsync(logs[0]), other = await StartAsync(logs[1]);
         Flood[] floods = [one.Services.GetRequiredService<Flood>(), other.Services.GetRequiredService<Flood>()];
         var maps = await Task.WhenAll(floods.Select(flood => flood.MapAsync<int>("numbers")));
@@ -29,15 +28,12 @@ public sealed class KeyQuotaTests
         await Task.WhenAll(one.StopAsync(), other.StopAsync());
     }
 
-    private static async Task<IHost> StartAsync(WarningRecorder log)
+    private static async Task<IHost> StartAsync(LogCollector log)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(log);
+        var builder = TestHostBuilder.Create(log);
         builder.Services.AddFloodNode(TestHostHelpers.Configuration(("Keys:MaxCount", "100")));
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
+        return await builder.BuildAndStartAsync();
     }
 
-    private static IReadOnlyList<string> Refusals(WarningRecorder log) => log.With("Refused a keyed value");
+    private static IReadOnlyList<string> Refusals(LogCollector log) => log.With("Refused a keyed value");
 }

@@ -63,10 +63,8 @@ public sealed class NodeMemoryTests
 
     private static async Task<IHost> StartAsync()
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood"));
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
+        return await builder.BuildAndStartAsync();
     }
 }

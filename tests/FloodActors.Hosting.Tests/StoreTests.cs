@@ -1,4 +1,3 @@
-using Akka.Actor;
 using Akka.Hosting;
 using FloodActors;
 using FloodActors.Hosting;
@@ -12,13 +11,9 @@ using Microsoft.Extensions.Logging;
 namespace Guides;
 
 /// <summary>Tests applications whose flood has a store, configured with <c>Flood:Store:Path</c>.</summary>
-public sealed class StoreTests : IDisposable
+public sealed class StoreTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
-
-    private string File => Path.Combine(_folder, "data", "flood.db");
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    private string File => Path.Combine(Folder, "data", "flood.db");
 
     [Fact]
     public async Task Messages_appended_during_shutdown_survive_a_restart()
@@ -66,9 +61,9 @@ public sealed class StoreTests : IDisposable
     [InlineData(null, null), InlineData("", ""), InlineData("prices.db", "prices.db")]
     public async Task Floods_in_one_application_cannot_share_a_store_file(string? path, string? expected)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?> { ["Flood:Store:Path"] = File });
-        if (path is { Length: > 0 }) path = expected = Path.Combine(_folder, path);
+        if (path is { Length: > 0 }) path = expected = Path.Combine(Folder, path);
         if (path is not null) builder.Configuration["Prices:Store:Path"] = path;
         builder.Services.AddLogging(logging => logging.SetMinimumLevel(LogLevel.None));
         builder.Services.AddAkka("flood", akka => akka
@@ -118,7 +113,7 @@ public sealed class StoreTests : IDisposable
     private async Task<IHost> Start(
         string messageId, Action<IServiceCollection>? last = null, params (string Key, string Value)[] more)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Configuration.AddInMemoryCollection(
             more.Append(("Flood:Store:Path", File)).Append(("Flood:MessageId", messageId))
                 .Select(setting => KeyValuePair.Create(setting.Item1, (string?)setting.Item2)));
@@ -132,8 +127,6 @@ public sealed class StoreTests : IDisposable
             .WithFlood(builder.Configuration.GetSection("Flood"), flood => flood.ReadyPeers = 0));
         builder.Services.AddFlood().AddHealthChecks();
         last?.Invoke(builder.Services);
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
+        return await builder.BuildAndStartAsync();
     }
 }

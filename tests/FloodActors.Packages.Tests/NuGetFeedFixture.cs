@@ -4,17 +4,15 @@ namespace FloodActors.Packages.Tests;
 /// A fixture that packs all packages once into a temporary feed. It has its own package cache, so that no stale build
 /// of the packages can be restored.
 /// </summary>
-public sealed class NuGetFeedFixture : IAsyncLifetime
+public sealed class NuGetFeedFixture : InFolder, IAsyncLifetime
 {
-    private readonly string _temporary = Directory.CreateTempSubdirectory("flood-packages-").FullName;
-
-    internal string Feed => Path.Combine(_temporary, "feed");
+    internal string Feed => Path.Combine(Folder, "feed");
 
     internal IReadOnlyList<NuGetPackageContents> All { get; private set; } = [];
 
     internal IEnumerable<NuGetPackageContents> Libraries => All.Where(package => !package.IsTool);
 
-    private string Cache => Path.Combine(_temporary, "cache");
+    private string Cache => Path.Combine(Folder, "cache");
 
     public async Task InitializeAsync()
     {
@@ -28,7 +26,6 @@ public sealed class NuGetFeedFixture : IAsyncLifetime
 
     public Task DisposeAsync()
     {
-        Directory.Delete(_temporary, recursive: true);
         return Task.CompletedTask;
     }
 
@@ -37,7 +34,7 @@ public sealed class NuGetFeedFixture : IAsyncLifetime
     /// </summary>
     internal string NewFolder(string name)
     {
-        var folder = Directory.CreateDirectory(Path.Combine(_temporary, name)).FullName;
+        var folder = Directory.CreateDirectory(Path.Combine(Folder, name)).FullName;
         File.WriteAllText(Path.Combine(folder, "nuget.config"), $"""
             <configuration>
               <packageSources>

@@ -9,7 +9,7 @@ internal sealed class TemporaryPostgresServer : IDisposable
 {
     private static readonly TimeSpan s_startTimeout = TimeSpan.FromMinutes(1);
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-postgres-").FullName;
+    private readonly TempFolder _folder = new();
     private readonly int _port = FreePort.Next();
     private Process? _server;
 
@@ -29,11 +29,11 @@ internal sealed class TemporaryPostgresServer : IDisposable
         try
         {
             // PostgreSQL refuses to run as root.
-            if (Environment.UserName == "root") await Run("chown", "postgres", server._folder);
-            var data = Path.Combine(server._folder, "data");
+            if (Environment.UserName == "root") await Run("chown", "postgres", server._folder.Path);
+            var data = Path.Combine(server._folder.Path, "data");
             await server.RunAsUser("initdb", "-D", data, "-U", "shop", "-A", "trust", "--no-sync");
             server._server = server.StartAsUser(
-                "postgres", "-D", data, "-p", $"{server._port}", "-h", "127.0.0.1", "-k", server._folder);
+                "postgres", "-D", data, "-p", $"{server._port}", "-h", "127.0.0.1", "-k", server._folder.Path);
             for (var waited = Stopwatch.StartNew(); !await server.IsReady(); await Task.Delay(50))
                 if (waited.Elapsed > s_startTimeout) throw new TimeoutException("PostgreSQL does not answer.");
             return server;
@@ -53,7 +53,7 @@ internal sealed class TemporaryPostgresServer : IDisposable
             _server.WaitForExit();
             _server.Dispose();
         }
-        Directory.Delete(_folder, recursive: true);
+        _folder.Dispose();
     }
 
     private async Task<bool> IsReady()
@@ -76,7 +76,8 @@ internal sealed class TemporaryPostgresServer : IDisposable
         var start = Environment.UserName == "root"
             ? new ProcessStartInfo("runuser", ["-u", "postgres", "--", program, .. arguments])
             : new ProcessStartInfo(program, arguments);
-        (start.WorkingDirectory, start.RedirectStandardOutput, start.RedirectStandardError) = (_folder, true, true);
+        (start.WorkingDirectory, start.RedirectStandardOutput, start.RedirectStandardError) =
+            (_folder.Path, true, true);
         var process = Process.Start(start)!;
         process.BeginOutputReadLine();
         process.BeginErrorReadLine();

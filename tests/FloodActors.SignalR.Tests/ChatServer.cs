@@ -40,7 +40,7 @@ internal sealed record ChatServerOptions(string MessageId = "content")
 internal sealed class ChatServer : IAsyncDisposable
 {
     private readonly WebApplication _app;
-    private readonly WarningRecorder _log = new();
+    private readonly LogCollector _log = new();
     private readonly ConcurrentQueue<ChatClient> _clients = new();
     private Task? _stopped;
 

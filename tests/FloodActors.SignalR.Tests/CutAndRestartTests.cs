@@ -127,31 +127,24 @@ public sealed class CutAndRestartTests
     [Trait("Tier", "Integration")]
     public async Task Server_that_returns_with_its_store_replays_no_old_broadcast_to_a_new_server()
     {
-        var folder = Directory.CreateTempSubdirectory();
-        try
+        using var folder = new TempFolder();
+        await using (var old = await ChatServer.StartAsync(WithStore("old")))
         {
-            await using (var old = await ChatServer.StartAsync(WithStore("old")))
-            {
-                for (var i = 0; i < 300; i++) await old.Clients.All.SayAsync($"old {i}");
-            }
+            for (var i = 0; i < 300; i++) await old.Clients.All.SayAsync($"old {i}");
+        }
 
-            // A message's age omits its transit time, so repeat until the broadcasts are older than any transit.
-            await Eventually.HoldsAsync(async () =>
-            {
-                await using var started = await ChatServer.StartAsync(WithStore($"{Guid.NewGuid()}"));
-                var client = await started.ConnectAsync();
-                await using var returned = await ChatServer.StartAsync(WithStore("old"), started);
-                await returned.Clients.All.SayAsync("new");
-                return await client.NextAsync() == "new";
-            }, "a new server's client receives no old broadcast");
-        }
-        finally
+        // A message's age omits its transit time, so repeat until the broadcasts are older than any transit.
+        await Eventually.HoldsAsync(async () =>
         {
-            folder.Delete(recursive: true);
-        }
+            await using var started = await ChatServer.StartAsync(WithStore($"{Guid.NewGuid()}"));
+            var client = await started.ConnectAsync();
+            await using var returned = await ChatServer.StartAsync(WithStore("old"), started);
+            await returned.Clients.All.SayAsync("new");
+            return await client.NextAsync() == "new";
+        }, "a new server's client receives no old broadcast");
 
         ChatServerOptions WithStore(string name) =>
-            new() { Settings = { ["Store:Path"] = Path.Combine(folder.FullName, $"{name}.db") } };
+            new() { Settings = { ["Store:Path"] = folder.PathOf($"{name}.db") } };
     }
 
     /// <summary>

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 
@@ -15,9 +14,8 @@ public sealed class StorePathWarningTests
     public async Task Path_that_looks_like_a_URI_or_connection_string_logs_a_warning(string path, string? advice)
     {
         var system = ActorSystem.Create("paths", "akka { loglevel = WARNING, stdout-loglevel = OFF }");
-        var warnings = new ConcurrentQueue<string>();
-        var collector = system.ActorOf(Props.Create(() => new PathWarningCollectorActor(warnings)));
-        system.EventStream.Subscribe(collector, typeof(Warning));
+        var collector = AkkaLogCollector.Of(system, typeof(Warning));
+        var warnings = collector.Messages.Where(line => line.Contains("used as a file name"));
         // A relative store is created in the working directory.
         var created = Path.GetFullPath(path.Split('/')[0]);
         try
@@ -30,7 +28,7 @@ public sealed class StorePathWarningTests
             {
                 // Windows allows no colon in a file name. The warning precedes the failure.
             }
-            await collector.Ask<ActorIdentity>(new Identify(null));
+            await collector.FlushAsync();
             if (advice is null) Assert.Empty(warnings);
             else Assert.Contains(advice, Assert.Single(warnings));
         }
@@ -40,13 +38,5 @@ public sealed class StorePathWarningTests
             if (Directory.Exists(created)) Directory.Delete(created, recursive: true);
             foreach (var file in Directory.GetFiles(".", $"{Path.GetFileName(created)}*")) File.Delete(file);
         }
-    }
-
-    private sealed class PathWarningCollectorActor : ReceiveActor
-    {
-        public PathWarningCollectorActor(ConcurrentQueue<string> lines) => Receive<Warning>(warning =>
-        {
-            if (warning.Message.ToString() is { } line && line.Contains("used as a file name")) lines.Enqueue(line);
-        });
     }
 }

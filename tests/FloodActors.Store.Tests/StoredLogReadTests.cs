@@ -4,12 +4,8 @@ using FloodActors.Diagnostics;
 namespace FloodActors.Store.Tests;
 
 /// <summary>Tests the public API for reading stored messages and store statistics.</summary>
-public sealed class StoredLogReadTests : IDisposable
+public sealed class StoredLogReadTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-store-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Fact]
     public async Task Read_returns_stored_and_in_memory_messages_as_one_continuous_log()
     {
@@ -90,12 +86,12 @@ public sealed class StoredLogReadTests : IDisposable
     [Fact]
     public void Opening_a_file_that_is_not_a_store_fails_and_leaves_it_unchanged()
     {
-        var file = Path.Combine(_folder, "notes.txt");
+        var file = Path.Combine(Folder, "notes.txt");
         File.WriteAllText(file, "some notes");
         var refused = Assert.Throws<FloodStoreException>(() => FloodLogFile.Open(file));
         Assert.Contains(file, refused.Message, StringComparison.Ordinal);
         Assert.Equal("some notes", File.ReadAllText(file));
-        var missing = Path.Combine(_folder, "missing.db");
+        var missing = Path.Combine(Folder, "missing.db");
         Assert.Throws<FloodStoreException>(() => FloodLogFile.Open(missing));
         Assert.False(File.Exists(missing));
     }
@@ -139,7 +135,7 @@ public sealed class StoredLogReadTests : IDisposable
 
     private RestartableNode Node(string name, Func<FloodSettings, FloodSettings>? configure = null)
     {
-        var node = new RestartableNode(name, _folder, configure);
+        var node = new RestartableNode(name, Folder, configure);
         node.Start();
         return node;
     }

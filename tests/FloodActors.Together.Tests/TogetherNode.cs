@@ -3,7 +3,10 @@ using Akka.Configuration;
 
 namespace FloodActors.Together.Tests;
 
-/// <summary>A node with a store, in an actor system of its own. It can be started again with the same file.</summary>
+/// <summary>
+/// A node with a store, in an actor system of its own. It can be started again with the same file. This file is also
+/// compiled against earlier releases, so it cannot use the support project.
+/// </summary>
 internal sealed class TogetherNode(string name, string folder, params string[] peers) : IAsyncDisposable
 {
     public TogetherNode(string name, string folder, TogetherNode peer)
@@ -81,15 +84,3 @@ internal sealed record Order(int Number, string Customer);
 [System.Text.Json.Serialization.JsonSerializable(typeof(Order))]
 [System.Text.Json.Serialization.JsonSerializable(typeof(string))]
 internal sealed partial class OrderJson : System.Text.Json.Serialization.JsonSerializerContext;
-
-/// <summary>A folder for the stores of a test.</summary>
-public abstract class InFolder : IDisposable
-{
-    protected string Folder { get; } = Directory.CreateTempSubdirectory("together-").FullName;
-
-    public void Dispose()
-    {
-        Directory.Delete(Folder, recursive: true);
-        GC.SuppressFinalize(this);
-    }
-}

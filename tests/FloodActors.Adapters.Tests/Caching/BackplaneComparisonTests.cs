@@ -122,7 +122,7 @@ public sealed class BackplaneComparisonTests : IAsyncLifetime
 
     private async Task<IHost> StartAsync(string backplane, FakeDistributedCache? shared = null)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(new());
+        var builder = TestHostBuilder.Create();
         if (backplane == "redis") _redis ??= await RedisServer.StartAsync();
         else builder.Services.AddFloodNode(NextNodeConfiguration());
         foreach (var name in new[] { "products", "users" })

@@ -247,7 +247,7 @@ public sealed class MemoryOnlyCacheTests : IAsyncLifetime
     [Trait("Tier", "Integration")]
     public async Task Named_cache_logs_no_warning_unless_it_shares_a_memory_cache_without_a_prefix()
     {
-        var log = new WarningRecorder();
+        var log = new LogCollector();
         var services = new ServiceCollection().AddSingleton(_network[0].Flood).AddMemoryCache()
             .AddLogging(logging => logging.AddProvider(log));
         services.AddFusionCache("private").WithFloodInvalidation();

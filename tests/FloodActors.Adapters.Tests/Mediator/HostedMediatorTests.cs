@@ -66,7 +66,7 @@ public sealed class HostedMediatorTests
 
     private static IHost Build(Action<AkkaConfigurationBuilder> configure)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddAkka("shop", akka => configure(akka
             .AddHocon("akka { loglevel = OFF, stdout-loglevel = OFF }", HoconAddMode.Prepend)
             .WithRemoting("127.0.0.1", 0)

@@ -142,33 +142,26 @@ public sealed class CliHelpAndCompletionTests
     [Fact]
     public async Task Bash_completion_script_completes_an_option_value()
     {
-        var directory = Directory.CreateTempSubdirectory("flood-");
-        try
+        using var directory = new TempFolder();
+        var flood = directory.PathOf("flood");
+        await File.WriteAllTextAsync(
+            flood,
+            $"#!/bin/sh\nexec dotnet {Path.Combine(AppContext.BaseDirectory, "FloodActors.Host.dll")} \"$@\"\n");
+        const string Ask = """
+            chmod +x "$1"
+            source <("$1" completion bash)
+            COMP_LINE="$1 demo --topology st" COMP_WORDS=("$1" demo --topology st) COMP_CWORD=3
+            COMP_POINT=${#COMP_LINE}
+            _flood
+            echo "${COMPREPLY[*]}"
+            """;
+        var start = new System.Diagnostics.ProcessStartInfo("bash", ["-c", Ask, "bash", flood])
         {
-            var flood = Path.Combine(directory.FullName, "flood");
-            await File.WriteAllTextAsync(
-                flood,
-                $"#!/bin/sh\nexec dotnet {Path.Combine(AppContext.BaseDirectory, "FloodActors.Host.dll")} \"$@\"\n");
-            const string Ask = """
-                chmod +x "$1"
-                source <("$1" completion bash)
-                COMP_LINE="$1 demo --topology st" COMP_WORDS=("$1" demo --topology st) COMP_CWORD=3
-                COMP_POINT=${#COMP_LINE}
-                _flood
-                echo "${COMPREPLY[*]}"
-                """;
-            var start = new System.Diagnostics.ProcessStartInfo("bash", ["-c", Ask, "bash", flood])
-            {
-                RedirectStandardOutput = true,
-            };
-            using var process = System.Diagnostics.Process.Start(start)!;
-            Assert.Equal("star\n", await process.StandardOutput.ReadToEndAsync());
-            await process.WaitForExitAsync();
-        }
-        finally
-        {
-            directory.Delete(recursive: true);
-        }
+            RedirectStandardOutput = true,
+        };
+        using var process = System.Diagnostics.Process.Start(start)!;
+        Assert.Equal("star\n", await process.StandardOutput.ReadToEndAsync());
+        await process.WaitForExitAsync();
     }
 
     [Theory]
@@ -185,40 +178,26 @@ public sealed class CliHelpAndCompletionTests
     [Fact]
     public void Suggested_program_name_is_dotnet_flood_for_a_local_tool()
     {
-        var folder = Directory.CreateTempSubdirectory("flood-");
-        try
-        {
-            var below = folder.CreateSubdirectory("a/b").FullName;
-            File.WriteAllText(
-                Path.Combine(folder.CreateSubdirectory(".config").FullName, "dotnet-tools.json"),
-                """{ "version": 1, "isRoot": true, "tools": { "floodactors.host": { "version": "1.0.0" } } }""");
-            Assert.Equal(
-                "dotnet flood",
-                LaunchCommandDetector.Of(
-                    "/usr/bin/dotnet", "/root/.nuget/packages/floodactors.host/1.0.0/tools/", below));
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        using var folder = new TempFolder();
+        var below = Directory.CreateDirectory(folder.PathOf("a/b")).FullName;
+        File.WriteAllText(
+            Path.Combine(Directory.CreateDirectory(folder.PathOf(".config")).FullName, "dotnet-tools.json"),
+            """{ "version": 1, "isRoot": true, "tools": { "floodactors.host": { "version": "1.0.0" } } }""");
+        Assert.Equal(
+            "dotnet flood",
+            LaunchCommandDetector.Of(
+                "/usr/bin/dotnet", "/root/.nuget/packages/floodactors.host/1.0.0/tools/", below));
     }
 
     [Fact]
     public void Suggested_program_name_is_dotnet_run_in_a_checkout()
     {
-        var checkout = Directory.CreateTempSubdirectory("flood-");
-        try
-        {
-            var project = Path.Combine(checkout.FullName, "src", "FloodActors.Host");
-            var files = Directory.CreateDirectory(Path.Combine(project, "bin", "Release", "net10.0")).FullName + "/";
-            File.WriteAllText(Path.Combine(project, "FloodActors.Host.csproj"), "");
-            Assert.Equal(
-                "dotnet run --project src/FloodActors.Host -c Release --",
-                LaunchCommandDetector.Of(files + "FloodActors.Host", files, checkout.FullName));
-        }
-        finally
-        {
-            checkout.Delete(recursive: true);
-        }
+        using var checkout = new TempFolder();
+        var project = Path.Combine(checkout.Path, "src", "FloodActors.Host");
+        var files = Directory.CreateDirectory(Path.Combine(project, "bin", "Release", "net10.0")).FullName + "/";
+        File.WriteAllText(Path.Combine(project, "FloodActors.Host.csproj"), "");
+        Assert.Equal(
+            "dotnet run --project src/FloodActors.Host -c Release --",
+            LaunchCommandDetector.Of(files + "FloodActors.Host", files, checkout.Path));
     }
 }

@@ -6,12 +6,8 @@ namespace FloodActors.Host.Tests;
 
 /// <summary>Starts nodes with the sample files in hocon/, overriding the ports with free ones.</summary>
 [Trait("Tier", "Integration")]
-public sealed class ConfigurationTests : IDisposable
+public sealed class ConfigurationTests : InFolder
 {
-    private readonly string _certificates = Directory.CreateTempSubdirectory("flood-certs-").FullName;
-
-    public void Dispose() => Directory.Delete(_certificates, recursive: true);
-
     [Fact]
     public async Task Single_node_sample_configuration_sets_the_node_name_and_accepts_a_peer()
     {
@@ -91,11 +87,11 @@ public sealed class ConfigurationTests : IDisposable
     {
         await MakeCertificates("certs");
         await MakeCertificates("strangers");
-        var ours = Path.Combine(_certificates, "certs", "ca");
+        var ours = Path.Combine(Folder, "certs", "ca");
         var config = Path.GetFullPath("hocon/tls.conf");
-        await using var a = await NodeProcess.StartIn(_certificates, Trusting(ours), "--config", config, "--name", "a",
+        await using var a = await NodeProcess.StartIn(Folder, Trusting(ours), "--config", config, "--name", "a",
             "--port", "0");
-        await using var b = await NodeProcess.StartIn(_certificates, Trusting(ours), "--config", config, "--name", "b",
+        await using var b = await NodeProcess.StartIn(Folder, Trusting(ours), "--config", config, "--name", "b",
             "--port", "0", "--peer", a.Address);
         await a.Connected("b");
         await b.Type("secret");
@@ -103,10 +99,10 @@ public sealed class ConfigurationTests : IDisposable
 
         // The untrusted node trusts the test's CA, but its own certificate comes from another CA, so node "a" must
         // refuse it.
-        var strangers = Path.Combine(_certificates, "strangers.conf");
+        var strangers = Path.Combine(Folder, "strangers.conf");
         await File.WriteAllTextAsync(strangers, (await File.ReadAllTextAsync(config))
             .Replace("certs/node.pfx", "strangers/node.pfx", StringComparison.Ordinal));
-        await using var stranger = await NodeProcess.StartIn(_certificates, Trusting(ours), "--config", strangers,
+        await using var stranger = await NodeProcess.StartIn(Folder, Trusting(ours), "--config", strangers,
             "--name", "stranger", "--port", "0", "--peer", a.Address);
         await using var plain = await NodeProcess.Start("plain", "--peer", a.Address);
         await stranger.Until("the peer is reported unreachable", () => stranger.Count("unreachable") == 1);
@@ -120,7 +116,7 @@ public sealed class ConfigurationTests : IDisposable
         await a.Type($"/connect {stranger.Address}");
         await a.Type($"/connect {plain.Address}");
         await a.Until("both peers are reported unreachable", () => a.Count("unreachable") == 2);
-        await using var c = await NodeProcess.StartIn(_certificates, Trusting(ours), "--config", config, "--name", "c",
+        await using var c = await NodeProcess.StartIn(Folder, Trusting(ours), "--config", config, "--name", "c",
             "--port", "0");
         await a.Type($"/connect {c.Address}");
         await a.Connected("c");
@@ -135,13 +131,13 @@ public sealed class ConfigurationTests : IDisposable
     public async Task TLS_cluster_is_joined_by_the_host_and_port_of_a_member()
     {
         await MakeCertificates("certs");
-        var ours = Path.Combine(_certificates, "certs", "ca");
+        var ours = Path.Combine(Folder, "certs", "ca");
         await using var first = await Start("first");
         await using var second = await Start("second", "--seed", first.Address);
         await first.Connected("second");
 
         Task<NodeProcess> Start(string name, params string[] arguments) => NodeProcess.StartIn(
-            _certificates, Trusting(ours),
+            Folder, Trusting(ours),
             ["--config", Path.GetFullPath("hocon/tls.conf"), "--name", name, "--port", "0", "--cluster", .. arguments]);
     }
 
@@ -151,18 +147,18 @@ public sealed class ConfigurationTests : IDisposable
         await MakeCertificates("certs");
         // A command finds the nodes that share its data directory.
         Dictionary<string, string> user =
-            new() { ["FLOOD__TLS__PASSWORD"] = "change-me", ["XDG_DATA_HOME"] = _certificates };
+            new() { ["FLOOD__TLS__PASSWORD"] = "change-me", ["XDG_DATA_HOME"] = Folder };
         await using var hub = await NodeProcess.StartIn(
-            _certificates, user, "--tls-cert", "certs/node.pfx", "--tls-ca", "certs/ca/ca.pem");
+            Folder, user, "--tls-cert", "certs/node.pfx", "--tls-ca", "certs/ca/ca.pem");
         await using var files = await Join("hocon/tls-files.conf", user);
-        await using var akka = await Join("hocon/tls.conf", Trusting(Path.Combine(_certificates, "certs", "ca")));
+        await using var akka = await Join("hocon/tls.conf", Trusting(Path.Combine(Folder, "certs", "ca")));
         var (exitCode, _, error) = await CliProcessRunner.RunWith("", user, "send", "--peer", hub.Address, "hello");
         Assert.True(exitCode == 0, error);
         foreach (var node in new[] { hub, files, akka })
             await node.Until("the message has arrived", () => node.Received.SequenceEqual(["hello"]));
 
         Task<NodeProcess> Join(string file, Dictionary<string, string> environment) => NodeProcess.StartIn(
-            _certificates, environment, "--config", Path.GetFullPath(file), "--port", "0", "--peer", hub.Address);
+            Folder, environment, "--config", Path.GetFullPath(file), "--port", "0", "--peer", hub.Address);
     }
 
     [ToolTheory("openssl", needsLinux: true)]
@@ -172,7 +168,7 @@ public sealed class ConfigurationTests : IDisposable
         if (hasTls) await MakeCertificates("certs");
         string[] tls = hasTls ? ["--tls-cert", "certs/node.pfx", "--tls-ca", "certs/ca/ca.pem"] : [];
         await using var node = await NodeProcess.StartIn(
-            _certificates, new() { ["FLOOD__TLS__PASSWORD"] = hasTls ? "change-me" : "" },
+            Folder, new() { ["FLOOD__TLS__PASSWORD"] = hasTls ? "change-me" : "" },
             [.. tls, "--http", address, "--listen-json", address]);
         await node.Ask("/stats", "stats");
         await node.Signal("TERM");
@@ -188,7 +184,7 @@ public sealed class ConfigurationTests : IDisposable
     private async Task MakeCertificates(string directory)
     {
         var start = new ProcessStartInfo("bash", [Path.GetFullPath("hocon/make-certs.sh"), directory,
-            "node"]) { WorkingDirectory = _certificates, RedirectStandardError = true };
+            "node"]) { WorkingDirectory = Folder, RedirectStandardError = true };
         using var process = Process.Start(start)!;
         var error = await process.StandardError.ReadToEndAsync();
         await process.WaitForExitAsync();

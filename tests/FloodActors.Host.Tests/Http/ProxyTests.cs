@@ -6,10 +6,8 @@ namespace FloodActors.Host.Tests.Http;
 
 /// <summary>Tests a node behind nginx with default settings, under a path of a public host name.</summary>
 [Trait("Tier", "Integration")]
-public sealed class ProxyTests : IDisposable
+public sealed class ProxyTests : InFolder
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-proxy");
-
     [ToolFact("nginx")]
     public async Task Dashboard_event_stream_and_posts_work_behind_a_reverse_proxy()
     {
@@ -54,7 +52,7 @@ public sealed class ProxyTests : IDisposable
     {
         await using var node = await NodeProcess.Start("node", "--http", "127.0.0.1:0");
         using var direct = await Client(node);
-        var users = Path.Combine(_folder.FullName, "users");
+        var users = Path.Combine(Folder, "users");
         await File.WriteAllTextAsync(users, "ops:{PLAIN}secret\n");
         var port = FreePort.Next();
         using var proxy = await Start(port, direct.BaseAddress!, $"auth_basic flood; auth_basic_user_file {users};");
@@ -93,24 +91,22 @@ public sealed class ProxyTests : IDisposable
         }
     }
 
-    public void Dispose() => _folder.Delete(recursive: true);
-
     private async Task<Process> Start(int port, Uri node, string more = "")
     {
-        var configuration = Path.Combine(_folder.FullName, "nginx.conf");
+        var configuration = Path.Combine(Folder, "nginx.conf");
         await File.WriteAllTextAsync(configuration, $$"""
             daemon off;
             master_process off;
-            pid {{_folder.FullName}}/pid;
+            pid {{Folder}}/pid;
             error_log stderr;
             events {}
             http {
               access_log off;
-              client_body_temp_path {{_folder.FullName}}/body;
-              proxy_temp_path {{_folder.FullName}}/proxy;
-              fastcgi_temp_path {{_folder.FullName}}/fastcgi;
-              uwsgi_temp_path {{_folder.FullName}}/uwsgi;
-              scgi_temp_path {{_folder.FullName}}/scgi;
+              client_body_temp_path {{Folder}}/body;
+              proxy_temp_path {{Folder}}/proxy;
+              fastcgi_temp_path {{Folder}}/fastcgi;
+              uwsgi_temp_path {{Folder}}/uwsgi;
+              scgi_temp_path {{Folder}}/scgi;
               server {
                 listen 127.0.0.1:{{port}};
                 {{more}}
@@ -118,7 +114,7 @@ public sealed class ProxyTests : IDisposable
               }
             }
             """);
-        string[] arguments = ["-p", _folder.FullName, "-c", configuration];
+        string[] arguments = ["-p", Folder, "-c", configuration];
         return Process.Start(new ProcessStartInfo(ExternalProgramLocator.Find("nginx")!, arguments)
         {
             RedirectStandardError = true,

@@ -14,7 +14,7 @@ namespace FloodActors.Host.Tests.Interface;
 /// depend on every entry, so none may be removed or changed.
 /// </summary>
 [Trait("Tier", "Integration")]
-public sealed class ProgramInterfaceTests : IDisposable
+public sealed class ProgramInterfaceTests : InFolder
 {
     private const string ApproveVariable = "FLOOD_APPROVE_INTERFACE";
 
@@ -26,10 +26,6 @@ public sealed class ProgramInterfaceTests : IDisposable
         "/", "/healthz", "/readyz", "/metrics", "/api/node", "/api/peers", "/api/data", "/api/stats", "/api/events",
         "/api/page",
     ];
-
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
     public async Task Every_approved_setting_CLI_option_JSON_field_and_metric_is_present_and_unchanged()
@@ -65,7 +61,7 @@ public sealed class ProgramInterfaceTests : IDisposable
     {
         var json = $"127.0.0.1:{FreePort.Next()}";
         await using var node = await NodeProcess.Start(
-            "node", "--http", "127.0.0.1:0", "--listen-json", json, "--store", Path.Combine(_folder, "node.db"));
+            "node", "--http", "127.0.0.1:0", "--listen-json", json, "--store", Path.Combine(Folder, "node.db"));
         using var system = ActorSystem.Create("flood", """
             akka { loglevel = OFF, stdout-loglevel = OFF, actor.provider = remote }
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }

@@ -119,21 +119,14 @@ public sealed class BrokenStandardStreamTests
     public async Task SIGTERM_terminates_a_node_that_is_still_starting()
     {
         // A FIFO as the configuration file blocks startup indefinitely.
-        var directory = Directory.CreateTempSubdirectory("flood-");
-        try
-        {
-            var pipe = Path.Combine(directory.FullName, "endless.conf");
-            using (var make = Process.Start("mkfifo", [pipe])) await make.WaitForExitAsync();
-            using var process = Process.Start(CliProcessRunner.Command(["run", "--config", pipe]))!;
-            // Opening the FIFO for writing returns once the node has opened it for reading.
-            await using var writer = await Task.Run(() => new FileStream(pipe, FileMode.Open, FileAccess.Write));
-            await Signal(process, "TERM");
-            Assert.Equal(128 + 15, await WaitForExit(process));
-        }
-        finally
-        {
-            directory.Delete(recursive: true);
-        }
+        using var directory = new TempFolder();
+        var pipe = directory.PathOf("endless.conf");
+        using (var make = Process.Start("mkfifo", [pipe])) await make.WaitForExitAsync();
+        using var process = Process.Start(CliProcessRunner.Command(["run", "--config", pipe]))!;
+        // Opening the FIFO for writing returns once the node has opened it for reading.
+        await using var writer = await Task.Run(() => new FileStream(pipe, FileMode.Open, FileAccess.Write));
+        await Signal(process, "TERM");
+        Assert.Equal(128 + 15, await WaitForExit(process));
     }
 
     private static Process Shell(string script, string[] arguments)

@@ -8,23 +8,19 @@ namespace FloodActors.Host.Tests.Releases;
 /// </summary>
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
-public sealed class BehaviourComparisonTests : IDisposable
+public sealed class BehaviourComparisonTests : InFolder
 {
     private static readonly string Seed = Environment.GetEnvironmentVariable("FLOOD_SHAPE_SEED") ?? "1";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-behaviour-").FullName;
-
     public static TheoryData<string> LastReleases => [.. Release.All.TakeLast(3).Select(release => release.Version)];
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [ReleaseTheory]
     [MemberData(nameof(LastReleases))]
     public async Task Program_of_a_release_behaves_the_same_on_the_current_build(string version)
     {
-        Copy(Repository.PathOf("tests/compatibility/probes"), _folder);
+        Copy(Repository.PathOf("tests/compatibility/probes"), Folder);
         var earlier = await ProgramOfRelease.BuildAsync(
-            await Release.Built(version), _folder, "FloodActors.Hosting", "FloodActors.Store");
+            await Release.Built(version), Folder, "FloodActors.Hosting", "FloodActors.Store");
         var current = WithCurrentLibraries(earlier);
 
         var runs = await Task.WhenAll(RunAsync(earlier, "all", "earlier.db"), RunAsync(current, "all", "current.db"));
@@ -64,7 +60,7 @@ public sealed class BehaviourComparisonTests : IDisposable
     /// <summary>Copies a built program, and replaces the release's assemblies. Returns the path of the copy.</summary>
     private string WithCurrentLibraries(string program)
     {
-        var folder = Path.Combine(_folder, "current");
+        var folder = Path.Combine(Folder, "current");
         Copy(Path.GetDirectoryName(program)!, folder);
         foreach (var library in Directory.GetFiles(folder, "FloodActors*.dll", SearchOption.AllDirectories))
             File.Copy(Path.Combine(AppContext.BaseDirectory, Path.GetFileName(library)), library, overwrite: true);
@@ -73,7 +69,7 @@ public sealed class BehaviourComparisonTests : IDisposable
 
     private async Task<Dictionary<string, string>> RunAsync(string program, string command, string store)
     {
-        var output = await Dotnet.RunAsync(_folder, "", "dotnet", program, command, store, Seed);
+        var output = await Dotnet.RunAsync(Folder, "", "dotnet", program, command, store, Seed);
         var results = output.Split(Environment.NewLine).Select(line => line.Split('\t'))
             .Where(fields => fields is ["probe", _, _]).ToDictionary(fields => fields[1], fields => fields[2]);
         Assert.NotEmpty(results);

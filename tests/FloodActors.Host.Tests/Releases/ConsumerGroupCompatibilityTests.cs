@@ -6,17 +6,14 @@ namespace FloodActors.Host.Tests;
 /// <summary>Tests consumer group members that are connected only through a node of an earlier release.</summary>
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
-public sealed class ConsumerGroupCompatibilityTests : IDisposable
+public sealed class ConsumerGroupCompatibilityTests : InFolder
 {
     /// <summary>The last release that applies the key quota and the validator to reserved topics.</summary>
     private const string SharedKeyQuotaRelease = "0.2.0-main.3";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
     private readonly ConcurrentQueue<(string Node, string Order)> _handled = new();
 
     public static TheoryData<string> Versions => [.. Release.All.Select(release => release.Version)];
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [ReleaseTheory]
     [MemberData(nameof(Versions))]
@@ -24,7 +21,7 @@ public sealed class ConsumerGroupCompatibilityTests : IDisposable
     {
         var release = await Release.Built(version);
         await using var old = await NodeProcess.StartOf(
-            release.Node, _folder, [], "--name", "old", "--message-id", "sequence");
+            release.Node, Folder, [], "--name", "old", "--message-id", "sequence");
         await ShareThroughAsync(old.Address, advertises: HasPresence(release));
     }
 
@@ -37,7 +34,7 @@ public sealed class ConsumerGroupCompatibilityTests : IDisposable
     {
         var release = await Release.Built(SharedKeyQuotaRelease);
         await using var old = await TopicRestrictedOldReleaseNode.StartAsync(
-            release, Path.Combine(_folder, "limited"),
+            release, Path.Combine(Folder, "limited"),
             "orders", "$flood.nodes", "$flood.shared", "$flood.votes", "$flood.letters");
         await ShareThroughAsync(old.Address, advertises: false);
     }
@@ -46,12 +43,12 @@ public sealed class ConsumerGroupCompatibilityTests : IDisposable
     public async Task Consumer_group_works_through_a_relay_that_has_reached_its_maximum_key_count()
     {
         var release = await Release.Built(SharedKeyQuotaRelease);
-        var full = Path.Combine(_folder, "full.conf");
+        var full = Path.Combine(Folder, "full.conf");
         await File.WriteAllTextAsync(full, "flood.keys.max-count = 1");
         await using var old = await NodeProcess.StartOf(
-            release.Node, _folder, [], "--name", "old", "--message-id", "sequence", "--config", full);
-        await using var one = new ConsumerServiceInstance("one", _folder, old.Address);
-        await using var other = new ConsumerServiceInstance("other", _folder, old.Address);
+            release.Node, Folder, [], "--name", "old", "--message-id", "sequence", "--config", full);
+        await using var one = new ConsumerServiceInstance("one", Folder, old.Address);
+        await using var other = new ConsumerServiceInstance("other", Folder, old.Address);
         await one.Flood.Topic("keys", FloodCodec.Text).AppendAsync("takes all the room", "key").OrThrow();
         await old.Until(
             "the old node has the key", async () => (await old.Ask("/data", "data")).TryGetProperty("latest", out _));
@@ -87,8 +84,8 @@ public sealed class ConsumerGroupCompatibilityTests : IDisposable
     /// </summary>
     private async Task ShareThroughAsync(string old, bool advertises)
     {
-        await using var one = new ConsumerServiceInstance("one", _folder, old);
-        await using var other = new ConsumerServiceInstance("other", _folder, old);
+        await using var one = new ConsumerServiceInstance("one", Folder, old);
+        await using var other = new ConsumerServiceInstance("other", Folder, old);
         foreach (var instance in new[] { one, other })
         {
             await instance.Flood.AnswerAsync("name", (string _) => Task.FromResult(instance.Name));

@@ -8,29 +8,24 @@ namespace FloodActors.Host.Tests;
 /// <summary>Tests large headers and baggage with the last release that has no room for them.</summary>
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
-public sealed class HeaderCompatibilityTests : IAsyncLifetime
+public sealed class HeaderCompatibilityTests : InFolder, IAsyncLifetime
 {
     private static readonly Dictionary<string, string> Large = new() { ["token"] = new('h', 8000) };
     private static readonly Dictionary<string, string> Small = new() { ["token"] = "small" };
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
     private readonly List<ActorSystem> _systems = [];
     private readonly ConcurrentQueue<FloodEvent> _events = new();
 
     public Task InitializeAsync() => Task.CompletedTask;
 
-    public async Task DisposeAsync()
-    {
-        await Task.WhenAll(_systems.Select(system => system.Terminate()));
-        Directory.Delete(_folder, recursive: true);
-    }
+    public async Task DisposeAsync() => await Task.WhenAll(_systems.Select(system => system.Terminate()));
 
     [ReleaseTheory]
     [InlineData("0.2.0-main.6")]
     public async Task Earlier_relay_gets_the_baggage_that_fits_and_large_headers_are_reported(string version)
     {
         var release = await Release.Built(version);
-        await using var old = await NodeProcess.StartOf(release.Node, _folder, [], "--name", "old");
+        await using var old = await NodeProcess.StartOf(release.Node, Folder, [], "--name", "old");
         var (publisher, receiver) = (Start("publisher"), Start("receiver"));
         using var log = Inbox.Create(_systems[0]);
         _systems[0].EventStream.Subscribe(log.Receiver, typeof(Warning));
@@ -55,12 +50,12 @@ public sealed class HeaderCompatibilityTests : IAsyncLifetime
     [InlineData("0.2.0-main.6")]
     public async Task Rolled_back_node_serves_its_store_and_the_next_upgrade_finds_the_headers(string version)
     {
-        var (release, store) = (await Release.Built(version), Path.Combine(_folder, "node.db"));
+        var (release, store) = (await Release.Built(version), Path.Combine(Folder, "node.db"));
         var before = Start("node", store);
         var ids = await PublishAsync(before);
         await before.LeaveAsync();
 
-        await using (var old = await NodeProcess.StartOf(release.Node, _folder, [], "--name", "node", "--store", store))
+        await using (var old = await NodeProcess.StartOf(release.Node, Folder, [], "--name", "node", "--store", store))
         {
             Assert.IsType<Connected>(await Start("receiver").ConnectAsync(old.Address));
             await old.Until("the stored messages have arrived", () => Received().Count == 3);

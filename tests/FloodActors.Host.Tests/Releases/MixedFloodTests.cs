@@ -11,7 +11,7 @@ namespace FloodActors.Host.Tests;
 /// <summary>Tests one flood that has a node of every earlier release between nodes of the current build.</summary>
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
-public sealed class MixedFloodTests : IDisposable
+public sealed class MixedFloodTests : InFolder
 {
     /// <summary>An application that answers a query by asking all nodes for their names.</summary>
     private const string OldApplication = """
@@ -33,19 +33,15 @@ public sealed class MixedFloodTests : IDisposable
         await host.WaitForShutdownAsync();
         """;
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [ReleaseFact]
     public async Task Flood_with_every_release_converges_and_answers_queries_in_both_directions()
     {
-        await File.WriteAllTextAsync(Path.Combine(_folder, "Program.cs"), OldApplication);
+        await File.WriteAllTextAsync(Path.Combine(Folder, "Program.cs"), OldApplication);
         await File.WriteAllTextAsync(
-            Path.Combine(_folder, "Directory.Build.props"),
+            Path.Combine(Folder, "Directory.Build.props"),
             "<Project><ItemGroup><FrameworkReference Include='Microsoft.AspNetCore.App' /></ItemGroup></Project>");
         var application = await ProgramOfRelease.BuildAsync(
-            await Release.Built("0.2.0-main.4"), _folder, "FloodActors.Hosting");
+            await Release.Built("0.2.0-main.4"), Folder, "FloodActors.Hosting");
         using var first = await StartAsync("first");
         using var second = await StartAsync("second", AddressOf(first));
         await WriteAsync(first, "before");
@@ -58,7 +54,7 @@ public sealed class MixedFloodTests : IDisposable
                 await release.Build();
                 var peer = chain.Count == 0 ? AddressOf(first) : chain[^1].Address;
                 chain.Add(
-                    await NodeProcess.StartOf(release.Node, _folder, [], "--name", $"r{chain.Count}", "--peer", peer));
+                    await NodeProcess.StartOf(release.Node, Folder, [], "--name", $"r{chain.Count}", "--peer", peer));
             }
             using var last = await StartAsync("last", chain[^1].Address);
             await WriteAsync(last, "after");

@@ -16,7 +16,7 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
     /// </summary>
     private const string SlowDowningHocon = "akka.cluster.split-brain-resolver.stable-after = 2 m";
 
-    private readonly string _directory = Directory.CreateTempSubdirectory("flood-releases-").FullName;
+    private readonly TempFolder _directory = new();
     private readonly Dictionary<string, string> _environment = [];
     private readonly int[] _ports;
     private readonly bool _isCluster;
@@ -47,9 +47,9 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
     /// <summary>The certificate that all nodes present, or null without TLS.</summary>
     public X509Certificate2? Certificate { get; private set; }
 
-    private string Config => Path.Combine(_directory, "nodes.conf");
+    private string Config => _directory.PathOf("nodes.conf");
 
-    private string CurrentBuildConfig => Path.Combine(_directory, "today.conf");
+    private string CurrentBuildConfig => _directory.PathOf("today.conf");
 
     /// <summary>Creates nodes that find their peers through cluster membership.</summary>
     public static MixedReleaseNodes InCluster(int count, ITestOutputHelper output) =>
@@ -62,18 +62,18 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
             count, isCluster: false, await File.ReadAllTextAsync("hocon/tls.conf"), output);
         var start = new ProcessStartInfo("bash", [Path.GetFullPath("hocon/make-certs.sh"), "certs", "node"])
         {
-            WorkingDirectory = nodes._directory,
+            WorkingDirectory = nodes._directory.Path,
             RedirectStandardError = true,
         };
         using var process = Process.Start(start)!;
         var error = await process.StandardError.ReadToEndAsync();
         await process.WaitForExitAsync();
         Assert.True(process.ExitCode == 0, error);
-        var authority = Path.Combine(nodes._directory, "certs", "ca");
+        var authority = Path.Combine(nodes._directory.Path, "certs", "ca");
         nodes._environment["SSL_CERT_FILE"] = Path.Combine(authority, "ca.pem");
         nodes._environment["SSL_CERT_DIR"] = authority;
         nodes.Certificate = X509CertificateLoader.LoadPkcs12FromFile(
-            Path.Combine(nodes._directory, "certs", "node.pfx"), "change-me");
+            Path.Combine(nodes._directory.Path, "certs", "node.pfx"), "change-me");
         return nodes;
     }
 
@@ -88,7 +88,7 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
             ? ["--cluster", .. others.Where(other => Nodes[other] is not null).Take(1).SelectMany(At("--seed"))]
             : others.Take(others.Count / 2).SelectMany(At("--peer"));
         var node = await NodeProcess.StartOf(
-            program, _directory, _environment,
+            program, _directory.Path, _environment,
             [
                 "--name", $"n{i}", "--config", program is null ? CurrentBuildConfig : Config, "--port", $"{_ports[i]}",
                 .. peerArguments,
@@ -124,7 +124,7 @@ internal sealed class MixedReleaseNodes : IAsyncDisposable
         foreach (var node in Nodes)
             if (node is not null) await DisposeAndLog(node);
         Certificate?.Dispose();
-        Directory.Delete(_directory, recursive: true);
+        _directory.Dispose();
     }
 
     /// <summary>Keeps each node's log in the test output, because a failure may originate on any node.</summary>

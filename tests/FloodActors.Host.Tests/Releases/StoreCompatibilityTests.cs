@@ -5,14 +5,10 @@ namespace FloodActors.Host.Tests;
 /// <summary>Tests compatibility with the store files and durability acknowledgements of earlier releases.</summary>
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
-public sealed class StoreCompatibilityTests : IDisposable
+public sealed class StoreCompatibilityTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
-
     /// <summary>The earlier releases to test: all except the first, which had no persistent store.</summary>
     public static TheoryData<string> Versions => [.. Release.All.Skip(1).Select(release => release.Version)];
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [ReleaseTheory]
     [MemberData(nameof(Versions))]
@@ -29,7 +25,7 @@ public sealed class StoreCompatibilityTests : IDisposable
             {{TestTimeouts.Hocon}}
             """);
         var flood = Flood.Start(
-            system, configure: s => s with { NodeName = "new", StorePath = Path.Combine(_folder, "new.db") });
+            system, configure: s => s with { NodeName = "new", StorePath = Path.Combine(Folder, "new.db") });
         Assert.IsType<Connected>(await flood.ConnectAsync(old.Address));
         for (var i = 0; i < 3; i++)
         {
@@ -71,5 +67,5 @@ public sealed class StoreCompatibilityTests : IDisposable
     }
 
     private Task<NodeProcess> Start(string? program) => NodeProcess.StartOf(
-        program, _folder, [], "--name", "old", "--store", Path.Combine(_folder, "old.db"));
+        program, Folder, [], "--name", "old", "--store", Path.Combine(Folder, "old.db"));
 }

@@ -6,20 +6,16 @@ namespace FloodActors.Host.Tests;
 /// <summary>Tests newer topic features with a node of an earlier release between two current nodes.</summary>
 [Trait("Tier", "Integration")]
 [Trait("Stage", "Compatibility")]
-public sealed class TopicCompatibilityTests : IDisposable
+public sealed class TopicCompatibilityTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
-
     public static TheoryData<string> Versions => [.. Release.All.Select(release => release.Version)];
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [ReleaseTheory]
     [MemberData(nameof(Versions))]
     public async Task Identical_messages_and_key_expiry_are_relayed_by_a_node_of_an_earlier_release(string version)
     {
         var release = await Release.Built(version);
-        await using var old = await NodeProcess.StartOf(release.Node, _folder, [], "--name", "old");
+        await using var old = await NodeProcess.StartOf(release.Node, Folder, [], "--name", "old");
         await using var one = new CurrentReleaseNode("one");
         await using var other = new CurrentReleaseNode("other");
         var orders = new ConcurrentQueue<string>();
@@ -48,7 +44,7 @@ public sealed class TopicCompatibilityTests : IDisposable
     public async Task Node_of_an_earlier_release_relays_published_binary_values_and_headers(string version)
     {
         var release = await Release.Built(version);
-        await using var old = await NodeProcess.StartOf(release.Node, _folder, [], "--name", "old");
+        await using var old = await NodeProcess.StartOf(release.Node, Folder, [], "--name", "old");
         await using var one = new CurrentReleaseNode("one");
         await using var other = new CurrentReleaseNode("other");
         var received = new ConcurrentQueue<string>();

@@ -14,7 +14,7 @@ internal sealed class MaliciousPeer : IAsyncDisposable
 {
     private readonly UntrustedClient _stranger = UntrustedClient.Start();
 
-    private string Address => ((ExtendedActorSystem)_stranger.System).Provider.DefaultAddress.ToString();
+    private string Address => _stranger.System.OwnAddress().ToString();
 
     /// <summary>Opens a link and completes the handshake.</summary>
     /// <param name="node">The node under test.</param>

@@ -164,28 +164,21 @@ public sealed class LineEditorTests
     [Fact]
     public void History_persists_across_runs_except_lines_that_start_with_a_space()
     {
-        var folder = Directory.CreateTempSubdirectory("flood-");
-        try
-        {
-            var file = new HistoryFile(Path.Combine(folder.FullName, "flood", "history"));
-            var first = new LineHistory(3, file);
-            foreach (var line in new[] { "one", " secret", "two\nrows \\n", "three", "four", "five", "six" })
-                first.Add(line);
-            var second = new LineHistory(3, file);
-            Assert.Equal(["six", "five", "four", null], Enumerable.Range(0, 4).Select(_ => second.Older("")));
-            second.Add("two\nrows \\n");
-            Assert.Equal(["two\nrows \\n"], file.Read(1));
-            Assert.Single(File.ReadAllLines(Path.Combine(folder.FullName, "flood", "history")));
-            // The history contains messages, so other users must not be able to read it.
-            if (OperatingSystem.IsWindows()) return;
-            Assert.Equal(
-                UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
-                File.GetUnixFileMode(Path.Combine(folder.FullName, "flood")));
-        }
-        finally
-        {
-            folder.Delete(recursive: true);
-        }
+        using var folder = new TempFolder();
+        var file = new HistoryFile(Path.Combine(folder.Path, "flood", "history"));
+        var first = new LineHistory(3, file);
+        foreach (var line in new[] { "one", " secret", "two\nrows \\n", "three", "four", "five", "six" })
+            first.Add(line);
+        var second = new LineHistory(3, file);
+        Assert.Equal(["six", "five", "four", null], Enumerable.Range(0, 4).Select(_ => second.Older("")));
+        second.Add("two\nrows \\n");
+        Assert.Equal(["two\nrows \\n"], file.Read(1));
+        Assert.Single(File.ReadAllLines(Path.Combine(folder.Path, "flood", "history")));
+        // The history contains messages, so other users must not be able to read it.
+        if (OperatingSystem.IsWindows()) return;
+        Assert.Equal(
+            UnixFileMode.UserRead | UnixFileMode.UserWrite | UnixFileMode.UserExecute,
+            File.GetUnixFileMode(folder.PathOf("flood")));
     }
 
     private string Enter(string text)

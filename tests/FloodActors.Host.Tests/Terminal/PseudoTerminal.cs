@@ -27,7 +27,7 @@ internal sealed class PseudoTerminal : IAsyncDisposable
     public string Name { get; private init; } = "";
 
     /// <summary>The directory in which the program saves its input history.</summary>
-    private DirectoryInfo? Home { get; init; }
+    private TempFolder? Home { get; init; }
 
     /// <summary>The node's HOST:PORT, parsed from the "listening on" line on the screen.</summary>
     public string Address =>
@@ -54,8 +54,8 @@ internal sealed class PseudoTerminal : IAsyncDisposable
             "sh", ["-c", $"exec \"$@\" <{slave} >{slave} 2>{slave}", "sh", command.FileName, .. command.ArgumentList]);
         start.Environment["TERM"] = "xterm";
         start.Environment.Remove("NO_COLOR");
-        var home = Directory.CreateTempSubdirectory("flood-");
-        start.Environment["XDG_DATA_HOME"] = home.FullName;
+        var home = new TempFolder();
+        start.Environment["XDG_DATA_HOME"] = home.Path;
         foreach (var (name, value) in environment) start.Environment[name] = value;
         var master = new FileStream(
             new SafeFileHandle(descriptor, ownsHandle: true), FileAccess.ReadWrite, bufferSize: 0);
@@ -113,7 +113,7 @@ internal sealed class PseudoTerminal : IAsyncDisposable
         await _process.WaitForExitAsync();
         _reading.Join();
         _process.Dispose();
-        Home?.Delete(recursive: true);
+        Home?.Dispose();
         await _master.DisposeAsync();
     }
 

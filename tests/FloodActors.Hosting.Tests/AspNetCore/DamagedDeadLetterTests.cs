@@ -3,15 +3,14 @@ using System.Collections.Concurrent;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests that one damaged dead letter leaves the rest of its queue usable.</summary>
-public sealed class DamagedDeadLetterTests : IAsyncLifetime
+public sealed class DamagedDeadLetterTests : InFolder, IAsyncLifetime
 {
     private static readonly string[] s_orders = ["one", "two", "three"];
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-damaged-");
     private readonly RestartableNode _node;
 
     public DamagedDeadLetterTests() => _node = new RestartableNode(
-        "shop", _folder.FullName, settings => settings with { MessageId = MessageIdMode.Sequence });
+        "shop", Folder, settings => settings with { MessageId = MessageIdMode.Sequence });
 
     private FloodTopic<string> Orders => _node.Flood.Topic<string>("orders");
 
@@ -21,11 +20,7 @@ public sealed class DamagedDeadLetterTests : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    public async Task DisposeAsync()
-    {
-        await _node.DisposeAsync();
-        _folder.Delete(recursive: true);
-    }
+    public async Task DisposeAsync() => await _node.DisposeAsync();
 
     [Theory, InlineData("one"), InlineData("three")]
     public async Task Listing_omits_a_damaged_dead_letter_and_logs_it_once(string damaged)

@@ -4,23 +4,19 @@ using Akka.Hosting;
 using FloodActors.AspNetCore;
 using Microsoft.AspNetCore.Authentication;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>An application with a store, whose dashboard admits only requests with the operator's header.</summary>
 internal sealed class DashboardTestApp : IAsyncDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-");
+    private readonly TempFolder _folder = new();
 
     private DashboardTestApp(string name, bool hasStore)
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        var builder = WebApplication.CreateSlimBuilder().OnLoopback();
         builder.Services.AddAuthentication("none")
             .AddScheme<AuthenticationSchemeOptions, AnonymousAuthenticationHandler>("none", null);
         builder.Services.AddAuthorization().AddHealthChecks();
@@ -30,7 +26,7 @@ internal sealed class DashboardTestApp : IAsyncDisposable
             {
                 NodeName = name,
                 MessageId = MessageIdMode.Sequence,
-                StorePath = hasStore ? Path.Combine(_folder.FullName, "flood.db") : "",
+                StorePath = hasStore ? _folder.PathOf("flood.db") : "",
             }));
         builder.Services.AddFlood();
         App = builder.Build();
@@ -62,6 +58,6 @@ internal sealed class DashboardTestApp : IAsyncDisposable
         Http.Dispose();
         await App.StopAsync();
         await App.DisposeAsync();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 }

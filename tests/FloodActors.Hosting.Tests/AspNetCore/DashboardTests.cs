@@ -9,7 +9,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -133,9 +132,8 @@ public sealed class DashboardTests
     private static async Task<WebApplication> Start(
         Action<IEndpointConventionBuilder> configure, string environment = "Development")
     {
-        var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = environment });
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = environment })
+            .OnLoopback();
         builder.Services.AddAuthentication("none").AddScheme<AuthenticationSchemeOptions,
             AnonymousAuthenticationHandler>("none", null);
         builder.Services.AddAuthorization();

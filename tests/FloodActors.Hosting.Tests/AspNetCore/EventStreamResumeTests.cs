@@ -4,7 +4,6 @@ using FloodActors.AspNetCore;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -128,9 +127,8 @@ public sealed class EventStreamResumeTests
 
     private static async Task<WebApplication> Start(string hocon = "")
     {
-        var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" });
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" })
+            .OnLoopback();
         builder.Services.AddAkka("hosted", akka => akka
             .AddHocon($"{TestHostHelpers.Remote}\n{SteadyScheduler.Hocon}\n{hocon}", HoconAddMode.Prepend)
             .WithFlood());

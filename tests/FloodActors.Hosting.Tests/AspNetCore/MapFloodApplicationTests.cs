@@ -10,7 +10,6 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -80,10 +79,10 @@ public sealed class MapFloodApplicationTests
     [Fact]
     public async Task Metrics_of_a_named_flood_without_a_node_name_include_its_nodes_and_groups()
     {
-        var folder = Directory.CreateTempSubdirectory("flood-metrics-");
+        using var folder = new TempFolder();
         await using (var app = await Start(
             app => app.MapFlood("/prices", options => options.Name = "prices").AllowAnonymous(),
-            pricesStore: Path.Combine(folder.FullName, "prices.db")))
+            pricesStore: folder.PathOf("prices.db")))
         {
             await using var job = await app.Services.GetRequiredKeyedService<Flood>("prices")
                 .RunSingletonAsync("job", run => Task.Delay(Timeout.Infinite, run.Cancellation));
@@ -97,7 +96,6 @@ public sealed class MapFloodApplicationTests
                 @"flood_nodes\{.*flood_node=""[^/""]+""", await http.GetStringAsync("prices/metrics"));
             await app.StopAsync();
         }
-        folder.Delete(recursive: true);
     }
 
     [Fact]
@@ -210,9 +208,8 @@ public sealed class MapFloodApplicationTests
     private static async Task<WebApplication> Start(
         Action<WebApplication> map, Action<WebApplicationBuilder>? configure = null, string? pricesStore = null)
     {
-        var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { EnvironmentName = "Production" });
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        var builder = WebApplication.CreateSlimBuilder(new WebApplicationOptions { EnvironmentName = "Production" })
+            .OnLoopback();
         builder.Services.AddAuthentication("none")
             .AddScheme<AuthenticationSchemeOptions, AnonymousAuthenticationHandler>("none", null);
         builder.Services.AddAuthorization();

@@ -5,7 +5,6 @@ using FloodActors.AspNetCore;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -49,9 +48,8 @@ public sealed class ReservedTopicTests
 
     private static WebApplication Build(string name = "node")
     {
-        var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" });
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" })
+            .OnLoopback();
         builder.Services.AddAkka("hosted", akka => akka
             .AddHocon(TestHostHelpers.Remote, HoconAddMode.Prepend)
             .WithFlood(flood => flood.Configure = settings => settings with { NodeName = name }));

@@ -13,7 +13,7 @@ public sealed class ListenFailureTests
         using var other = new TcpListener(IPAddress.Loopback, 0);
         other.Start();
         var port = ((IPEndPoint)other.LocalEndpoint).Port;
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Configuration["Flood:Port"] = $"{port}";
         builder.Services.AddLogging().AddFloodNode(builder.Configuration.GetSection("Flood"));
         using var host = setting == "Flood:Port" ? builder.Build()

@@ -12,15 +12,12 @@ using static FloodActors.Hosting.Tests.TestHostHelpers;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests how <c>AddFloodNode</c> reads its configuration, and how it reports likely mistakes.</summary>
-public sealed class NodeConfigurationTests : IDisposable
+public sealed class NodeConfigurationTests : InFolder
 {
     private static readonly string[] Spellings =
         ["Flood:PeerTimeout", "Flood:peer-timeout", "FLOOD:PEER_TIMEOUT", "flood:peertimeout"];
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-configuration-");
     private readonly LogCollector _log = new();
-
-    public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
     public void Later_provider_wins_for_every_pair_of_spellings()
@@ -173,25 +170,21 @@ public sealed class NodeConfigurationTests : IDisposable
     [Fact]
     public async Task Empty_variable_that_erases_a_HOCON_value_logs_one_warning()
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(_log);
+        var builder = TestHostBuilder.Create(_log);
         builder.Services.AddAkka("hosted", akka => akka
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())
             .AddHocon("flood { label = blue, capacity = 7 }", HoconAddMode.Prepend)
             .WithFlood(Layers(("LABEL", ""), ("CAPACITY", ""), ("PEERS", ""))));
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
         Assert.Contains("flood.label", Assert.Single(await WarningsAsync(host)), StringComparison.Ordinal);
     }
 
     [Fact]
     public async Task Section_with_unknown_providers_logs_a_warning()
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(_log);
+        var builder = TestHostBuilder.Create(_log);
         builder.Services.AddFloodNode(new OpaqueSection(Layers(("Flood:Port", "0")).GetSection("Flood")));
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
         Assert.Contains("providers of Flood:Port", Assert.Single(await WarningsAsync(host)), StringComparison.Ordinal);
     }
 
@@ -199,7 +192,7 @@ public sealed class NodeConfigurationTests : IDisposable
     public async Task New_store_logs_a_warning_if_one_with_its_relative_path_exists_under_the_content_root()
     {
         var relative = Path.Combine($"store-{Guid.NewGuid():N}", "flood.db");
-        var existing = Path.Combine(_folder.FullName, relative);
+        var existing = Path.Combine(Folder, relative);
         using (var first = await StartAsync(null, ("Flood:Store:Path", existing))) await first.StopAsync();
         try
         {
@@ -239,7 +232,7 @@ public sealed class NodeConfigurationTests : IDisposable
     public async Task Named_flood_finds_its_peers_through_its_own_discovery_section()
     {
         using var first = await StartAsync(services => services.AddFlood("prices"), ("Flood:Instances:prices", ""));
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodNode(
             Configuration(
                 ("Instances:prices:Discovery:ServiceName", "pricing"), ("Instances:prices:Discovery:Method", "config"),
@@ -250,8 +243,7 @@ public sealed class NodeConfigurationTests : IDisposable
                     HoconAddMode.Prepend)
                 // A flood that is both configured and added in code is added once.
                 .WithFlood<PricesKey>(options => options.Name = "audit")).AddFlood("prices");
-        using var second = builder.Build();
-        await second.StartAsync();
+        using var second = await builder.BuildAndStartAsync();
 
         await first.Services.GetRequiredKeyedService<Flood>("prices").WhenConnectedAsync()
             .WaitAsync(Eventually.DefaultTimeout);
@@ -264,7 +256,7 @@ public sealed class NodeConfigurationTests : IDisposable
     public async Task Section_of_a_named_flood_alone_starts_nothing_so_the_application_can_start_it_in_code()
     {
         using var host = await StartAsync(
-            null, ("Flood:Store:Path", Path.Combine(_folder.FullName, "flood.db")),
+            null, ("Flood:Store:Path", Path.Combine(Folder, "flood.db")),
             ("Flood:Instances:prices:Capacity", "9"), ("Flood:Instances:unused:Capacity", "1"));
 
         var prices = Flood.Start(
@@ -280,7 +272,7 @@ public sealed class NodeConfigurationTests : IDisposable
     {
         var error = await Assert.ThrowsAsync<FloodConfigurationException>(() => StartAsync(
             services => services.AddFlood("prices"),
-            ("Flood:Store:Path", Path.Combine(_folder.FullName, "flood.db")), ("Flood:Instances:prices", "")));
+            ("Flood:Store:Path", Path.Combine(Folder, "flood.db")), ("Flood:Instances:prices", "")));
         Assert.Contains("Flood:Instances:prices:Store:Path", error.Message, StringComparison.Ordinal);
     }
 
@@ -295,7 +287,7 @@ public sealed class NodeConfigurationTests : IDisposable
             $"{file}\nakka {{ loglevel = OFF, remote.dot-netty.tcp.port = 0 }}\nflood {{ peers = [], seeds = [] }}");
 
         Assert.False(Flood.Get(system).Completion.IsCompleted);
-        Assert.Equal("127.0.0.1", ((ExtendedActorSystem)system).Provider.DefaultAddress.Host);
+        Assert.Equal("127.0.0.1", system.OwnAddress().Host);
         await system.Terminate();
     }
 
@@ -315,7 +307,7 @@ public sealed class NodeConfigurationTests : IDisposable
     private async Task<IHost> StartAsync(Action<IServiceCollection>? more, params (string Key, string Value)[] settings)
     {
         var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(
-            new() { ContentRootPath = _folder.FullName });
+            new() { ContentRootPath = Folder });
         AddLayers(builder.Configuration, settings);
         builder.Logging.AddProvider(_log);
         builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood")).AddHealthChecks();

@@ -160,7 +160,7 @@ public sealed class RegistrationTableTests : IAsyncLifetime
     [InlineData("Flood:"), InlineData("Flood:Instances:prices:")]
     public async Task Unread_TLS_beside_the_section_of_the_node_fails_the_start(string prefix)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Configuration.AddCommandLine(["Flood:Node:Capacity=77", .. Tls.Select(setting => prefix + setting)]);
         builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood:Node"));
         _hosts.Add(builder.Build());
@@ -278,7 +278,7 @@ public sealed class RegistrationTableTests : IAsyncLifetime
     private static async Task AssertRequiresCertificateAsync(ActorSystem system)
     {
         using var client = new TcpClient();
-        await client.ConnectAsync("127.0.0.1", ((ExtendedActorSystem)system).Provider.DefaultAddress.Port!.Value);
+        await client.ConnectAsync("127.0.0.1", system.OwnAddress().Port!.Value);
         string? presented = null;
         await using var tls = new SslStream(
             client.GetStream(), false, (_, certificate, _, _) => (presented = certificate?.Subject) is not null);
@@ -313,8 +313,7 @@ public sealed class RegistrationTableTests : IAsyncLifetime
 
     private async Task<ActorSystem> StartAsync(string registration, string source, string[] settings, string more = "")
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(_log);
+        var builder = TestHostBuilder.Create(_log);
         if (source is Section or Unread)
             builder.Configuration.AddCommandLine([.. settings.Select(setting => $"Flood:{setting}")]);
         var section = source == Section ? builder.Configuration.GetSection("Flood") : null;

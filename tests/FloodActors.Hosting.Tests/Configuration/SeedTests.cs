@@ -10,7 +10,7 @@ namespace FloodActors.Hosting.Tests;
 /// <summary>Three hosted members of a consumer group that are given only the address of the first.</summary>
 public sealed class SeedTests : IDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-seeds-");
+    private readonly TempFolder _folder = new();
     private readonly int _seedPort = FreePort.Next();
     private readonly ConcurrentQueue<int> _handled = [];
     private readonly LogCollector _log = new();
@@ -23,7 +23,7 @@ public sealed class SeedTests : IDisposable
     {
         foreach (var host in _hosts) host?.Dispose();
         _log.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     [Fact]
@@ -123,12 +123,12 @@ public sealed class SeedTests : IDisposable
 
     private Task StartAsync(int instance, params (string, string)[] settings)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Logging.AddProvider(_log).AddProvider(_information);
         builder.Services.AddFloodNode(TestHostHelpers.Configuration(
         [
             ("Port", $"{(instance == 0 ? _seedPort : 0)}"), ("MessageId", "sequence"),
-            ("Store:Path", Path.Combine(_folder.FullName, $"{instance}.db")), .. settings,
+            ("Store:Path", _folder.PathOf($"{instance}.db")), .. settings,
         ])).AddHealthChecks();
         builder.Services.AddSingleton(new JobHandler(_handled)).AddFloodConsumer<JobHandler, int>("jobs", "workers");
         return (_hosts[instance] = builder.Build()).StartAsync();

@@ -6,7 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using FloodActors.Remoting.Sockets;
 using FloodActors.Sections;
-using static FloodActors.Hosting.Tests.TestAuthority;
+using static FloodActors.Tests.TestAuthority;
 
 namespace FloodActors.Hosting.Tests;
 

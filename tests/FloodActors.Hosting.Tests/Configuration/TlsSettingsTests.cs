@@ -9,16 +9,14 @@ using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Mutual TLS from the section <c>Flood:Tls</c>.</summary>
-public sealed partial class TlsSettingsTests : IAsyncLifetime
+public sealed partial class TlsSettingsTests : InFolder, IAsyncLifetime
 {
     private const string Password = " 'open\\sesame\" ";
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-tls-").FullName;
     private readonly TestAuthority _ours = new();
     private readonly TestAuthority _theirs = new();
     private readonly LogCollector _log = new();
@@ -33,7 +31,6 @@ public sealed partial class TlsSettingsTests : IAsyncLifetime
     public async Task DisposeAsync()
     {
         await Task.WhenAll(_hosts.Select(host => ((IAsyncDisposable)host).DisposeAsync().AsTask()));
-        Directory.Delete(_folder, recursive: true);
     }
 
     [Theory]
@@ -251,7 +248,7 @@ public sealed partial class TlsSettingsTests : IAsyncLifetime
         return client;
     }
 
-    private string At(string name) => Path.GetFullPath(name, _folder);
+    private string At(string name) => Path.GetFullPath(name, Folder);
 
     private byte[] Pfx(X509Certificate2 own) =>
         new X509Certificate2Collection { own, X509CertificateLoader.LoadCertificate(_ours.Intermediate.RawData) }
@@ -268,14 +265,13 @@ public sealed partial class TlsSettingsTests : IAsyncLifetime
     /// <summary>Starts a node with the files of a folder. Each setting overrides the earlier ones.</summary>
     private async Task<IHost> StartAsync(string folder, string[]? settings = null, string hocon = "")
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create(_log);
         string[] all =
         [
             $"Tls:Certificate={At(folder)}/tls.crt", $"Tls:Key={At(folder)}/tls.key",
             $"Tls:Authority={At(folder)}/ca.crt", "PeerTimeout=2m", .. settings ?? [],
         ];
         foreach (var setting in all) builder.Configuration.AddCommandLine([$"Flood:{setting}"]);
-        builder.Logging.AddProvider(_log);
         builder.Services.AddFloodNode(
             builder.Configuration.GetSection("Flood"),
             configureAkka: hocon is "" ? null : akka => akka.AddHocon(hocon, HoconAddMode.Prepend));

@@ -1,23 +1,19 @@
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests which subscribers of a new node are warned about the history that its store copies.</summary>
 [Trait("Tier", "Integration")]
-public sealed class HistoryWarningTests : IDisposable
+public sealed class HistoryWarningTests : InFolder
 {
     private const int Messages = 2000;
 
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-history-").FullName;
     private readonly TaskCompletionSource _gate = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly WarningRecorder _log = new();
+    private readonly LogCollector _log = new();
 
     private IReadOnlyList<string> Warnings => _log.With("working through history");
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
     public async Task Each_form_of_handler_with_the_default_start_is_warned_and_no_other()
@@ -57,14 +53,11 @@ public sealed class HistoryWarningTests : IDisposable
 
     private async Task<IHost> StartAsync(string name, Action<IServiceCollection>? register = null)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(_log);
+        var builder = TestHostBuilder.Create(_log);
         builder.Services.AddSingleton(_gate);
-        builder.Services.AddFloodNode(TestHostHelpers.Configuration(("Store:Path", Path.Combine(_folder, name))));
+        builder.Services.AddFloodNode(TestHostHelpers.Configuration(("Store:Path", Path.Combine(Folder, name))));
         register?.Invoke(builder.Services);
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
+        return await builder.BuildAndStartAsync();
     }
 
     private sealed class SlowHandler(TaskCompletionSource gate) : IFloodHandler<int>

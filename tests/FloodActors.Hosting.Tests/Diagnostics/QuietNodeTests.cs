@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -13,12 +12,11 @@ public sealed class QuietNodeTests
     public async Task Node_is_quiet_unless_the_application_configures_Akka_or_sets_the_option(
         bool configuresAkka, bool? quiet, bool isQuiet)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodNode(
             builder.Configuration.GetSection("Flood"), options => options.Quiet = quiet ?? options.Quiet,
             configuresAkka ? _ => { } : null);
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
 
         var scheduler = host.Services.GetRequiredService<ActorSystem>().Scheduler;
         Assert.Equal(isQuiet, scheduler is not HashedWheelTimerScheduler);

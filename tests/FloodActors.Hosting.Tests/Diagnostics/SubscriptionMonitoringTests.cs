@@ -5,30 +5,24 @@ using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>
 /// A durable subscription that needs an operator's attention is visible in every monitoring interface.
 /// </summary>
-public sealed class SubscriptionMonitoringTests : IDisposable
+public sealed class SubscriptionMonitoringTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Fact]
     public async Task Failing_subscription_appears_in_statistics_metrics_health_checks_and_the_dashboard()
     {
-        var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" });
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        var builder = WebApplication.CreateBuilder(new WebApplicationOptions { EnvironmentName = "Development" })
+            .OnLoopback();
         builder.Services.AddAkka("trouble", akka => akka
             .AddHocon(TestHostHelpers.Remote, HoconAddMode.Prepend)
             .WithFlood(flood => flood.Configure = settings => settings with
             {
-                NodeName = "trouble", StorePath = Path.Combine(_folder, "flood.db"),
+                NodeName = "trouble", StorePath = Path.Combine(Folder, "flood.db"),
             }));
         builder.Services.AddFlood().AddHealthChecks();
         await using var app = builder.Build();

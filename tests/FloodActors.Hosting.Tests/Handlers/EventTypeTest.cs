@@ -5,14 +5,12 @@ using Akka.Actor;
 using Akka.Event;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Provides hosted nodes and event types for the tests of topics with several types.</summary>
-public abstract class EventTypeTest : IAsyncLifetime
+public abstract class EventTypeTest : InFolder, IAsyncLifetime
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-");
     private readonly List<IHost> _hosts = [];
 
     private protected LogCollector Log { get; } = new();
@@ -27,7 +25,6 @@ public abstract class EventTypeTest : IAsyncLifetime
     {
         await Task.WhenAll(_hosts.Select(host => host.StopAsync()));
         _hosts.ForEach(host => host.Dispose());
-        _folder.Delete(recursive: true);
     }
 
     protected static Task PublishJsonAsync(Flood flood, string json) =>
@@ -36,11 +33,10 @@ public abstract class EventTypeTest : IAsyncLifetime
     /// <summary>Starts a node with a store. Each further node links to the first.</summary>
     protected async Task<Flood> StartAsync(Action<IServiceCollection>? register = null, string ids = "content")
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(Log);
+        var builder = TestHostBuilder.Create(Log);
         builder.Services.AddSingleton(Received).AddFloodNode(TestHostHelpers.Configuration(
         [
-            ("MessageId", ids), ("Store:Path", Path.Combine(_folder.FullName, $"{_hosts.Count}.db")),
+            ("MessageId", ids), ("Store:Path", Path.Combine(Folder, $"{_hosts.Count}.db")),
             ("NodeName", $"node-{_hosts.Count}"), ("Port", "0"), ("PeerTimeout", "2m"),
             .. _hosts.Take(1).Select(first => ("Peers:0", TestHostHelpers.AddressOf(first))),
         ]));

@@ -4,12 +4,8 @@ using Microsoft.Extensions.DependencyInjection;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests handler classes that are registered under the same group or durable name.</summary>
-public sealed class HandlerConflictTests : IDisposable
+public sealed class HandlerConflictTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Fact]
     public async Task Two_classes_in_one_group_fail_the_start_with_both_names()
     {
@@ -39,9 +35,9 @@ public sealed class HandlerConflictTests : IDisposable
 
     private async Task StartAndStopAsync(Action<IServiceCollection> addHandlers)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Configuration.AddInMemoryCollection(
-            [new("Flood:Port", "0"), new("Flood:Store:Path", Path.Combine(_folder, "flood.db"))]);
+            [new("Flood:Port", "0"), new("Flood:Store:Path", Path.Combine(Folder, "flood.db"))]);
         builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood"));
         addHandlers(builder.Services);
         using var host = builder.Build();

@@ -10,16 +10,16 @@ public sealed class HandlerFilterTests
     [InlineData(true), InlineData(false)]
     public async Task Filters_prepare_the_scope_of_each_attempt_before_the_handler_is_created(bool isConsumer)
     {
-        var (calls, folder) = (new ConcurrentQueue<string>(), Directory.CreateTempSubdirectory("flood-filter-"));
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var calls = new ConcurrentQueue<string>();
+        using var folder = new TempFolder();
+        var builder = TestHostBuilder.Create();
         builder.Services.AddSingleton(calls).AddScoped<Tenant>()
             .AddScoped<IFloodHandlerFilter, TenantFilter>().AddScoped<IFloodHandlerFilter, FailOnceFilter>()
             .AddFloodNode(TestHostHelpers.Configuration(
-                ("MessageId", "sequence"), ("Store:Path", Path.Combine(folder.FullName, "flood.db"))));
+                ("MessageId", "sequence"), ("Store:Path", folder.PathOf("flood.db"))));
         if (isConsumer) builder.Services.AddFloodConsumer<Handler, int>("orders", "billing");
         else builder.Services.AddFloodSubscriber<Handler, int>("orders", new() { DurableName = "billing" });
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
 
         await host.Services.GetRequiredService<Flood>().Topic<int>("orders")
             .PublishAsync(17, new() { Headers = new Dictionary<string, string> { ["tenant"] = "ann" } });
@@ -27,7 +27,6 @@ public sealed class HandlerFilterTests
         await Eventually.Holds(() => calls.Contains("end"), "the outer filter has returned");
         Assert.Equal(["attempt 1", "attempt 2", "17 for ann", "end"], calls);
         await host.StopAsync();
-        folder.Delete(recursive: true);
     }
 
     internal sealed class Tenant

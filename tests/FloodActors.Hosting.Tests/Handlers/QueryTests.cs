@@ -262,7 +262,7 @@ public sealed class QueryTests : IAsyncLifetime
     {
         for (var i = 0; i < count; i++)
         {
-            var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+            var builder = TestHostBuilder.Create();
             builder.Services.AddFloodNode(TestHostHelpers.Configuration(
                 i == 0 ? [.. settings] : [.. settings, ("Peers", TestHostHelpers.AddressOf(_hosts[^1]))]));
             _hosts.Add(builder.Build());

@@ -3,7 +3,6 @@ using System.Text;
 using System.Text.Json;
 using System.Threading.Channels;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -18,11 +17,10 @@ public sealed class RegisteredCodecTests
             PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
         });
         var received = Channel.CreateUnbounded<MessageContext<Invoice>>();
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodNode(TestHostHelpers.Configuration()).AddSingleton(codec).AddSingleton(received)
             .AddFloodSubscriber<InvoiceHandler, Invoice>("invoices");
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
         var flood = host.Services.GetRequiredService<Flood>();
 
         await flood.Topic<Invoice>("invoices").PublishAsync(new Invoice(12, "Ada"));
@@ -48,11 +46,10 @@ public sealed class RegisteredCodecTests
             PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
             RespectRequiredConstructorParameters = kind == "strict",
         });
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodNode(TestHostHelpers.Configuration())
             .AddSingleton(kind is "json" or "other" ? new CustomCodec(kind, codec) : codec);
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
         var flood = host.Services.GetRequiredService<Flood>();
         var order = new Order(17, new Invoice(12, "Ada"));
 

@@ -8,12 +8,8 @@ using static FloodActors.Hosting.Tests.TestHostHelpers;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests which encodings a consumer group without JSON metadata reads.</summary>
-public sealed class SharedWorkCodecTests : IDisposable
+public sealed class SharedWorkCodecTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("hosted-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Theory]
     [InlineData("""{"count":"7"}"""), InlineData("""{"count":7}"""), InlineData("""{"Count":7}""")]
     public async Task Group_reads_default_and_web_JSON(string json) =>
@@ -29,7 +25,7 @@ public sealed class SharedWorkCodecTests : IDisposable
         using var host = await Start(Remote, akka => akka
             .WithFlood(options => options.Configure = settings => settings with
             {
-                MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(_folder, "flood.db"),
+                MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(Folder, "flood.db"),
             })
             .WithActors((system, registry) => registry.Register<CapturingConsumerActor<T>>(
                 system.ActorOf(Props.Create(() => new CapturingConsumerActor<T>(received)))))

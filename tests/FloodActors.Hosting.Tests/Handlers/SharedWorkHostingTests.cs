@@ -8,12 +8,8 @@ using static FloodActors.Hosting.Tests.TestHostHelpers;
 
 namespace FloodActors.Hosting.Tests;
 
-public sealed class SharedWorkHostingTests : IDisposable
+public sealed class SharedWorkHostingTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("hosted-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Fact]
     public async Task Registered_actor_receives_the_messages_of_its_consumer_group()
     {
@@ -21,7 +17,7 @@ public sealed class SharedWorkHostingTests : IDisposable
         using var host = await Start(Remote, akka => akka
             .WithFlood(options => options.Configure = settings => settings with
             {
-                MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(_folder, "flood.db"),
+                MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(Folder, "flood.db"),
             })
             .WithActors((system, registry) => registry.Register<AckingConsumerActor>(
                 system.ActorOf(Props.Create(() => new AckingConsumerActor(handled)))))
@@ -40,7 +36,7 @@ public sealed class SharedWorkHostingTests : IDisposable
         using var host = await Start(Remote, akka => akka
             .WithFlood(options => options.Configure = settings => settings with
             {
-                MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(_folder, "flood.db"),
+                MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(Folder, "flood.db"),
             })
             .WithActors((system, registry) => registry.Register<ContextActor>(
                 system.ActorOf(Props.Create(() => new ContextActor(received)))))
@@ -76,7 +72,7 @@ public sealed class SharedWorkHostingTests : IDisposable
             akka => akka
                 .WithFlood(options => options.Configure = settings => settings with
                 {
-                    MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(_folder, "flood.db"),
+                    MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(Folder, "flood.db"),
                 })
                 .WithActors((system, registry) => registry.Register<NeverAckingActor>(
                     system.ActorOf(Props.Create(() => new NeverAckingActor(received)))))
@@ -111,7 +107,7 @@ public sealed class SharedWorkHostingTests : IDisposable
             akka => akka
                 .WithFlood(options => options.Configure = settings => settings with
                 {
-                    MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(_folder, "flood.db"),
+                    MessageId = MessageIdMode.Sequence, StorePath = Path.Combine(Folder, "flood.db"),
                 })
                 .WithActors((system, registry) => registry.Register<NeverAckingActor>(
                     system.ActorOf(Props.Create(() => new NeverAckingActor(received)))))

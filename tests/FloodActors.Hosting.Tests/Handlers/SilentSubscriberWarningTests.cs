@@ -1,19 +1,18 @@
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests the warnings for mistakes that leave a handler without messages.</summary>
 public sealed class SilentSubscriberWarningTests : IDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-");
+    private readonly TempFolder _folder = new();
     private readonly LogCollector _log = new();
 
     public void Dispose()
     {
         _log.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     [Fact]
@@ -65,14 +64,11 @@ public sealed class SilentSubscriberWarningTests : IDisposable
 
     private async Task<IHost> StartAsync(Action<IServiceCollection> register)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(_log);
+        var builder = TestHostBuilder.Create(_log);
         builder.Services.AddFloodNode(TestHostHelpers.Configuration(
-            ("MessageId", "sequence"), ("Store:Path", Path.Combine(_folder.FullName, "flood.db"))));
+            ("MessageId", "sequence"), ("Store:Path", _folder.PathOf("flood.db"))));
         register(builder.Services);
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
+        return await builder.BuildAndStartAsync();
     }
 
     internal abstract class Handler : IFloodHandler<int>

@@ -19,7 +19,7 @@ namespace FloodActors.Hosting.Tests;
 /// </summary>
 public sealed class DelayedStopTests : IDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-delay-");
+    private readonly TempFolder _folder = new();
     private readonly LogCollector _log = new();
     private readonly StopDelay _delay = new();
     private readonly HttpClient _http = new();
@@ -29,7 +29,7 @@ public sealed class DelayedStopTests : IDisposable
     {
         _http.Dispose();
         _delay.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     [Theory]
@@ -228,7 +228,7 @@ public sealed class DelayedStopTests : IDisposable
     private IServiceCollection AddNode(IServiceCollection services, bool isConcurrent) =>
         services.AddLogging(logging => logging.AddProvider(_log)).AddRouting().AddSingleton<Recorder>()
             .Configure<HostOptions>(options => options.ServicesStopConcurrently = isConcurrent)
-            .AddFloodNode(TestHostHelpers.Configuration(("Store:Path", Path.Combine(_folder.FullName, "flood.db"))))
+            .AddFloodNode(TestHostHelpers.Configuration(("Store:Path", _folder.PathOf("flood.db"))))
             .AddFloodSubscriber<Recorder, int>("numbers", new() { DurableName = "audit" })
             .AddStep(stop: flood =>
                 Task.FromResult(_wasSubscribedWhenServicesStopped = !flood.DurableSubscriptions.IsEmpty));

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
 using Akka.Hosting;
 using FloodActors;
@@ -11,9 +10,8 @@ using Microsoft.Extensions.Logging;
 namespace Guides;
 
 /// <summary>Runs several applications in sequence in one process, with the same port and the same store.</summary>
-public sealed class HostLifecycleTests : IDisposable
+public sealed class HostLifecycleTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
     private readonly int _port = FreePort.Next();
 
     public enum ShutdownKind
@@ -23,17 +21,15 @@ public sealed class HostLifecycleTests : IDisposable
         Disposed,
     }
 
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Theory]
     [InlineData(ShutdownKind.Stopped), InlineData(ShutdownKind.StoppedDuringTheStart),
         InlineData(ShutdownKind.Disposed)]
     public async Task Busy_application_can_be_stopped_and_started_repeatedly_without_warnings(ShutdownKind end)
     {
-        var alarms = new WarningCollector();
+        var log = new LogCollector { MinLevel = LogLevel.Trace };
         for (var run = 0; run < 3; run++)
         {
-            var host = Build(alarms);
+            var host = Build(log);
             var busy = host.Services.GetServices<IHostedService>().OfType<BusyService>().Single();
             var start = host.StartAsync();
             if (end != ShutdownKind.StoppedDuringTheStart)
@@ -45,7 +41,7 @@ public sealed class HostLifecycleTests : IDisposable
             await start;
             if (host is IAsyncDisposable disposable) await disposable.DisposeAsync();
         }
-        Assert.True(alarms.Lines.IsEmpty, string.Join("\n", alarms.Lines));
+        Assert.DoesNotContain(log.Entries, IsAlarm);
     }
 
     [UnixFact]
@@ -75,15 +71,18 @@ public sealed class HostLifecycleTests : IDisposable
         return (output, await error);
     }
 
-    private IHost Build(WarningCollector alarms)
+    private static bool IsAlarm(LogCollector.Entry entry) => entry.Level >= LogLevel.Warning
+        || (entry.Text.Contains("was not delivered") && entry.Text.Contains("/system/flood"));
+
+    private IHost Build(LogCollector log)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
         {
-            ["Flood:Store:Path"] = Path.Combine(_folder, "flood.db"),
+            ["Flood:Store:Path"] = Path.Combine(Folder, "flood.db"),
             ["Flood:MessageId"] = "sequence",
         });
-        builder.Services.AddLogging(logging => logging.AddProvider(alarms));
+        builder.Services.AddLogging(logging => logging.AddProvider(log));
         builder.Services.AddAkka("flood", akka => akka
             .ConfigureLoggers(loggers =>
             {
@@ -114,32 +113,6 @@ public sealed class HostLifecycleTests : IDisposable
                 return Task.CompletedTask;
             });
             while (!stoppingToken.IsCancellationRequested) await flood.AppendAsync("order");
-        }
-    }
-
-    private sealed class WarningCollector : ILoggerProvider, ILogger
-    {
-        public ConcurrentQueue<string> Lines { get; } = [];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception,
-            Func<TState, Exception?, string> formatter)
-        {
-            var line = formatter(state, exception);
-            var isLost = line.Contains("was not delivered", StringComparison.Ordinal)
-                && line.Contains("/system/flood", StringComparison.Ordinal);
-            if (logLevel >= LogLevel.Warning || isLost) Lines.Enqueue($"{logLevel}: {line} {exception}");
-        }
-
-        public void Dispose()
-        {
         }
     }
 }

@@ -84,14 +84,12 @@ public sealed class LastPeerTests
     private async Task<IHost> StartAsync(
         (string Key, string)[] settings, Action<IServiceCollection>? configure = null, int readyPeers = 1)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         var all = settings.Append((Key: "Seeds", $"127.0.0.1:{_seedPort}")).DistinctBy(setting => setting.Key);
         builder.Services.AddFloodNode(TestHostHelpers.Configuration([.. all]), node => node.ReadyPeers = readyPeers)
             .AddHealthChecks();
         configure?.Invoke(builder.Services);
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
+        return await builder.BuildAndStartAsync();
     }
 
     private sealed class Handler(ConcurrentQueue<int> handled) : IFloodHandler<int>

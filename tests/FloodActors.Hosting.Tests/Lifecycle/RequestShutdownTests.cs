@@ -16,15 +16,12 @@ using Recorder = FloodActors.Hosting.Tests.RestartTests.Recorder;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests how requests, handlers and services share the shutdown of a web application.</summary>
-public sealed class RequestShutdownTests : IDisposable
+public sealed class RequestShutdownTests : InFolder
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-requests-");
     private readonly Recorder _recorder = new();
 
     private IConfiguration StoreConfiguration =>
-        TestHostHelpers.Configuration(("Store:Path", Path.Combine(_folder.FullName, "flood.db")));
-
-    public void Dispose() => _folder.Delete(recursive: true);
+        TestHostHelpers.Configuration(("Store:Path", Path.Combine(Folder, "flood.db")));
 
     [Theory]
     [InlineData(true, false), InlineData(false, false), InlineData(true, true)]
@@ -108,7 +105,7 @@ public sealed class RequestShutdownTests : IDisposable
         {
             services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(2));
             services.AddHealthChecks();
-            services.AddDataProtection().PersistKeysToFileSystem(_folder);
+            services.AddDataProtection().PersistKeysToFileSystem(new DirectoryInfo(Folder));
             services.AddSingleton(handler).AddFloodSubscriber<DeadlineObserver, int>("numbers")
                 .AddSingleton<IHostedService>(handler);
         });

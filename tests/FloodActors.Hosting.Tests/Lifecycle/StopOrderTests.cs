@@ -9,13 +9,10 @@ using Recorder = FloodActors.Hosting.Tests.RestartTests.Recorder;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests how handlers, other services and the log share the end of an application.</summary>
-public sealed class StopOrderTests : IDisposable
+public sealed class StopOrderTests : InFolder
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-stop-");
     private readonly Recorder _recorder = new();
     private readonly LogCollector _log = new();
-
-    public void Dispose() => _folder.Delete(recursive: true);
 
     [Fact]
     public async Task Durable_subscribers_have_stopped_when_the_first_service_stops()
@@ -162,15 +159,12 @@ public sealed class StopOrderTests : IDisposable
 
     private async Task<IHost> StartAsync(Action<IServiceCollection> add, Action<IServiceCollection>? addNode = null)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
-        builder.Logging.AddProvider(_log);
+        var builder = TestHostBuilder.Create(_log);
         if (addNode is not null) addNode(builder.Services);
         else
             builder.Services.AddFloodNode(TestHostHelpers.Configuration(
-                ("MessageId", "sequence"), ("Store:Path", Path.Combine(_folder.FullName, "flood.db"))));
+                ("MessageId", "sequence"), ("Store:Path", Path.Combine(Folder, "flood.db"))));
         add(builder.Services.AddSingleton(_recorder));
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
+        return await builder.BuildAndStartAsync();
     }
 }

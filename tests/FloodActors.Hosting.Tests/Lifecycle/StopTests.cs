@@ -4,7 +4,6 @@ using Akka.Hosting;
 using FloodActors;
 using FloodActors.Hosting;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace Guides;
@@ -30,7 +29,7 @@ public sealed class StopTests
                 if (told is PeerDisconnected { Cause: var cause }) ends.Enqueue(cause);
             },
         });
-        var port = ((ExtendedActorSystem)system).Provider.DefaultAddress.Port;
+        var port = system.OwnAddress().Port;
         for (var run = 0; run < 3; run++)
         {
             await using var node = HostedAppProcess.Start(
@@ -70,7 +69,7 @@ public sealed class StopTests
             flood.node-name = peer
             """);
         var flood = Flood.Get(system);
-        var port = ((ExtendedActorSystem)system).Provider.DefaultAddress.Port;
+        var port = system.OwnAddress().Port;
         await using var chat = HostedAppProcess.StartChat($"127.0.0.1:{port}");
         await flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
         await Eventually.Holds(
@@ -91,12 +90,11 @@ public sealed class StopTests
             akka.coordinated-shutdown.default-phase-timeout = 100 ms
             flood.leave-timeout = 2 m
             """;
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddLogging(logging => logging.SetMinimumLevel(LogLevel.None));
         builder.Services.AddAkka("flood", akka => akka.AddHocon(Hocon, HoconAddMode.Prepend).WithFlood());
         builder.Services.AddFlood();
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
         var system = host.Services.GetRequiredService<ActorSystem>();
         var flood = host.Services.GetRequiredService<Flood>();
         var peer = system.ActorOf(Props.Create(() => new SlowPeer()));

@@ -19,7 +19,7 @@ namespace FloodActors.Hosting.Tests;
 /// <summary>Tests the order in which a Kestrel application starts and stops its handlers and its node.</summary>
 public sealed class WebHostLifecycleTests : IDisposable
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-lifecycle-");
+    private readonly TempFolder _folder = new();
     private readonly Journal _journal = new();
     private readonly LogCollector _log = new();
     private readonly HttpClient _http = new();
@@ -36,7 +36,7 @@ public sealed class WebHostLifecycleTests : IDisposable
     public void Dispose()
     {
         _http.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     [Fact]
@@ -157,11 +157,10 @@ public sealed class WebHostLifecycleTests : IDisposable
     public async Task Node_hands_over_its_last_message_although_the_shutdown_timeout_has_expired()
     {
         using var peer = await StartAsync(services => services.AddFloodSubscriber<Recorder, string>("notes"));
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddFloodNode(TestHostHelpers.Configuration(
             ("Peers", TestHostHelpers.AddressOf(peer)), ("LeaveTimeout", "2m"), ("PeerTimeout", "2m")));
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
         await host.Services.GetRequiredService<Flood>().WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
         await PublishAsync(host.Services, "notes", "last words");
 
@@ -178,12 +177,11 @@ public sealed class WebHostLifecycleTests : IDisposable
     {
         Flood? flood = null;
         Task? farewell = null;
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddSingleton<IHostedService>(
             new Service(stop: () => farewell = flood!.Topic<string>("notes").PublishAsync("closing")));
         builder.Services.AddFloodNode(TestHostHelpers.Configuration());
-        using var host = builder.Build();
-        await host.StartAsync();
+        using var host = await builder.BuildAndStartAsync();
         flood = host.Services.GetRequiredService<Flood>();
 
         await host.StopAsync();
@@ -258,7 +256,7 @@ public sealed class WebHostLifecycleTests : IDisposable
     }
 
     private (string, string)[] StoreSettings =>
-        [("MessageId", "sequence"), ("Store:Path", Path.Combine(_folder.FullName, "flood.db"))];
+        [("MessageId", "sequence"), ("Store:Path", _folder.PathOf("flood.db"))];
 
     private static Task PublishAsync(IServiceProvider services, string topic, string value) =>
         services.GetRequiredService<Flood>().Topic<string>(topic).PublishAsync(value);

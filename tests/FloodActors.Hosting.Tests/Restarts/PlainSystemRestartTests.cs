@@ -45,7 +45,7 @@ public sealed class PlainSystemRestartTests : PlainSystemTest
     {
         var (peer, first) = (CreateSystem("flood.node-name = peer"), CreateSystem());
         Flood.Get(peer);
-        var address = $"{((ExtendedActorSystem)peer).Provider.DefaultAddress}";
+        var address = $"{peer.OwnAddress()}";
         Assert.IsType<Connected>(await Flood.Get(first).ConnectAsync(address));
         await ListenAsync(first);
         await first.Terminate();

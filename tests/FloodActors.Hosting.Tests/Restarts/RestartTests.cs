@@ -12,7 +12,7 @@ public sealed class RestartTests : IDisposable
     /// <summary>More than the history that a starting node gets anyway.</summary>
     private const int Burst = 150;
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-restart-");
+    private readonly TempFolder _folder = new();
     private readonly List<IHost> _peers = [];
     private readonly Recorder _recorder = new();
     private string _ids = "content";
@@ -29,7 +29,7 @@ public sealed class RestartTests : IDisposable
     public void Dispose()
     {
         foreach (var peer in _peers) peer.Dispose();
-        _folder.Delete(recursive: true);
+        _folder.Dispose();
     }
 
     [Theory]
@@ -214,7 +214,7 @@ public sealed class RestartTests : IDisposable
     {
         // No other member will take the messages, so the leave lasts for its whole timeout.
         var section = TestHostHelpers.Configuration(
-            ("LeaveTimeout", "500ms"), ("Store:Path", Path.Combine(_folder.FullName, "app.db")));
+            ("LeaveTimeout", "500ms"), ("Store:Path", _folder.PathOf("app.db")));
         using (var first = await StartAsync())
         {
             CoordinatedShutdown.Get(first.Services.GetRequiredService<ActorSystem>()).AddTask(
@@ -357,10 +357,10 @@ public sealed class RestartTests : IDisposable
         [
             ("NodeName", name), ("MessageId", _ids), ("Topics", _rules), ("PeerTimeout", "2m"), ("LeaveTimeout", "1m"),
             ("Peers", string.Join(',', _peers.Select(TestHostHelpers.AddressOf))),
-            ("Store:Path", hasStore ? Path.Combine(_folder.FullName, $"{name}.db") : ""), .. more,
+            ("Store:Path", hasStore ? _folder.PathOf($"{name}.db") : ""), .. more,
         ];
         var section = TestHostHelpers.Configuration([.. settings.Where(setting => setting.Value.Length > 0)]);
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         // The cases with sequence ids also cover an application's own actor system.
         if (_ids == "content") builder.Services.AddFloodNode(section);
         else

@@ -2,18 +2,16 @@ using Akka.Actor;
 using Akka.Actor.Dsl;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 using Recorder = FloodActors.Hosting.Tests.RestartTests.Recorder;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>After a graceful restart, each form of subscriber resumes at its own position or is notified.</summary>
-public sealed class SubscriberPositionTests : IAsyncLifetime
+public sealed class SubscriberPositionTests : InFolder, IAsyncLifetime
 {
     /// <summary>More than the history that a starting node gets anyway.</summary>
     private const int Burst = 150;
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-positions-");
     private readonly Recorder _recorder = new();
     private readonly LogCollector _log = new();
     private IHost? _peer;
@@ -37,7 +35,6 @@ public sealed class SubscriberPositionTests : IAsyncLifetime
     public Task DisposeAsync()
     {
         _peer?.Dispose();
-        _folder.Delete(recursive: true);
         return Task.CompletedTask;
     }
 
@@ -262,10 +259,9 @@ public sealed class SubscriberPositionTests : IAsyncLifetime
     {
         List<(string, string)> settings = [("NodeName", name), ("PeerTimeout", "2m"), ("LeaveTimeout", "1m")];
         if (name == "app") settings.Add(("Peers", TestHostHelpers.AddressOf(_peer!)));
-        if (hasStore) settings.Add(("Store:Path", Path.Combine(_folder.FullName, $"{name}.db")));
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        if (hasStore) settings.Add(("Store:Path", Path.Combine(Folder, $"{name}.db")));
+        var builder = TestHostBuilder.Create(_log);
         builder.Services.AddFloodNode(TestHostHelpers.Configuration([.. settings]));
-        builder.Logging.AddProvider(_log);
         add(builder.Services.AddSingleton(_recorder));
         return builder.Build();
     }

@@ -8,9 +8,8 @@ using FloodActors.Subscriptions;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>The base of tests that run nodes in actor systems without a host.</summary>
-public abstract class PlainSystemTest : IAsyncLifetime
+public abstract class PlainSystemTest : InFolder, IAsyncLifetime
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-plain-");
     private readonly List<ActorSystem> _systems = [];
 
     protected ConcurrentQueue<object> Received { get; } = [];
@@ -21,14 +20,13 @@ public abstract class PlainSystemTest : IAsyncLifetime
 
     protected int[] Handled => [.. Received.OfType<TopicMessage<int>>().Select(message => message.Value)];
 
-    protected string Store => $"flood.store.path = \"{Path.Combine(_folder.FullName, "app.db").Replace('\\', '/')}\"\n";
+    protected string Store => $"flood.store.path = \"{Path.Combine(Folder, "app.db").Replace('\\', '/')}\"\n";
 
     public Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
         foreach (var system in Enumerable.Reverse(_systems)) await system.Terminate();
-        _folder.Delete(recursive: true);
     }
 
     protected static FloodTopic<int> Numbers(ActorSystem system) => Flood.Get(system).Topic<int>("numbers");

@@ -34,7 +34,7 @@ internal static class TestHostHelpers
     public static IHost Build(string hocon, Action<AkkaConfigurationBuilder> configure,
         Action<IServiceCollection>? more = null)
     {
-        var builder = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Services.AddLogging(logging => logging.SetMinimumLevel(LogLevel.None));
         builder.Services.AddHostedService<FloodHolderService>()
             .AddSingleton(p => p.GetServices<IHostedService>().OfType<FloodHolderService>().Single());
@@ -53,11 +53,7 @@ internal static class TestHostHelpers
         return host;
     }
 
-    public static string AddressOf(IHost host)
-    {
-        var address = ((ExtendedActorSystem)host.Services.GetRequiredService<ActorSystem>()).Provider.DefaultAddress;
-        return $"{address.Host}:{address.Port}";
-    }
+    public static string AddressOf(IHost host) => host.Services.GetRequiredService<ActorSystem>().HostAndPort();
 
     /// <summary>Waits until the node is ready. A linked node is ready once its initial sync is complete.</summary>
     public static Task WaitUntilReady(IHost host) => Eventually.HoldsAsync(

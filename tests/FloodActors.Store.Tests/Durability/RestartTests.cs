@@ -6,16 +6,12 @@ using Microsoft.Data.Sqlite;
 namespace FloodActors.Store.Tests;
 
 /// <summary>A node with a store resumes where it stopped.</summary>
-public sealed partial class RestartTests : IDisposable
+public sealed partial class RestartTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-store-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Fact]
     public async Task Messages_and_keys_survive_a_restart()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         for (var i = 0; i < 10; i++) await node.Append($"m{i}");
         await node.Flood.Topic<string>("settings").AppendAsync("blue", "colour");
@@ -33,8 +29,8 @@ public sealed partial class RestartTests : IDisposable
     [Fact]
     public async Task Restarted_peer_receives_exactly_the_messages_it_missed()
     {
-        await using var a = new RestartableNode("a", _folder);
-        await using var b = new RestartableNode("b", _folder);
+        await using var a = new RestartableNode("a", Folder);
+        await using var b = new RestartableNode("b", Folder);
         a.Start();
         b.Start();
         await b.Flood.ConnectAsync(a.Address);
@@ -58,12 +54,12 @@ public sealed partial class RestartTests : IDisposable
     [Fact]
     public async Task Warning_is_logged_when_a_peer_returns_after_retention_has_deleted_messages_it_missed()
     {
-        await using var a = new RestartableNode("a", _folder, settings => settings with
+        await using var a = new RestartableNode("a", Folder, settings => settings with
         {
             MessageId = MessageIdMode.Sequence, Capacity = 1, StoreKeepBytes = 1 << 20, CatchUpWindow = TimeSpan.Zero,
         });
         await using var b = new RestartableNode(
-            "b", _folder, settings => settings with { MessageId = MessageIdMode.Sequence });
+            "b", Folder, settings => settings with { MessageId = MessageIdMode.Sequence });
         a.Start();
         b.Start();
         await b.Flood.ConnectAsync(a.Address);
@@ -80,7 +76,7 @@ public sealed partial class RestartTests : IDisposable
         b.Start();
         await b.Flood.ConnectAsync(a.Address);
 
-        await Eventually.Holds(() => !a.Log.IsEmpty, "a has logged a warning");
+        await Eventually.Holds(() => a.Log.Any(), "a has logged a warning");
         Assert.Matches("^A peer was disconnected or is too slow, and may lack [0-9]+ messages", Assert.Single(a.Log));
     }
 
@@ -88,7 +84,7 @@ public sealed partial class RestartTests : IDisposable
     public async Task Shutdown_without_a_peer_does_not_report_locally_stored_messages_as_unreplicated()
     {
         string[] nobody = [$"127.0.0.1:{FreePort.Next()}"];
-        await using var a = new RestartableNode("a", _folder, settings => settings with { Peers = nobody });
+        await using var a = new RestartableNode("a", Folder, settings => settings with { Peers = nobody });
         a.Start();
         await a.Append("alone");
         await a.Flood.Topic<string>("settings").AppendAsync("blue", "colour");
@@ -98,8 +94,8 @@ public sealed partial class RestartTests : IDisposable
     [Fact]
     public async Task New_peer_copies_more_than_half_its_deduplication_window_without_a_warning()
     {
-        await using var a = new RestartableNode("a", _folder, settings => settings with { Capacity = 10 });
-        await using var b = new RestartableNode("b", _folder, settings => settings with { SeenMaxCount = 1000 });
+        await using var a = new RestartableNode("a", Folder, settings => settings with { Capacity = 10 });
+        await using var b = new RestartableNode("b", Folder, settings => settings with { SeenMaxCount = 1000 });
         a.Start();
         b.Start();
         for (var i = 0; i < 800; i++) Assert.Null(a.Flood.Append($"m{i}"));
@@ -116,7 +112,7 @@ public sealed partial class RestartTests : IDisposable
     [Fact]
     public async Task Node_with_a_corrupt_file_fails_to_start_and_releases_the_file()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         await node.Append("one");
         await node.Leave();
@@ -133,11 +129,11 @@ public sealed partial class RestartTests : IDisposable
     [Fact]
     public async Task Backup_of_a_running_node_can_be_restored()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         await node.Flood.Topic<string>("settings").AppendAsync("blue", "colour");
         await node.Flood.AppendAsync("one", Saved.OnDisk);
-        var copy = Path.Combine(_folder, "copy.db");
+        var copy = Path.Combine(Folder, "copy.db");
         await node.Flood.BackupAsync(copy);
         await Assert.ThrowsAsync<FloodStoreException>(() => node.Flood.BackupAsync(copy));
         await node.Append("after it");
@@ -156,7 +152,7 @@ public sealed partial class RestartTests : IDisposable
     public async Task Documented_SQL_renames_a_node_and_a_subscriber()
     {
         var handled = new ConcurrentQueue<string>();
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         await node.Flood.Listen("old", Handle);
         await node.Append("one");
@@ -166,7 +162,7 @@ public sealed partial class RestartTests : IDisposable
         Assert.Equal(2, commands.Count);
         foreach (var command in commands) Sql(node, command);
 
-        await using var renamed = new RestartableNode("a", _folder, settings => settings with { NodeName = "new" });
+        await using var renamed = new RestartableNode("a", Folder, settings => settings with { NodeName = "new" });
         renamed.Start();
         await renamed.Append("two");
         await renamed.Flood.Listen("new", Handle);

@@ -6,17 +6,14 @@ namespace FloodActors.Store.Tests;
 /// <summary>
 /// A message that a durable subscriber cannot handle moves to its dead-letter queue, and delivery continues.
 /// </summary>
-public sealed class DeadLetterQueueTests : IDisposable
+public sealed class DeadLetterQueueTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-store-").FullName;
     private readonly ConcurrentQueue<string> _handled = new();
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
     public async Task Undecodable_messages_are_redelivered_after_an_application_upgrade()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var (old, @new) = (node.Flood.Topic<OldOrder>("orders"), node.Flood.Topic<NewOrder>("orders"));
         await old.Listen("billing", order => Handle($"{order.Value.Id}"));
@@ -45,7 +42,7 @@ public sealed class DeadLetterQueueTests : IDisposable
     [Fact]
     public async Task Poison_message_stays_dead_lettered_until_a_retry_is_requested()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var isFixed = false;
         Task Bill(FloodMessage message) => message.AsText() == "bad" && !isFixed
@@ -76,7 +73,7 @@ public sealed class DeadLetterQueueTests : IDisposable
     [Fact]
     public async Task Downstream_outage_loses_no_message()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var (isDown, attempts) = (true, 0);
         await node.Flood.ListenAsync(
@@ -100,7 +97,7 @@ public sealed class DeadLetterQueueTests : IDisposable
     [Fact]
     public async Task Message_marked_as_failed_in_an_await_foreach_loop_is_dead_lettered_and_the_loop_continues()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var orders = node.Flood.Topic<string>("orders");
         foreach (var text in new[] { "good", "bad", "next", "last" }) await orders.AppendAsync(text);
@@ -129,7 +126,7 @@ public sealed class DeadLetterQueueTests : IDisposable
     [Fact]
     public async Task Actor_reply_acknowledges_or_fails_a_message()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var orders = node.Flood.Topic<string>("orders");
         var actor = node.Create(Props.Create(() => new AckOrFailReplyingActor(_handled)));
@@ -146,7 +143,7 @@ public sealed class DeadLetterQueueTests : IDisposable
     [Fact]
     public async Task Restarted_actor_receives_the_message_on_which_it_threw()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var (orders, starts) = (node.Flood.Topic<string>("orders"), new ConcurrentQueue<IActorRef>());
         node.Create(Props.Create(() => new ThrowOnceSubscriberActor(orders, starts, _handled)));

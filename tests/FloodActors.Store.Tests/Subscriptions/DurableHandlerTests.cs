@@ -4,7 +4,7 @@ using Akka.Actor;
 namespace FloodActors.Store.Tests;
 
 /// <summary><c>SubscribeAsync</c> with a durable name, and <c>PublishAsync</c> with a durability level.</summary>
-public sealed class DurableHandlerTests : IAsyncLifetime
+public sealed class DurableHandlerTests : InFolder, IAsyncLifetime
 {
     private static readonly SubscriptionOptions Audit = new()
     {
@@ -14,11 +14,10 @@ public sealed class DurableHandlerTests : IAsyncLifetime
     // This retry backoff lasts a day, so a test that uses it times out unless the backoff is bypassed.
     private static readonly RetryBackoff Endless = new() { Initial = TimeSpan.FromDays(1), Max = TimeSpan.FromDays(1) };
 
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-handlers");
     private readonly ConcurrentQueue<string> _calls = new();
     private readonly RestartableNode _node;
 
-    public DurableHandlerTests() => _node = new RestartableNode("node", _folder.FullName);
+    public DurableHandlerTests() => _node = new RestartableNode("node", Folder);
 
     private FloodTopic<string> Orders => _node.Flood.Topic<string>("orders");
 
@@ -28,11 +27,7 @@ public sealed class DurableHandlerTests : IAsyncLifetime
         return Task.CompletedTask;
     }
 
-    public async Task DisposeAsync()
-    {
-        await _node.DisposeAsync();
-        _folder.Delete(recursive: true);
-    }
+    public async Task DisposeAsync() => await _node.DisposeAsync();
 
     [Fact]
     public async Task Publish_throws_if_the_durability_is_not_reached()
@@ -65,7 +60,7 @@ public sealed class DurableHandlerTests : IAsyncLifetime
     public async Task Wildcard_subscription_warns_only_if_it_is_durable_and_covers_an_unstored_topic()
     {
         await using var node = new RestartableNode(
-            "other", _folder.FullName, settings => settings with { Topics = ["prices.eur: store = off"] });
+            "other", Folder, settings => settings with { Topics = ["prices.eur: store = off"] });
         node.Start();
         await node.Flood.SubscribeAsync<string>("prices.>", _ => Task.CompletedTask);
         await node.Flood.SubscribeAsync<string>("orders.*", _ => Task.CompletedTask, new() { DurableName = "orders" });

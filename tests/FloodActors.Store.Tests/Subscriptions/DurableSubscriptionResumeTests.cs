@@ -5,17 +5,14 @@ using Akka.Actor;
 namespace FloodActors.Store.Tests;
 
 /// <summary>Durable subscriptions resume from their committed offsets.</summary>
-public sealed class DurableSubscriptionResumeTests : IDisposable
+public sealed class DurableSubscriptionResumeTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-store-").FullName;
     private readonly ConcurrentQueue<string> _handled = new();
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
     public async Task Each_message_is_delivered_once_across_a_graceful_restart()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         await node.Append("before"); // a new subscription does not receive this
         await node.Flood.Listen("billing", Handle);
@@ -35,7 +32,7 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
     [Fact]
     public async Task Failed_message_is_retried_and_blocks_only_its_own_subscriber()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var (attempts, others) = (0, new ConcurrentQueue<string>());
         await node.Flood.Listen("billing", message =>
@@ -51,14 +48,14 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
         await Eventually.Holds(() => _handled.Count == 3, "the failing subscriber has all messages");
         Assert.Equal(["good", "bad", "next"], _handled);
         Assert.Equal(3, attempts);
-        await Eventually.Holds(() => node.Log.Count == 2, "the log has both failures");
+        await Eventually.Holds(() => node.Log.Count() == 2, "the log has both failures");
         Assert.All(node.Log, line => Assert.Matches("^The subscriber 'billing' threw; .* at position 1, the", line));
     }
 
     [Fact]
     public async Task Disposed_subscriber_is_not_retried_and_cancellation_is_not_a_failure()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var (attempts, call) = (0, new TaskCompletionSource());
         // The backoff is 1 ms after the failure and a day after the cancellation, so the test disposes during it.
@@ -84,7 +81,7 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
     [Fact]
     public async Task Breaking_out_of_an_await_foreach_loop_causes_its_last_message_to_be_redelivered()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         foreach (var text in new[] { "one", "two", "three" }) await node.Append(text);
         await foreach (var message in node.Flood.MessagesAsync("reader", replay: true))
@@ -107,7 +104,7 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
     public async Task Durable_subscription_name_allows_only_one_active_subscriber_and_requires_a_store()
     {
         var began = DateTimeOffset.UtcNow;
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         var topic = node.Flood.Topic<string>("orders");
         var first = await node.Flood.Listen("billing", Handle);
@@ -123,7 +120,7 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
             here.OrderBy(s => s.Topic).Select(s => (s.Name, s.Topic, s.IsPresent)));
         Assert.All(here, s => Assert.InRange(s.LastSeen, began, DateTimeOffset.UtcNow));
 
-        await using var bare = new RestartableNode("b", _folder, settings => settings with { StorePath = "" });
+        await using var bare = new RestartableNode("b", Folder, settings => settings with { StorePath = "" });
         bare.Start();
         var storeless = await Assert.ThrowsAsync<InvalidOperationException>(() => bare.Flood.Listen("x", Handle));
         Assert.Contains("flood.store.path", storeless.Message);
@@ -132,7 +129,7 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
     [Fact]
     public async Task Anonymous_subscriber_leaves_nothing_in_the_store()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         await using (await node.Flood.Listen(new FloodCallbacks())) await node.Append("one");
 
@@ -145,8 +142,8 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
     [Fact]
     public async Task Append_can_wait_for_the_local_store_and_for_replicas()
     {
-        await using var a = new RestartableNode("a", _folder);
-        await using var b = new RestartableNode("b", _folder);
+        await using var a = new RestartableNode("a", Folder);
+        await using var b = new RestartableNode("b", Folder);
         a.Start();
         b.Start();
         var alone = Assert.IsType<Appended>(await a.Flood.AppendAsync("alone", Saved.OnDisk));
@@ -174,7 +171,7 @@ public sealed class DurableSubscriptionResumeTests : IDisposable
     [Fact]
     public async Task Messages_in_the_mailbox_of_a_stopped_actor_are_redelivered()
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         foreach (var text in new[] { "one", "two" }) await node.Append(text);
         await node.Flood.AppendAsync("three", Saved.OnDisk); // puts all three in one batch

@@ -4,18 +4,14 @@ using Microsoft.Data.Sqlite;
 namespace FloodActors.Store.Tests;
 
 /// <summary>The store keeps what a node needs to find the messages that it missed while it was down.</summary>
-public sealed class LossNoticeTests : IDisposable
+public sealed class LossNoticeTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-store-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     [Fact]
     public async Task All_but_live_subscriptions_are_notified_of_messages_that_a_peer_dropped_during_a_restart()
     {
         await using var source = new RestartableNode(
-            "a", _folder, s => s with { StorePath = "", Capacity = 10, CatchUpWindow = TimeSpan.Zero });
-        await using var node = new RestartableNode("b", _folder);
+            "a", Folder, s => s with { StorePath = "", Capacity = 10, CatchUpWindow = TimeSpan.Zero });
+        await using var node = new RestartableNode("b", Folder);
         ConcurrentQueue<FloodEvent> events = new(), ofTopic = new(), ofHandler = new(), ofPattern = new();
         ConcurrentQueue<FloodEvent> ofPlain = new(), ofLive = new();
         ConcurrentQueue<int> live = new();
@@ -61,8 +57,8 @@ public sealed class LossNoticeTests : IDisposable
     [Theory, InlineData(false), InlineData(true)]
     public async Task Peer_that_has_restarted_supplies_a_returning_node_or_reports_that_it_cannot(bool isDamaged)
     {
-        await using var source = new RestartableNode("a", _folder, s => s with { Capacity = 10 });
-        await using var node = new RestartableNode("b", _folder, s => s with { StorePath = "" });
+        await using var source = new RestartableNode("a", Folder, s => s with { Capacity = 10 });
+        await using var node = new RestartableNode("b", Folder, s => s with { StorePath = "" });
         source.Start();
         node.Start();
         await node.Flood.ConnectAsync(source.Address);

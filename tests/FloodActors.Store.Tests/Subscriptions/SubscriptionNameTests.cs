@@ -4,12 +4,8 @@ using Akka.Actor;
 namespace FloodActors.Store.Tests;
 
 /// <summary>Tests the ownership and the limit of durable subscription names.</summary>
-public sealed class SubscriptionNameTests : IDisposable
+public sealed class SubscriptionNameTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-store-").FullName;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
-
     /// <summary>
     /// A parent actor creates children that subscribe under the same name. It waits for each child to terminate before
     /// it creates the next.
@@ -19,7 +15,7 @@ public sealed class SubscriptionNameTests : IDisposable
     [InlineData(true)]
     public async Task Replacement_child_actor_takes_over_the_subscription_name(bool answers)
     {
-        await using var node = new RestartableNode("a", _folder);
+        await using var node = new RestartableNode("a", Folder);
         node.Start();
         const int Children = 160;
         var subscribed = new ConcurrentQueue<string>();
@@ -34,7 +30,7 @@ public sealed class SubscriptionNameTests : IDisposable
     public async Task New_name_is_rejected_at_the_limit_and_the_node_keeps_running()
     {
         await using var node = new RestartableNode(
-            "a", _folder, settings => settings with { ListenerMaxNames = 3 });
+            "a", Folder, settings => settings with { ListenerMaxNames = 3 });
         node.Start();
         for (var i = 0; i < 3; i++) await node.Flood.Listen($"tenant {i}", _ => Task.CompletedTask);
         var refused = await Assert.ThrowsAsync<InvalidOperationException>(

@@ -1,24 +1,14 @@
 namespace FloodActors.Store.Tests;
 
 /// <summary>Base class for tests that use a store in a temporary folder.</summary>
-public abstract class StoreTestBase : IDisposable
+public abstract class StoreTestBase : InFolder
 {
-    private protected StoreTestBase() => Folder = Directory.CreateTempSubdirectory("flood-store-").FullName;
-
-    private protected string Folder { get; }
-
     private protected string File => Path.Combine(Folder, "flood.db");
 
     private protected StoreOpenOptions Setup => new(File)
     {
         IdMode = 1, Recent = 100, RecentBytes = 1 << 20, Ids = 10_000,
     };
-
-    public void Dispose()
-    {
-        Directory.Delete(Folder, recursive: true);
-        GC.SuppressFinalize(this);
-    }
 
     private protected IMessageStore Open() => SqliteStore.Open(Setup);
 

@@ -37,10 +37,10 @@ public sealed class GuideTests
             process.BeginOutputReadLine();
             process.BeginErrorReadLine();
             Assert.Equal("{\"hello\":\"from JavaScript\"}", (await node.Event<MessageReceived>()).Message.AsText());
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => said.Contains("received \"from C# \u00e9 \U0001F600\""),
                 $"the peer has the node's message: {string.Join(' ', said)} {string.Join(' ', errors)}");
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => said.Any(line => line.StartsWith("listening ", StringComparison.Ordinal)),
                 "the JavaScript peer has printed its port");
 
@@ -48,7 +48,7 @@ public sealed class GuideTests
             await using var other = RecordingNode.Start("other");
             var listening = said.First(line => line.StartsWith("listening ", StringComparison.Ordinal));
             await using var connector = other.Flood.ConnectJson($"127.0.0.1:{listening["listening ".Length..]}");
-            await Soon.Holds(() => other.Received.Count() == 2, "the second node has both messages");
+            await Eventually.Holds(() => other.Received.Count() == 2, "the second node has both messages");
             Assert.All(errors, line => Assert.Empty(line));
         }
         finally

@@ -42,7 +42,7 @@ internal sealed class JsPeerProcess : IAsyncDisposable
     public async Task<int> ListenAsync()
     {
         Send(new JsonObject { ["listen"] = true });
-        await Task.WhenAny(_port.Task, _process.OutputEnded).WaitAsync(Soon.Limit);
+        await Task.WhenAny(_port.Task, _process.OutputEnded).WaitAsync(Eventually.DefaultTimeout);
         Assert.True(_port.Task.IsCompleted, $"The JavaScript peer ended:\n{Errors}");
         return await _port.Task;
     }

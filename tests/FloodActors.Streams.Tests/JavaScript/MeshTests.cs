@@ -60,8 +60,8 @@ public sealed class MeshTests
             }
             for (var i = 0; i < 3; i++)
             {
-                await nodes[i].Flood.WhenConnected(links[2 * i]).WaitAsync(Soon.Limit);
-                await Soon.Holds(
+                await nodes[i].Flood.WhenConnected(links[2 * i]).WaitAsync(Eventually.DefaultTimeout);
+                await Eventually.Holds(
                     () => peers[i].Connected == links[(2 * i) + 1],
                     $"JavaScript peer {i} has {links[(2 * i) + 1]} connections {peers[i].Errors}");
             }
@@ -85,7 +85,7 @@ public sealed class MeshTests
             for (var i = 0; i < 6; i++)
             {
                 var member = i;
-                await Soon.Holds(
+                await Eventually.Holds(
                     () =>
                         (
                             member % 2 == 1

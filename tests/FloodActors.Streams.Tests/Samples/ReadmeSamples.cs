@@ -60,7 +60,7 @@ internal static class ReadmeSamples
         var connector = flood.ConnectJson($"{jsHost}:{jsPort}");
         await flood.AppendAsync(FloodPayload.Json("{\"hello\":\"from C#\"}"));
         // end
-        await connector.Connected.WaitAsync(Soon.Limit);
+        await connector.Connected.WaitAsync(Eventually.DefaultTimeout);
         return listener.LocalEndPoint.Port;
     }
 

@@ -26,25 +26,25 @@ public sealed class ReadmeSamplesTests
         // "plain" makes the JavaScript peer use the pull-stream pipeline of the project's original README, unchanged.
         await using var js = await JsPeerProcess.StartAsync("net", "plain");
         js.Connect(port);
-        await server.WhenConnected(2).WaitAsync(Soon.Limit);
+        await server.WhenConnected(2).WaitAsync(Eventually.DefaultTimeout);
 
         js.Append("{\"from\":\"JavaScript\"}");
         await client.AppendAsync("from the client \u00e9 \U0001F600");
-        await Soon.Holds(() => js.Received.Count == 1, "JavaScript has the client's message");
-        await Soon.Holds(
+        await Eventually.Holds(() => js.Received.Count == 1, "JavaScript has the client's message");
+        await Eventually.Holds(
             () => serverLog.Count(l => l.StartsWith("received", StringComparison.Ordinal)) == 2,
             "the server has both messages");
-        await Soon.Holds(
+        await Eventually.Holds(
             () => clientLog.Contains("received {\"from\":\"JavaScript\"}"),
             "the client has the JavaScript peer's message");
         Assert.Contains($"connected: 127.0.0.1:{port}", clientLog);
 
         for (var i = 0; i < 110; i++) await server.AppendAsync($"{i}");
-        await Soon.Holds(
+        await Eventually.Holds(
             () => serverLog.Any(l => l.StartsWith("dropped", StringComparison.Ordinal)),
             "the server has evicted a message");
         js.Kill();
-        await Soon.Holds(
+        await Eventually.Holds(
             () => serverLog.Any(l => l.StartsWith("disconnected", StringComparison.Ordinal)),
             "the server has logged the disconnect");
         await Task.WhenAll(serverSystem.Terminate(), clientSystem.Terminate());
@@ -60,7 +60,7 @@ public sealed class ReadmeSamplesTests
         await using var client = await JsPeerProcess.StartAsync("pull-net");
         client.Connect(port);
         foreach (var js in new[] { server, client })
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => js.Received.Contains("{\"hello\":\"from C#\"}"), "the JavaScript peer has the message");
         Assert.NotNull(ReadmeSamples.Mapping().Mapping);
     }

@@ -108,7 +108,8 @@ public sealed class HostilePeerTests
         for (var i = 0; i < 300; i++)
         {
             Assert.IsType<Appended>(await scenario.Node.Flood.AppendAsync($"{i} {filling}"));
-            if (i % 10 == 9) await Soon.Holds(() => scenario.Good.ReceivedCount == i + 1, "the good peer keeps up");
+            if (i % 10 == 9)
+                await Eventually.Holds(() => scenario.Good.ReceivedCount == i + 1, "the good peer keeps up");
         }
         Assert.True((await scenario.Node.Event<PeerLagged>(e => e.Peer == stuck.Id)).Skipped > 0);
         var stats = await scenario.Node.Flood.StatsAsync();
@@ -155,7 +156,7 @@ public sealed class HostilePeerTests
             if (!good) return new JsonListenerFixture(node, listener, null);
             var peer = await JsPeerProcess.StartAsync("net");
             peer.Connect(listener.LocalEndPoint.Port);
-            await node.Flood.WhenConnected().WaitAsync(Soon.Limit);
+            await node.Flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
             return new JsonListenerFixture(node, listener, peer);
         }
 
@@ -168,8 +169,9 @@ public sealed class HostilePeerTests
             await Node.Event<MessageReceived>(e => e.Message.AsText() == "from the good peer");
             Assert.Equal(expectedBefore + 1, Node.Received.Count());
             await Node.Flood.AppendAsync("to the good peer");
-            await Soon.Holds(() => Good.Received.Contains("\"to the good peer\""), "the good peer is still served");
-            await Soon.Holds(
+            await Eventually.Holds(
+                () => Good.Received.Contains("\"to the good peer\""), "the good peer is still served");
+            await Eventually.Holds(
                 () => Node.Flood.PeersAsync().Result.Count == 1, "the hostile peer is removed from the peer list");
             Assert.Equal(1, Good.Connected);
         }

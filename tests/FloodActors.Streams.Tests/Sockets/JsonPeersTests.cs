@@ -19,10 +19,10 @@ public sealed class JsonPeersTests
         await using var listener = await node.Flood.ListenJsonAsync("127.0.0.1:0");
         await using var js = await JsPeerProcess.StartAsync("net");
         js.Connect(listener.LocalEndPoint.Port);
-        await node.Flood.WhenConnected().WaitAsync(Soon.Limit);
+        await node.Flood.WhenConnected().WaitAsync(Eventually.DefaultTimeout);
         js.Append(Many, "js");
         for (var i = 0; i < Many; i++) Assert.Null(node.Flood.Append($"c {i}"));
-        await Soon.Holds(
+        await Eventually.Holds(
             () => js.ReceivedCount >= Many && node.Events.Count >= 2 * Many, "both sides have all messages");
         Assert.Equal(Enumerable.Range(0, Many).Select(i => $"\"c {i}\""), js.Received);
         Assert.Equal(Enumerable.Range(0, Many).Select(i => $"js {i}"), node.Received);
@@ -37,7 +37,7 @@ public sealed class JsonPeersTests
         await using var b = RecordingNode.Start("b", $"flood.max-message-size = {Limit}");
         await using var listener = await b.Flood.ListenJsonAsync("127.0.0.1:0");
         await using var connector = a.Flood.ConnectJson($"127.0.0.1:{listener.LocalEndPoint.Port}");
-        await connector.Connected.WaitAsync(Soon.Limit);
+        await connector.Connected.WaitAsync(Eventually.DefaultTimeout);
         var text = new string('\u00e9', Limit / 2);
         Assert.IsType<Appended>(await a.Flood.AppendAsync(text));
         await b.Event<MessageReceived>();
@@ -59,9 +59,10 @@ public sealed class JsonPeersTests
         await node.Flood.LeaveAsync();
         await listener.StopAsync();
         // Akka logs any warning about the socket before closing it.
-        await Soon.Holds(() => !Accepts(port), "the socket is closed");
+        await Eventually.Holds(() => !Accepts(port), "the socket is closed");
         node.System.EventStream.Publish(new Akka.Event.Warning("test", GetType(), "the last one"));
-        Assert.Equal("the last one", ((Akka.Event.Warning)await log.ReceiveAsync(Soon.Limit)).Message.ToString());
+        Assert.Equal(
+            "the last one", ((Akka.Event.Warning)await log.ReceiveAsync(Eventually.DefaultTimeout)).Message.ToString());
 
         static bool Accepts(int port)
         {
@@ -84,8 +85,8 @@ public sealed class JsonPeersTests
         await using var connector = node.Flood.ConnectJson($"{server.LocalEndpoint}");
         for (var i = 0; i < 7; i++)
         {
-            using var connection = await server.AcceptTcpClientAsync().WaitAsync(Soon.Limit);
-            await connector.Connected.WaitAsync(Soon.Limit);
+            using var connection = await server.AcceptTcpClientAsync().WaitAsync(Eventually.DefaultTimeout);
+            await connector.Connected.WaitAsync(Eventually.DefaultTimeout);
         }
         // Six delays that double from 10 ms. A slow machine only increases the total.
         var waits = TimeSpan.FromMilliseconds(10 + 20 + 40 + 80 + 160 + 320);
@@ -126,7 +127,7 @@ public sealed class JsonPeersTests
         listener.Start();
         using (var first = await listener.AcceptTcpClientAsync())
         {
-            await connector.Connected.WaitAsync(Soon.Limit);
+            await connector.Connected.WaitAsync(Eventually.DefaultTimeout);
             Assert.True((await node.Event<PeerConnected>(e => e.Peer == $"127.0.0.1:{port}")).Dialled);
             Assert.Single(node.Events.OfType<PeerConnected>());
             await node.Flood.FlushAsync();
@@ -145,7 +146,8 @@ public sealed class JsonPeersTests
             // Read until the connection closes.
         }
         listener.Stop();
-        await Soon.Holds(() => node.Events.OfType<PeerConnected>().Count() >= 2, "the second connection is reported");
+        await Eventually.Holds(
+            () => node.Events.OfType<PeerConnected>().Count() >= 2, "the second connection is reported");
         Assert.Equal(2, node.Events.OfType<PeerConnected>().Count());
     }
 
@@ -156,7 +158,7 @@ public sealed class JsonPeersTests
         var connector = node.Flood.ConnectJson($"127.0.0.1:{FreePort.Next()}");
         await node.Flood.LeaveAsync();
         await Assert.ThrowsAnyAsync<OperationCanceledException>(() =>
-            connector.Connected.WaitAsync(Soon.Limit));
+            connector.Connected.WaitAsync(Eventually.DefaultTimeout));
     }
 
     [ToolFact("node")]
@@ -176,7 +178,7 @@ public sealed class JsonPeersTests
         await node.Event<PeerDisconnected>();
         await using var second = await JsPeerProcess.StartAsync("pull-net");
         second.Connect(listener.LocalEndPoint.Port);
-        await Soon.Holds(
+        await Eventually.Holds(
             () => second.Received.Contains("\"from the first\""), "the second peer has the first peer's message");
     }
 
@@ -228,7 +230,7 @@ public sealed class JsonPeersTests
         await using var b = RecordingNode.Start(
             "b", $"flood-streams.json.connect = [\"127.0.0.1:{endpoints.Listeners[0].LocalEndPoint.Port}\"]");
         await using var connecting = await b.Flood.StartJsonAsync();
-        await connecting.Connectors.Single().Connected.WaitAsync(Soon.Limit);
+        await connecting.Connectors.Single().Connected.WaitAsync(Eventually.DefaultTimeout);
         await b.Flood.AppendAsync("hello");
         await a.Event<MessageReceived>();
     }

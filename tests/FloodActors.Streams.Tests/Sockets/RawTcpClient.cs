@@ -63,7 +63,7 @@ internal sealed class RawTcpClient : IDisposable
     {
         var all = new MemoryStream();
         var buffer = new byte[65536];
-        using var limit = new CancellationTokenSource(Soon.Limit);
+        using var limit = new CancellationTokenSource(Eventually.DefaultTimeout);
         while (true)
         {
             int count;
@@ -85,7 +85,7 @@ internal sealed class RawTcpClient : IDisposable
     {
         var text = new StringBuilder();
         var buffer = new byte[65536];
-        using var limit = new CancellationTokenSource(Soon.Limit);
+        using var limit = new CancellationTokenSource(Eventually.DefaultTimeout);
         while (!until(text.ToString()))
         {
             var count = await _socket.ReceiveAsync(buffer, limit.Token);

@@ -25,7 +25,7 @@ public sealed class ResourceExhaustionTests
         {
             for (var i = 0; i < attempts; i++)
                 if (await RawTcpClient.TryConnectAsync(listener.LocalEndPoint) is { } peer) peers.Add(peer);
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => node.Events.OfType<PeerConnected>().Count() == 10
                     && Refused(node).Sum(RefusalCount) == attempts - 10,
                 "ten clients are connected and all others are reported as refused");
@@ -43,11 +43,11 @@ public sealed class ResourceExhaustionTests
 
             // After one peer disconnects, the listener is below its connection limit and accepts the next client.
             admitted.Dispose();
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => HasFreeSlot(JsonConnectionUsage.Of(node.Flood), 10),
                 "the listener is below its connection limit");
             peers.Add(await RawTcpClient.ConnectAsync(listener.LocalEndPoint));
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => node.Events.OfType<PeerConnected>().Any(e => e.Peer == peers[^1].Id),
                 "the next client is connected");
         }
@@ -87,7 +87,7 @@ public sealed class ResourceExhaustionTests
             using var attempt = await RawTcpClient.TryConnectAsync(listener.LocalEndPoint);
             if (attempt is not null) await attempt.ReadToEndAsync();
         }
-        await Soon.Holds(
+        await Eventually.Holds(
             () => node.Events.OfType<PeerRefused>().Where(e => e.Cause == LinkEnd.IdTaken).Sum(RefusalCount) == 50,
             "all 50 refused connections are reported");
         AssertThrottled(node.Events.OfType<PeerRefused>().Count(), begin, ReportInterval);
@@ -138,7 +138,7 @@ public sealed class ResourceExhaustionTests
         await node.Event<MessageReceived>();
         using var drip = await RawTcpClient.ConnectAsync(listener.LocalEndPoint);
         await drip.SendAsync("\"");
-        await Soon.HoldsAsync(
+        await Eventually.HoldsAsync(
             async () =>
             {
                 await drip.FloodAsync("x"u8.ToArray(), 1);
@@ -149,7 +149,7 @@ public sealed class ResourceExhaustionTests
         Assert.Equal((drip.Id, LinkEnd.Timeout), (ended.Peer, ended.Cause));
         Assert.Contains("flood-streams.json.value-timeout", ended.Reason);
         await silent.SendAsync("[2]\n\n");
-        await Soon.Holds(() => node.Received.Count() == 2, "the idle peer's second value has arrived");
+        await Eventually.Holds(() => node.Received.Count() == 2, "the idle peer's second value has arrived");
     }
 
     [Fact]
@@ -161,10 +161,10 @@ public sealed class ResourceExhaustionTests
         for (var i = 1; i <= 5; i++)
         {
             await peer.SendAsync($"[{i},\"{new string('x', 1_000_000)}");
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => JsonConnectionUsage.Of(node.Flood).Values.Used >= 1_000_000, "the partial value is buffered");
             await peer.SendAsync("\"]\n\n");
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => node.Received.Count() == i
                     && JsonConnectionUsage.Of(node.Flood).Values.Used == 0,
                 "the value is received and its memory is released");
@@ -194,7 +194,8 @@ public sealed class ResourceExhaustionTests
         try
         {
             for (var i = 0; i < count; i++) peers.Add(await RawTcpClient.ConnectAsync(listener.LocalEndPoint));
-            await Soon.Holds(() => node.Events.OfType<PeerConnected>().Count() == count, "all clients are connected");
+            await Eventually.Holds(
+                () => node.Events.OfType<PeerConnected>().Count() == count, "all clients are connected");
             var peak = 0L;
             long Used() => peak = Math.Max(peak, JsonConnectionUsage.Of(node.Flood).Values.Used);
             var chunk = Encoding.ASCII.GetBytes(new string('x', sent / 10));
@@ -205,7 +206,7 @@ public sealed class ResourceExhaustionTests
                 Used();
             }
             // The node may still be reading. Afterwards, only the values that fit into the budget remain.
-            await Soon.Holds(
+            await Eventually.Holds(
                 () => Used() >= unfinished / 2
                     && node.Events.OfType<PeerDisconnected>().Count() >= count - (unfinished / sent),
                 "the oldest partial values have been evicted");
@@ -223,7 +224,7 @@ public sealed class ResourceExhaustionTests
         {
             peers.ForEach(peer => peer.Dispose());
         }
-        await Soon.Holds(
+        await Eventually.Holds(
             () => JsonConnectionUsage.Of(node.Flood).Values.Used == 0, "all buffer memory is released");
     }
 

@@ -12,15 +12,15 @@ public sealed class SerializeMessagesTests
     {
         await using var server = RecordingNode.Start("server", Hocon);
         await using var client = RecordingNode.Start("client", Hocon);
-        var listener = await server.Flood.ListenJsonAsync("127.0.0.1:0").WaitAsync(Soon.Limit);
+        var listener = await server.Flood.ListenJsonAsync("127.0.0.1:0").WaitAsync(Eventually.DefaultTimeout);
         var connector = client.Flood.ConnectJson($"{listener.LocalEndPoint}");
-        await connector.Connected.WaitAsync(Soon.Limit);
+        await connector.Connected.WaitAsync(Eventually.DefaultTimeout);
 
         await client.Flood.AppendAsync("up");
-        await Soon.Holds(() => server.Received.Contains("up"), "the server has the message");
+        await Eventually.Holds(() => server.Received.Contains("up"), "the server has the message");
         await server.Flood.AppendAsync("down");
-        await Soon.Holds(() => client.Received.Contains("down"), "the client has the message");
+        await Eventually.Holds(() => client.Received.Contains("down"), "the client has the message");
 
-        await Task.WhenAll(listener.StopAsync(), connector.StopAsync()).WaitAsync(Soon.Limit);
+        await Task.WhenAll(listener.StopAsync(), connector.StopAsync()).WaitAsync(Eventually.DefaultTimeout);
     }
 }

@@ -42,7 +42,7 @@ public sealed class CreateStreamTests
         Assert.Equal(LinkEnd.IdTaken, (await node.Event<PeerRefused>()).Cause);
 
         await into.OfferAsync("still here");
-        await Soon.Holds(() => node.Received.Contains("still here"), "the first stream still delivers");
+        await Eventually.Holds(() => node.Received.Contains("still here"), "the first stream still delivers");
         input.Complete();
     }
 
@@ -82,7 +82,7 @@ public sealed class CreateStreamTests
 
         foreach (var peer in new[] { "cancelled", "failed", "requested" })
             await node.Event<PeerDisconnected>(e => e.Peer == peer);
-        await Soon.Holds(
+        await Eventually.Holds(
             () => node.Flood.PeersAsync().Result.Count == 0, "all ended streams are removed from the peer list");
 
         static (LinkEnd, string) Of(PeerDisconnected ended) => (ended.Cause, ended.Reason);
@@ -169,7 +169,7 @@ public sealed class CreateStreamTests
             // Let the healthy stream catch up every 50 messages (half of max-lag), so that it is never reported as
             // slow.
             if (i % 50 == 0)
-                await Soon.HoldsAsync(
+                await Eventually.HoldsAsync(
                     async () => (await node.Flood.PeersAsync()).Single(p => p.Id == "other").Behind == 0,
                     "the healthy stream has caught up");
         }
@@ -199,7 +199,7 @@ public sealed class CreateStreamTests
             .Run(node.Materializer);
         await stream.Connected;
         for (var i = 0; i < 500; i++) await node.Flood.AppendAsync($"{i} {new string('x', 10_000)}");
-        var ended = await stream.Ended.WaitAsync(Soon.Limit);
+        var ended = await stream.Ended.WaitAsync(Eventually.DefaultTimeout);
         Assert.Equal(LinkEnd.Lagged, ended.Cause);
         Assert.Contains("flood.max-lag", ended.Reason);
         never.SetResult();
@@ -240,7 +240,7 @@ public sealed class CreateStreamTests
         foreach (var (left, right) in streams) await Task.WhenAll(left.Connected, right.Connected);
         for (var i = 0; i < 1000; i++) await a.Flood.AppendAsync(FloodPayload.Json($"{{\"b\":{i},\"a\":[1.0]}}"));
         foreach (var node in new[] { b, c })
-            await Soon.Holds(() => node.Received.Count() >= 1000, "the node has all messages");
+            await Eventually.Holds(() => node.Received.Count() >= 1000, "the node has all messages");
         var forwarded = 0L;
         foreach (var node in new[] { a, b, c })
         {

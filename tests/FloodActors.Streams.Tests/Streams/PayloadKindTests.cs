@@ -23,7 +23,7 @@ public sealed class PayloadKindTests
         var sent = await SentTo(node, node.Flood.CreateJsonStream("js"));
         Assert.Equal(["\"text\"", "{\"a\":2,\"b\":1}"], sent.Select(v => v.GetRawText()));
         Assert.Equal(2, (await node.Flood.StatsAsync()).UnsuitableForPeer);
-        await Soon.Holds(
+        await Eventually.Holds(
             () => node.Events.OfType<MessageNotSent>().Where(e => e.Peer == "js").Sum(e => e.Count) == 2,
             "both skipped messages are reported");
         Assert.Contains("Bytes", node.Events.OfType<MessageNotSent>().First().Reason);

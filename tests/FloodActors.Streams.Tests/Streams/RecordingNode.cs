@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Streams;
@@ -6,33 +5,17 @@ using Akka.Streams;
 namespace FloodActors.Streams.Tests.Streams;
 
 /// <summary>A flood in its own actor system that records its events. Remoting is off by default.</summary>
-internal sealed class RecordingNode : IAsyncDisposable
+internal sealed class RecordingNode : NodeFixture
 {
-    private RecordingNode(ActorSystem system, Flood flood, ConcurrentQueue<FloodEvent> events)
-    {
-        (System, Flood, Events) = (system, flood, events);
-        Materializer = system.Materializer();
-    }
+    /// <summary>With these timeouts, a pause of the machine neither ends a link nor cuts a leave short.</summary>
+    private const string LongTimeouts = "flood { peer-timeout = 2 m, leave-timeout = 2 m }";
 
-    public ActorSystem System { get; }
-
-    public Flood Flood { get; }
-
-    public ConcurrentQueue<FloodEvent> Events { get; }
-
-    public ActorMaterializer Materializer { get; }
+    public required ActorMaterializer Materializer { get; init; }
 
     public IEnumerable<object> Received => Events.OfType<MessageReceived>().Select(e => e.Message.Value);
 
     /// <summary>HOST:PORT of a flood that was started with <see cref="StartRemote"/>.</summary>
-    public string Address
-    {
-        get
-        {
-            var address = ((ExtendedActorSystem)System).Provider.DefaultAddress;
-            return $"{address.Host}:{address.Port}";
-        }
-    }
+    public string Address => System.HostAndPort();
 
     /// <summary>Starts a flood that other nodes can dial.</summary>
     public static RecordingNode StartRemote(string name, string hocon = "") => Start(
@@ -49,21 +32,16 @@ internal sealed class RecordingNode : IAsyncDisposable
     {
         var system = ActorSystem.Create("flood", ConfigurationFactory.ParseString(hocon)
             .WithFallback("akka { loglevel = WARNING, stdout-loglevel = OFF, loggers = [] }")
-            .WithFallback(Soon.LongTimeouts));
-        var events = new ConcurrentQueue<FloodEvent>();
-        return new RecordingNode(
-            system,
-            Flood.Start(system, new FloodCallbacks { OnEvent = events.Enqueue }, s =>
-                (configure ?? (x => x))(s with { NodeName = name })),
-            events);
+            .WithFallback(LongTimeouts));
+        var node = new RecordingNode { System = system, Materializer = system.Materializer() };
+        node.StartFlood(name, configure);
+        return node;
     }
 
     public async Task<T> Event<T>(Func<T, bool>? where = null)
         where T : FloodEvent
     {
-        await Soon.Holds(() => Events.OfType<T>().Any(where ?? (_ => true)), $"there is a {typeof(T).Name}");
+        await Eventually.Holds(() => Events.OfType<T>().Any(where ?? (_ => true)), $"there is a {typeof(T).Name}");
         return Events.OfType<T>().First(where ?? (_ => true));
     }
-
-    public async ValueTask DisposeAsync() => await System.Terminate();
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Globalization;
-using Akka.Actor;
 using Akka.Event;
 using FloodActors.Subscriptions;
 
@@ -238,11 +237,8 @@ public sealed class CallbackTests
         {
             MaxMessageSize = 1024, MaxLag = 2048, Capacity = 1, ListenerBatch = 1, EventBuffer = 16,
         });
-        var (warnings, notes) = (new ConcurrentQueue<string>(), new ConcurrentQueue<string>());
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new LogCollector(warnings))), typeof(Warning));
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new LogCollector(notes))), typeof(Info));
+        var warnings = AkkaLogCollector.Of(node.System, typeof(Warning)).Lines;
+        var notes = AkkaLogCollector.Of(node.System, typeof(Info)).Lines;
         int Count(string text) => warnings.Count(line => line.Contains(text, StringComparison.Ordinal));
 
         // The caller ignores these rejected appends, so the log warning is the only sign of them.
@@ -276,9 +272,7 @@ public sealed class CallbackTests
     public async Task Record_of_the_library_that_is_rejected_after_a_leave_is_not_logged(string? key)
     {
         await using var node = TestNode.Start("node", "akka.loglevel = INFO");
-        var notes = new ConcurrentQueue<string>();
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new LogCollector(notes))), typeof(Info));
+        var notes = AkkaLogCollector.Of(node.System, typeof(Info)).Lines;
         await node.Flood.LeaveAsync().Soon();
         await node.Flood.Completion.Soon();
 
@@ -289,10 +283,5 @@ public sealed class CallbackTests
 
         Assert.Equal(RejectReason.Leaving, Assert.IsType<Rejected>(result).Rejection.Reason);
         Assert.DoesNotContain(notes, line => line.Contains("An append was rejected", StringComparison.Ordinal));
-    }
-
-    private sealed class LogCollector(ConcurrentQueue<string> lines) : UntypedActor
-    {
-        protected override void OnReceive(object message) => lines.Enqueue(message.ToString()!);
     }
 }

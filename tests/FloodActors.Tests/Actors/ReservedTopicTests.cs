@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Event;
 
 namespace FloodActors.Tests.Actors;
@@ -84,9 +83,7 @@ public sealed class ReservedTopicTests
     {
         await using var node = TestNode.Start("node");
         await using var faulty = TestNode.Start("faulty");
-        var warnings = new ConcurrentQueue<string>();
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new WarningCollectorActor(warnings))), typeof(Warning));
+        var warnings = AkkaLogCollector.Of(node.System, typeof(Warning)).Messages;
         await faulty.Flood.ConnectAsync(node.Address);
         var large = new string('x', 300_000);
         Assert.IsType<Rejected>(await Topic(node, "$flood.shared").AppendAsync(large));
@@ -116,10 +113,4 @@ public sealed class ReservedTopicTests
 
     private static Task<string[]> TopicsInLog(TestNode node) =>
         node.Flood.Inspect(inside => inside.State.Log.Data.Select(message => message.Topic!).ToArray());
-
-    private sealed class WarningCollectorActor : ReceiveActor
-    {
-        public WarningCollectorActor(ConcurrentQueue<string> lines) =>
-            Receive<Warning>(warning => lines.Enqueue(warning.Message.ToString()!));
-    }
 }

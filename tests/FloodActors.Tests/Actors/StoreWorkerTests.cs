@@ -1,6 +1,4 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.Event;
 using FloodActors.Actors;
 using FloodActors.Storage;
 
@@ -12,7 +10,7 @@ public sealed class StoreWorkerTests
     public async Task Read_from_a_disposed_store_is_an_error_only_if_the_node_is_running(bool isStopping, int errors)
     {
         using var store = new BlockingStore();
-        var log = new RecordingLog();
+        var log = new AkkaLogCollector();
         var worker = new StoreWorker(store, ActorRefs.Nobody, log);
         worker.Read(new PendingRangeRead(0, 1, (_, _) => { }));
         await Eventually.Holds(() => store.Reads == 1, "the read has begun");
@@ -23,7 +21,7 @@ public sealed class StoreWorkerTests
         // Reads run one at a time, so the second read begins only after the first has been handled.
         worker.Read(new PendingRangeRead(1, 2, (_, _) => { }));
         await Eventually.Holds(() => store.Reads == 2, "the first read has ended");
-        Assert.Equal(errors, log.Texts.Count);
+        Assert.Equal(errors, log.Events.Count);
     }
 
     /// <summary>A store whose first read blocks until the store is disposed, and then fails.</summary>
@@ -52,21 +50,5 @@ public sealed class StoreWorkerTests
         public void CopyTo(string path) => throw new NotSupportedException();
 
         public IReadOnlyList<string> Check() => throw new NotSupportedException();
-    }
-
-    private sealed class RecordingLog() : LoggingAdapterBase(SemanticLogMessageFormatter.Instance)
-    {
-        public ConcurrentQueue<object> Texts { get; } = [];
-
-        public override bool IsDebugEnabled => false;
-
-        public override bool IsInfoEnabled => false;
-
-        public override bool IsWarningEnabled => true;
-
-        public override bool IsErrorEnabled => true;
-
-        protected override void NotifyLog(LogLevel logLevel, object message, Exception? cause = null) =>
-            Texts.Enqueue(message);
     }
 }

@@ -1,6 +1,4 @@
-using System.Collections.Concurrent;
 using System.Diagnostics;
-using Akka.Actor;
 using Akka.Event;
 
 namespace FloodActors.Tests.Actors;
@@ -62,9 +60,7 @@ public sealed class ValidatorTests
         using var stuck = new BlockingValidator();
         await using var node = TestNode.Start("node", configure: s => s with { Validator = stuck });
         await using var peer = TestNode.Start("peer");
-        var warnings = new ConcurrentQueue<string>();
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new LogCollector(warnings))), typeof(Warning));
+        var warnings = AkkaLogCollector.Of(node.System, typeof(Warning)).Lines;
         Assert.IsType<Connected>(await peer.Flood.ConnectAsync(node.Address));
         Assert.Null(node.Flood.RunningValidation);
         try
@@ -111,11 +107,6 @@ public sealed class ValidatorTests
         public void Release() => _mayGo.Set();
 
         public void Dispose() => _mayGo.Dispose();
-    }
-
-    private sealed class LogCollector(ConcurrentQueue<string> lines) : UntypedActor
-    {
-        protected override void OnReceive(object message) => lines.Enqueue(message.ToString()!);
     }
 
     private sealed class ScriptedValidator : IFloodValidator

@@ -101,7 +101,7 @@ public sealed class PeerAddressTests
     {
         await using var a = TestNode.Start("a");
         await using var b = TestNode.Start("b", "akka.remote.dot-netty.tcp.public-hostname = LocalHost");
-        var port = ((ExtendedActorSystem)b.System).Provider.DefaultAddress.Port;
+        var port = b.System.OwnAddress().Port;
         Assert.Equal(new Connected("b"), await a.Flood.ConnectAsync($"LOCALHOST:{port}").Soon());
         Assert.Equal(new Connected("a"), await b.Flood.ConnectAsync(a.Address).Soon());
         Assert.True(await a.Flood.DisconnectAsync($"LocalHost:{port}"));
@@ -113,7 +113,7 @@ public sealed class PeerAddressTests
         await using var a = TestNode.Start("a", Ipv6);
         await using var b = TestNode.Start("b", Ipv6);
         await using var c = TestNode.Start("c", Ipv6);
-        var portOfB = ((ExtendedActorSystem)b.System).Provider.DefaultAddress.Port;
+        var portOfB = b.System.OwnAddress().Port;
         Assert.Equal(new Connected("b"), await a.Flood.ConnectAsync($"[::1]:{portOfB}").Soon());
         Assert.Equal(new Connected("b"), await c.Flood.ConnectAsync($"akka.tcp://flood@[0::1]:{portOfB}").Soon());
         await a.Flood.AppendAsync("over IPv6");

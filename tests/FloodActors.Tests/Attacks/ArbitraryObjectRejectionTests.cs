@@ -27,7 +27,7 @@ public sealed class ArbitraryObjectRejectionTests
         static void Send(TestNode from, TestNode to, Inbox inbox)
         {
             var path = inbox.Receiver.Path.ToStringWithAddress(
-                ((ExtendedActorSystem)to.System).Provider.DefaultAddress);
+                to.System.OwnAddress());
             ((ExtendedActorSystem)from.System).Provider.ResolveActorRef(path).Tell(
                 new ArbitraryObjectMessage { Text = "hello" });
         }

@@ -57,7 +57,7 @@ internal sealed class HostilePeer : IAsyncDisposable
         }
         """)));
 
-    public string Address => ((ExtendedActorSystem)_system).Provider.DefaultAddress.ToString();
+    public string Address => _system.OwnAddress().ToString();
 
     /// <summary>Resolves a local or remote actor path.</summary>
     public IActorRef Find(string path) => ((ExtendedActorSystem)_system).Provider.ResolveActorRef(path);
@@ -108,7 +108,7 @@ internal sealed class HostilePeerConnection(
     public IEnumerable<LinkMessage> Received => inbox.Select(i => i.Message).OfType<LinkMessage>();
 
     public NodeHandshakeInfo Info => LinkSamples.Info(
-        name, probe.Path.ToStringWithAddress(((ExtendedActorSystem)system).Provider.DefaultAddress),
+        name, probe.Path.ToStringWithAddress(system.OwnAddress()),
         HelloSession ^ 0x5555);
 
     public void ToNode(object message, IActorRef? inTheNameOf = null) => node.Tell(message, inTheNameOf ?? probe);

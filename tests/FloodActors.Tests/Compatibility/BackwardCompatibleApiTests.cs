@@ -94,7 +94,7 @@ public sealed class BackwardCompatibleApiTests() : TestKit(ConfigurationFactory.
     public async Task Max_peers_setting_is_raised_when_more_peer_addresses_are_configured()
     {
         string[] peers = [$"127.0.0.1:{FreePort.Next()}", $"127.0.0.1:{FreePort.Next()}"];
-        await using var node = Actors.TestNode.Start("node", configure: s => s with { MaxPeers = 1, Peers = peers });
+        await using var node = TestNode.Start("node", configure: s => s with { MaxPeers = 1, Peers = peers });
         Assert.Equal(2, node.Flood.Settings.MaxPeers);
     }
 

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using Akka.Actor;
 using Akka.Event;
 using FloodActors.Diagnostics;
 using FloodActors.Tests.Actors;
@@ -18,7 +16,7 @@ public sealed class AccidentalNetworkMergeDetectorTests
         var told = new[] { production, staging, forgotten }.Select(Warnings).ToArray();
         await forgotten.Flood.ConnectAsync(production.Address);
         await forgotten.Flood.ConnectAsync(staging.Address);
-        await Eventually.Holds(() => told.All(lines => !lines.IsEmpty), "every node has logged a warning");
+        await Eventually.Holds(() => told.All(lines => lines.Any()), "every node has logged a warning");
         Assert.Contains("f has no flood.label, so it can join the flood 'production'", Assert.Single(told[0]));
         Assert.Contains("f has no flood.label, so it can join the flood 'staging'", Assert.Single(told[1]));
         Assert.Matches("joins two floods: '(production', by .* p, and 'staging|staging', by .* s, and 'production)'",
@@ -138,19 +136,8 @@ public sealed class AccidentalNetworkMergeDetectorTests
         Assert.Empty(atA.Logged.Concat(atB.Logged));
     }
 
-    private static ConcurrentQueue<string> Warnings(TestNode node)
-    {
-        var lines = new ConcurrentQueue<string>();
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new WarningRecordingActor(lines))), typeof(Warning));
-        return lines;
-    }
-
-    private sealed class WarningRecordingActor : ReceiveActor
-    {
-        public WarningRecordingActor(ConcurrentQueue<string> lines) =>
-            Receive<Warning>(warning => lines.Enqueue(warning.Message.ToString()!));
-    }
+    private static IEnumerable<string> Warnings(TestNode node) =>
+        AkkaLogCollector.Of(node.System, typeof(Warning)).Messages;
 
     /// <summary>
     /// Runs the merge detector on a node. By default, the detector has no start-up period during which it would stay
@@ -158,13 +145,14 @@ public sealed class AccidentalNetworkMergeDetectorTests
     /// </summary>
     private sealed class MergeDetectorHarness(TestNode node, long startMs = 0)
     {
+        private readonly AkkaLogCollector _log = new();
         private AccidentalNetworkMergeDetector? _detector;
 
-        public ConcurrentQueue<string> Logged { get; } = new();
+        public IEnumerable<string> Logged => _log.Messages;
 
         public Task<bool> Check() => node.Flood.Inspect(inside =>
         {
-            _detector ??= new AccidentalNetworkMergeDetector(inside, new WarningCollector(Logged), startMs);
+            _detector ??= new AccidentalNetworkMergeDetector(inside, _log, startMs);
             _detector.Check();
             return true;
         });
@@ -184,20 +172,5 @@ public sealed class AccidentalNetworkMergeDetectorTests
             while (!await node.Flood.Inspect(inside => inside.State.Peers.Exists(
                 its => its.Id == peer && its.InitialSync.IsDone && its.Link!.UpAt < inside.At.Now))) await Task.Yield();
         }
-    }
-
-    private sealed class WarningCollector(ConcurrentQueue<string> lines)
-        : LoggingAdapterBase(SemanticLogMessageFormatter.Instance)
-    {
-        public override bool IsDebugEnabled => false;
-
-        public override bool IsInfoEnabled => false;
-
-        public override bool IsWarningEnabled => true;
-
-        public override bool IsErrorEnabled => false;
-
-        protected override void NotifyLog(LogLevel logLevel, object message, Exception? cause = null) =>
-            lines.Enqueue(message.ToString()!);
     }
 }

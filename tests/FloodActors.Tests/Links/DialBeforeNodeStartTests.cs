@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
@@ -23,12 +22,10 @@ public class DialBeforeNodeStartTests
             """));
         try
         {
-            var warnings = new ConcurrentQueue<string>();
-            late.EventStream.Subscribe(
-                late.ActorOf(Props.Create(() => new WarningCollector(warnings))), typeof(Warning));
-            var address = ((ExtendedActorSystem)late).Provider.DefaultAddress;
+                var warnings = AkkaLogCollector.Of(late, typeof(Warning)).Lines;
+            var address = late.OwnAddress();
             var link = early.Flood.ConnectAsync($"{address.Host}:{address.Port}");
-            var dialler = ((ExtendedActorSystem)early.System).Provider.DefaultAddress;
+            var dialler = early.System.OwnAddress();
             await Eventually.Holds(
                 () => TransportFastPath.Of(late).Connections.Find(dialler) is not null, "the dial has arrived");
             // This request travels behind the handshake on the same connection, so its reply proves that the handshake
@@ -42,11 +39,5 @@ public class DialBeforeNodeStartTests
         {
             await late.Terminate();
         }
-    }
-
-    private sealed class WarningCollector : ReceiveActor
-    {
-        public WarningCollector(ConcurrentQueue<string> warnings) =>
-            Receive<Warning>(warning => warnings.Enqueue($"{warning}"));
     }
 }

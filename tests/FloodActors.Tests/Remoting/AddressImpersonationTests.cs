@@ -89,5 +89,5 @@ public sealed class AddressImpersonationTests
     private static UntrustedClient Impostor(TestNode of) =>
         UntrustedClient.Start(
             $"akka.remote.dot-netty.tcp {{ public-hostname = \"127.0.0.1\", public-port = "
-            + $"{((ExtendedActorSystem)of.System).Provider.DefaultAddress.Port} }}");
+            + $"{of.System.OwnAddress().Port} }}");
 }

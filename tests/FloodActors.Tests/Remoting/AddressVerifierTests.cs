@@ -10,12 +10,8 @@ using FloodActors.Tests.Sockets;
 namespace FloodActors.Tests.Remoting;
 
 /// <summary>A node with seeds asks each address which one it advertises, before Akka connects to it.</summary>
-public sealed class AddressVerifierTests : IDisposable
+public sealed class AddressVerifierTests : InFolder
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-verifier-");
-
-    public void Dispose() => _folder.Delete(recursive: true);
-
     [Theory]
     [InlineData("sockets", "sockets"), InlineData("dot-netty", "dot-netty"), InlineData("akka", "akka")]
     [InlineData("sockets", "akka"), InlineData("akka", "sockets"), InlineData("akka-tls", "akka-tls")]
@@ -117,7 +113,7 @@ public sealed class AddressVerifierTests : IDisposable
         return dials.Find(address)!;
     }
 
-    private static Address AddressOf(TestNode node) => ((ExtendedActorSystem)node.System).Provider.DefaultAddress;
+    private static Address AddressOf(TestNode node) => node.System.OwnAddress();
 
     private string HoconOf(string transport)
     {
@@ -125,7 +121,7 @@ public sealed class AddressVerifierTests : IDisposable
         if (transport != "akka-tls")
             return $"{FloodRemoting.Config()}\nakka.remote.dot-netty.tcp.flood.sockets = "
                 + (transport == "sockets" ? "on" : "off");
-        var path = Path.Combine(_folder.FullName, Path.GetRandomFileName()).Replace('\\', '/');
+        var path = Path.Combine(Folder, Path.GetRandomFileName()).Replace('\\', '/');
         using var certificate = TlsPeer.Certificate("localhost");
         File.WriteAllBytes(path, certificate.Export(X509ContentType.Pfx, "secret"));
         return $$"""

@@ -53,7 +53,7 @@ public sealed class AdoptedDialTests
         var (connections, clock) = (TransportFastPath.Of(sender).Connections, new ManualClock());
         connections.Clock = clock;
         receiver.ActorOf(SimpleEchoActor.Props(), "echo");
-        var address = ((ExtendedActorSystem)receiver).Provider.DefaultAddress;
+        var address = receiver.OwnAddress();
         var echo = sender.ActorSelection($"{address}/user/echo");
         using var errors = Inbox.Create(sender);
         sender.EventStream.Subscribe(errors.Receiver, typeof(Error));

@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Event;
 using FloodActors.Remoting;
 
 namespace FloodActors.Tests.Remoting;
@@ -102,7 +101,7 @@ public class FastPathTests
         string name, bool hasFastPath, string hocon = "", Func<FloodSettings, FloodSettings>? configure = null) =>
         TestNode.Start(name, hasFastPath ? $"{hocon}\n{FloodRemoting.Config()}" : hocon, configure);
 
-    private static Address AddressOf(TestNode node) => ((ExtendedActorSystem)node.System).Provider.DefaultAddress;
+    private static Address AddressOf(TestNode node) => node.System.OwnAddress();
 
     private static bool HasConnection(TestNode from, TestNode to) =>
         TransportFastPath.Of(from.System).Connections.Find(AddressOf(to)) is { IsOpen: true };

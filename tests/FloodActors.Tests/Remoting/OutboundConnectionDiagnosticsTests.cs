@@ -17,7 +17,7 @@ public class OutboundConnectionDiagnosticsTests
     {
         await using var node = TestNode.Start("node", FloodRemoting.Config().ToString());
         await using var other = TestNode.Start("other");
-        var own = ((ExtendedActorSystem)other.System).Provider.DefaultAddress;
+        var own = other.System.OwnAddress();
         var misspelt = own.WithHost("localhost");
         var dials = DialResultRegistry.Of(node.System);
         dials.Add(misspelt);
@@ -53,7 +53,7 @@ public class OutboundConnectionDiagnosticsTests
     {
         await using var node = TestNode.Start("node", FloodRemoting.Config().ToString());
         await using var other = TestNode.Start("other");
-        var port = ((ExtendedActorSystem)other.System).Provider.DefaultAddress.Port;
+        var port = other.System.OwnAddress().Port;
         _ = node.Flood.ConnectAsync($"akka.tcp://{system}@{host}:{port}");
         await Eventually.Holds(() => node.Events.OfType<PeerUnreachable>().Any(), "the peer is reported unreachable");
         var unreachable = node.Events.OfType<PeerUnreachable>().Single();

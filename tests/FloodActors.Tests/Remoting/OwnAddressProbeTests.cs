@@ -46,7 +46,7 @@ public sealed class OwnAddressProbeTests
     private static TestNode Advertising(int port, string transport) =>
         TestNode.Start("twin", $"{transport}\nakka.remote.dot-netty.tcp.public-port = {port}");
 
-    private static int PortOf(TestNode node) => ((ExtendedActorSystem)node.System).Provider.DefaultAddress.Port!.Value;
+    private static int PortOf(TestNode node) => node.System.OwnAddress().Port!.Value;
 
     private static Task<bool> IsSharedAsync(TestNode node) =>
         TransportFastPath.Of(node.System).Probe!.ReachesAnotherAsync();

@@ -107,7 +107,7 @@ public class PartitionRecoveryTests
         await using var here = TestNode.Start("here", $"{config}");
         await using var there = TestNode.Start("there", $"{config}");
         Assert.Equal(new Connected("there"), await here.Flood.ConnectAsync(there.Address).Soon());
-        var own = ((ExtendedActorSystem)here.System).Provider.DefaultAddress;
+        var own = here.System.OwnAddress();
         var connection = TransportFastPath.Of(there.System).Connections.Find(own);
         Assert.False(connection!.HasRemoteShutDown);
         // Use a second transport of the same system, so that Akka's own shutdown PDU plays no part.
@@ -168,7 +168,7 @@ public class PartitionRecoveryTests
         using var failures = Inbox.Create(node.System);
         node.System.EventStream.Subscribe(failures.Receiver, typeof(AssociationErrorEvent));
         var dials = DialResultRegistry.Of(node.System);
-        var missing = others.Select(other => ((ExtendedActorSystem)other.System).Provider.DefaultAddress).ToHashSet();
+        var missing = others.Select(other => other.System.OwnAddress()).ToHashSet();
         var failure = failures.ReceiveAsync(Eventually.DefaultTimeout);
         await Eventually.Holds(
             () =>

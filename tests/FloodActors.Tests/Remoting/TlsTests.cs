@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using Akka.Actor;
 using Akka.Remote;
 using FloodActors.Remoting;
@@ -64,7 +63,7 @@ public class TlsTests : IDisposable
         Address address;
         await using (var other = TestNode.Start("other", $"{FloodRemoting.Config()}\n{_tls}"))
         {
-            address = ((ExtendedActorSystem)other.System).Provider.DefaultAddress;
+            address = other.System.OwnAddress();
             Assert.Equal(new Connected("other"), await node.Flood.ConnectAsync(other.Address).Soon());
             links = [.. parent.Children];
         }

@@ -89,7 +89,7 @@ public sealed class AppendBackpressureTests
             slow.AckPrevious();
         }
         _node.Advance(Timeout);
-        Assert.Equal([new LaggardGivenUp("dead", null)], _node.Raised.OfType<LaggardGivenUp>());
+        Assert.Equal([new LaggardGivenUp("dead", null)], _node.Events.OfType<LaggardGivenUp>());
         for (var i = 0; i < 20; i++) slow.AckPrevious();
         Assert.IsType<Appended>(held.Outcome);
     }

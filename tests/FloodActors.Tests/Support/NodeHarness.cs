@@ -2,21 +2,18 @@ using System.Text;
 using FloodActors.Links;
 using FloodActors.Nodes;
 using FloodActors.Peers;
-using FloodActors.Storage;
 using FloodActors.Tests.Wire;
 using FloodActors.Wire;
 
 namespace FloodActors.Tests;
 
 /// <summary>A complete node with a manual clock and scripted peers.</summary>
-internal sealed class NodeHarness : INodeDriver
+internal sealed class NodeHarness : ScriptedNodeDriver
 {
     private readonly List<FakeRemotePeer> _peers = [];
-    private readonly Dictionary<PublisherKind, long> _pausedUntil = [];
-    private long _now = 1000;
-    private ulong _random = 1_000_000;
 
     public NodeHarness(Func<FloodSettings, FloodSettings>? configure = null)
+        : base(now: 1000, random: 1_000_001)
     {
         Settings = (configure ?? (s => s))(
             new FloodSettings { MaxMessageSize = 1024, MaxLag = 10_000, CatchUpWindow = TimeSpan.Zero });
@@ -27,30 +24,12 @@ internal sealed class NodeHarness : INodeDriver
         Node.Start(Time);
     }
 
-    public FloodSettings Settings { get; }
-
-    public Node Node { get; }
-
-    public AppendQueue Queue { get; }
-
-    /// <summary>The events raised by the node.</summary>
-    public List<FloodEvent> Raised { get; } = [];
-
-    public List<string> Information { get; } = [];
-
-    public List<string> Warnings { get; } = [];
-
-    public bool HasLeft { get; private set; }
-
-    public MonotonicAndWallTime Time => new(_now, 638_000_000_000_000_000 + (_now * TimeSpan.TicksPerMillisecond));
-
-    /// <summary>The remaining time of a pause, in milliseconds.</summary>
-    public long PauseOf(PublisherKind publishers) => Math.Max(0, _pausedUntil.GetValueOrDefault(publishers) - _now);
+    public MonotonicAndWallTime Time => new(Now, 638_000_000_000_000_000 + (Now * TimeSpan.TicksPerMillisecond));
 
     /// <summary>Advances time, ticks the node once and serves its peers.</summary>
     public void Advance(TimeSpan by)
     {
-        _now += (long)by.TotalMilliseconds;
+        Now += (long)by.TotalMilliseconds;
         Node.Tick(Time);
         Serve();
     }
@@ -99,47 +78,11 @@ internal sealed class NodeHarness : INodeDriver
         FloodAddress.TryParse($"akka.tcp://{name}@host:1/user/flood", "/user/flood", out var address)
             ? address : throw new ArgumentException(name);
 
-    ulong INodeDriver.Random() => ++_random;
-
-    ILinkDriver INodeDriver.Dial(Link link, LinkSetup setup, string address) => throw new NotSupportedException();
-
-    ILinkDriver INodeDriver.Accept(Link link, LinkSetup setup, IHandshakeInitiator dialler)
+    protected override ILinkDriver AddLink(Link link, LinkSetup setup)
     {
         _peers.Add(new FakeRemotePeer(this, link));
         return _peers[^1];
     }
-
-    void INodeDriver.Raised(FloodEvent @event) => Raised.Add(@event);
-
-    void INodeDriver.LogInformation(string text) => Information.Add(text);
-
-    void INodeDriver.LogWarning(string text) => Warnings.Add(text);
-
-    (string? Hint, bool IsFault) INodeDriver.DiagnoseUnreachable(Link link) => default;
-
-    void INodeDriver.OnStillUnreachable(FloodAddress address, string? hint)
-    {
-    }
-
-    void INodeDriver.Received(long from)
-    {
-    }
-
-    void INodeDriver.ReceivedKey(FloodMessage message)
-    {
-    }
-
-    void INodeDriver.Pause(PublisherKind publishers, long durationMs) => _pausedUntil[publishers] = _now + durationMs;
-
-    void INodeDriver.WakeAt(long time)
-    {
-    }
-
-    void INodeDriver.Write(WriteBatch writeBatch) => throw new NotSupportedException("The node has no disk.");
-
-    void INodeDriver.Read(PendingRangeRead stretch) => throw new NotSupportedException("The node has no disk.");
-
-    void INodeDriver.Left() => HasLeft = true;
 
     private sealed record FakeHandshakeSender(string Path) : IHandshakeInitiator
     {
@@ -151,7 +94,7 @@ internal sealed class NodeHarness : INodeDriver
 /// A fake peer at the remote end of a link. It is ready to receive from the start, and the test controls when it
 /// acknowledges.
 /// </summary>
-internal sealed class FakeRemotePeer(NodeHarness node, Link link) : ILinkDriver
+internal sealed class FakeRemotePeer(NodeHarness node, Link link) : ScriptedLinkDriver
 {
     private readonly LinkBatchDemand _demand = new();
     private long _acked;
@@ -175,9 +118,6 @@ internal sealed class FakeRemotePeer(NodeHarness node, Link link) : ILinkDriver
 
     public IEnumerable<string> Texts =>
         Records.Where(record => record.Message is not null).Select(record => NodeStateHarness.TextOf(record.Message!));
-
-    /// <summary>Why the node closed the link.</summary>
-    public LinkEnd? End { get; private set; }
 
     /// <summary>If true, the peer stops acknowledging while its link stays up.</summary>
     public bool IsStuck { get; set; }
@@ -219,36 +159,18 @@ internal sealed class FakeRemotePeer(NodeHarness node, Link link) : ILinkDriver
         node.Node.OnDemand(link, _demand, node.Time);
     }
 
-    void ILinkDriver.Open()
+    public override void Open()
     {
         Peer = link.Peer!;
         node.Node.Outbound.OnDemand(link, _demand);
         Peer.DemandBytes = _demand.Bytes = node.Settings.Window;
     }
 
-    void ILinkDriver.Send(LinkBatchDemand demand)
+    public override void Send(LinkBatchDemand demand)
     {
         BatchCount++;
         Records.AddRange(demand.Records);
         HasRecords = true;
-    }
-
-    void ILinkDriver.End(LinkEnd cause, string reason) => End ??= cause;
-
-    void ILinkDriver.OnHeld(ReceivedBatch batch)
-    {
-    }
-
-    void ILinkDriver.OnProcessed(ReceivedBatch batch)
-    {
-    }
-
-    void ILinkDriver.RequestAck()
-    {
-    }
-
-    void ILinkDriver.ResendWelcome()
-    {
     }
 }
 

@@ -10,54 +10,29 @@ namespace FloodActors.Tests;
 /// <summary>
 /// A single node with a manual clock and scripted links. The test injects link events and inspects the node's output.
 /// </summary>
-internal sealed class ScriptedNodeHarness : INodeDriver
+internal sealed class ScriptedNodeHarness : ScriptedNodeDriver
 {
-    private ulong _random = 1000;
-
     public ScriptedNodeHarness(
         FloodSettings? settings = null, ProtocolCapabilities? speaks = null, RecoveredState? stored = null)
+        : base(now: 10_000, random: 1000)
     {
-        settings ??= new FloodSettings();
-        Queue = new AppendQueue(settings.AppendQueue, settings.AppendQueueBytes);
-        var setup = new NodeCreationParameters(settings, "here", AddressOf("here"), Queue, new RejectedAppendCounters())
+        Settings = settings ?? new FloodSettings();
+        Queue = new AppendQueue(Settings.AppendQueue, Settings.AppendQueueBytes);
+        var setup = new NodeCreationParameters(Settings, "here", AddressOf("here"), Queue, new RejectedAppendCounters())
         {
             Incarnation = 5,
             Salt = 6,
             Capabilities = speaks ?? ProtocolCapabilities.Own,
             Stored = stored,
         };
-        (Settings, Node) = (settings, new Node(setup, this));
+        Node = new Node(setup, this);
         Node.Start(At);
     }
-
-    public FloodSettings Settings { get; }
-
-    public Node Node { get; }
-
-    /// <summary>The queue that <see cref="Nodes.Node.ProcessAppends"/> drains.</summary>
-    public AppendQueue Queue { get; }
-
-    /// <summary>The number of store writes that the node has requested.</summary>
-    public int Writes { get; private set; }
-
-    public long Now { get; private set; } = 10_000;
 
     public MonotonicAndWallTime At => new(Now, DateTime.UnixEpoch.Ticks + (Now * TimeSpan.TicksPerMillisecond));
 
     /// <summary>Every link since the start, dialled or accepted.</summary>
     public List<ScriptedPeerLink> Links { get; } = [];
-
-    public List<FloodEvent> Events { get; } = [];
-
-    public List<string> Information { get; } = [];
-
-    /// <summary>The warnings that have no event, such as those for addresses that never answered.</summary>
-    public List<string> Warnings { get; } = [];
-
-    /// <summary>
-    /// The explanation that the fake transport gives for any unreachable address, and whether the error is permanent.
-    /// </summary>
-    public (string? Why, bool IsFault) Hint { get; set; }
 
     public static FloodAddress AddressOf(string host) =>
         FloodAddress.TryParse($"akka.tcp://f@{host}:1/flood", "/flood", out var address)
@@ -92,53 +67,10 @@ internal sealed class ScriptedNodeHarness : INodeDriver
         return sender.Refusal;
     }
 
-    ulong INodeDriver.Random() => _random++;
-
-    ILinkDriver INodeDriver.Dial(Link link, LinkSetup setup, string address) =>
-        Add(new ScriptedPeerLink(this, link, setup));
-
-    ILinkDriver INodeDriver.Accept(Link link, LinkSetup setup, IHandshakeInitiator dialler) =>
-        Add(new ScriptedPeerLink(this, link, setup));
-
-    void INodeDriver.Raised(FloodEvent @event) => Events.Add(@event);
-
-    (string? Hint, bool IsFault) INodeDriver.DiagnoseUnreachable(Link link) => Hint;
-
-    void INodeDriver.OnStillUnreachable(FloodAddress address, string? hint) => Warnings.Add($"{address}: {hint}");
-
-    void INodeDriver.LogInformation(string text) => Information.Add(text);
-
-    void INodeDriver.LogWarning(string text) => Warnings.Add(text);
-
-    void INodeDriver.Received(long from)
+    protected override ILinkDriver AddLink(Link link, LinkSetup setup)
     {
-    }
-
-    void INodeDriver.ReceivedKey(FloodMessage message)
-    {
-    }
-
-    void INodeDriver.Pause(PublisherKind publishers, long durationMs)
-    {
-    }
-
-    void INodeDriver.WakeAt(long time)
-    {
-    }
-
-    void INodeDriver.Write(WriteBatch writeBatch) =>
-        Writes += Node.State.StoredLog.HasStore ? 1 : throw new NotSupportedException("The node has no disk.");
-
-    void INodeDriver.Read(PendingRangeRead stretch) => throw new NotSupportedException("The node has no disk.");
-
-    void INodeDriver.Left()
-    {
-    }
-
-    private ScriptedPeerLink Add(ScriptedPeerLink link)
-    {
-        Links.Add(link);
-        return link;
+        Links.Add(new ScriptedPeerLink(this, link, setup));
+        return Links[^1];
     }
 
     private sealed class RefusalRecordingHandshakeSender(string path) : IHandshakeInitiator
@@ -166,16 +98,13 @@ internal sealed class CallResultRecorder<T> : ICompletion<T>
 /// <summary>
 /// A scripted link of a <see cref="ScriptedNodeHarness"/>. The test acts as both the link actor and the remote node.
 /// </summary>
-internal sealed class ScriptedPeerLink(ScriptedNodeHarness owner, Link link, LinkSetup setup) : ILinkDriver
+internal sealed class ScriptedPeerLink(ScriptedNodeHarness owner, Link link, LinkSetup setup) : ScriptedLinkDriver
 {
     private long _upTo;
 
     public Link Link => link;
 
     public LinkSetup Setup => setup;
-
-    /// <summary>The reason why the node closed the link, or null if the node has not closed it.</summary>
-    public LinkCloseReason? Closed { get; private set; }
 
     public bool IsOpen { get; private set; }
 
@@ -206,29 +135,11 @@ internal sealed class ScriptedPeerLink(ScriptedNodeHarness owner, Link link, Lin
     /// <summary>Reports that the link actor has terminated.</summary>
     public void Terminate() => owner.Node.OnGone(link, owner.At);
 
-    void ILinkDriver.Open() => IsOpen = true;
+    public override void Open() => IsOpen = true;
 
-    void ILinkDriver.End(LinkEnd cause, string reason) => Closed = new LinkCloseReason(cause, reason);
-
-    void ILinkDriver.Send(LinkBatchDemand demand)
+    public override void Send(LinkBatchDemand demand)
     {
         Sent.Add([.. demand.Records]);
         _upTo = demand.UpTo;
-    }
-
-    void ILinkDriver.OnHeld(ReceivedBatch batch)
-    {
-    }
-
-    void ILinkDriver.OnProcessed(ReceivedBatch batch)
-    {
-    }
-
-    void ILinkDriver.RequestAck()
-    {
-    }
-
-    void ILinkDriver.ResendWelcome()
-    {
     }
 }

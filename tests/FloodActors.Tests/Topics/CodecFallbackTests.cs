@@ -31,7 +31,7 @@ public sealed class CodecFallbackTests : IAsyncLifetime
     };
 
     private readonly string _node = $"node-{Guid.NewGuid():N}";
-    private readonly ConcurrentQueue<string> _warnings = new();
+    private readonly AkkaLogCollector _log = new();
     private readonly Channel<object> _received = Channel.CreateUnbounded<object>();
     private readonly ActorSystem _system;
     private readonly Flood _flood;
@@ -43,7 +43,7 @@ public sealed class CodecFallbackTests : IAsyncLifetime
             .WithConfig($"flood.node-name = {_node}, akka {{ loggers = [], stdout-loglevel = OFF }}")
             .And(new FloodCodecSetup((_, type) => type.IsInstanceOfType(_registered) ? _registered : null)));
         _flood = Flood.Get(_system);
-        _system.EventStream.Subscribe(_system.ActorOf(Props.Create(() => new Recorder(_warnings))), typeof(Warning));
+        _log.Subscribe(_system, typeof(Warning));
     }
 
     public Task InitializeAsync() => Task.CompletedTask;
@@ -321,8 +321,8 @@ public sealed class CodecFallbackTests : IAsyncLifetime
     private async Task<string[]> WarningsAsync()
     {
         _system.Log.Warning("end");
-        await Eventually.Holds(() => _warnings.Contains("end"), "the log is complete");
-        return [.. _warnings.Where(warning => warning != "end")];
+        await Eventually.Holds(() => _log.Messages.Contains("end"), "the log is complete");
+        return [.. _log.Messages.Where(warning => warning != "end")];
     }
 
     private long Count(string metric)
@@ -398,10 +398,5 @@ public sealed class CodecFallbackTests : IAsyncLifetime
         public void Encode(T value, IBufferWriter<byte> into) => Encoding.UTF8.GetBytes(write(value), into);
 
         public T Decode(ReadOnlyMemory<byte> body) => read(Encoding.UTF8.GetString(body.Span));
-    }
-
-    private sealed class Recorder(ConcurrentQueue<string> warnings) : UntypedActor
-    {
-        protected override void OnReceive(object message) => warnings.Enqueue($"{((Warning)message).Message}");
     }
 }

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Text.Json;
-using Akka.Actor;
 using Akka.Event;
 
 namespace FloodActors.Tests.Topics;
@@ -97,14 +96,8 @@ public sealed class ForeignValueTests
         Assert.InRange(produced, 1, node.Flood.Settings.MaxMessageSize);
     }
 
-    private static ConcurrentQueue<LogEvent> LogOf(TestNode node)
-    {
-        var entries = new ConcurrentQueue<LogEvent>();
-        var recorder = node.System.ActorOf(Props.Create(() => new LogRecorder(entries)));
-        node.System.EventStream.Subscribe(recorder, typeof(Warning));
-        node.System.EventStream.Subscribe(recorder, typeof(Error));
-        return entries;
-    }
+    private static ConcurrentQueue<LogEvent> LogOf(TestNode node) =>
+        AkkaLogCollector.Of(node.System, typeof(Warning), typeof(Error)).Events;
 
     private static long MismatchesOf(string node)
     {
@@ -131,10 +124,5 @@ public sealed class ForeignValueTests
     public sealed class Line
     {
         public string? Sku { get; set; }
-    }
-
-    private sealed class LogRecorder(ConcurrentQueue<LogEvent> entries) : UntypedActor
-    {
-        protected override void OnReceive(object message) => entries.Enqueue((LogEvent)message);
     }
 }

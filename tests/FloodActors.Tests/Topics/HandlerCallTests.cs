@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
-using Akka.Actor;
 using Akka.Event;
 using FloodActors.Diagnostics;
 
@@ -11,15 +10,13 @@ namespace FloodActors.Tests.Topics;
 public sealed class HandlerCallTests : IAsyncLifetime
 {
     private readonly TestNode _node = TestNode.Start("node", "akka.loglevel = WARNING", s => s with { Trace = true });
-    private readonly ConcurrentQueue<string> _log = new();
+    private readonly AkkaLogCollector _log = new();
 
     private FloodTopic<int> Orders => _node.Flood.Topic<int>("orders");
 
     public Task InitializeAsync()
     {
-        var collector = _node.System.ActorOf(Props.Create(() => new LogCollector(_log)));
-        _node.System.EventStream.Subscribe(collector, typeof(Warning));
-        _node.System.EventStream.Subscribe(collector, typeof(Error));
+        _log.Subscribe(_node.System, typeof(Warning), typeof(Error));
         return Task.CompletedTask;
     }
 
@@ -57,9 +54,10 @@ public sealed class HandlerCallTests : IAsyncLifetime
         await Eventually.HoldsAsync(
             async () => (await _node.Flood.StatsAsync()).CallbackFailures == 1000, "every failure is counted");
         _node.System.Log.Warning("end of the log");
-        await Eventually.Holds(() => _log.Contains("end of the log"), "the log is complete");
+        await Eventually.Holds(() => _log.Messages.Contains("end of the log"), "the log is complete");
 
-        var failures = _log.Where(line => line.StartsWith("A callback threw", StringComparison.Ordinal)).ToList();
+        var failures =
+            _log.Messages.Where(line => line.StartsWith("A callback threw", StringComparison.Ordinal)).ToList();
         Assert.EndsWith($"Handler: HandlerCallTests.Refuse, topic: orders, message: {ids[0]}", failures[0]);
         // A slow machine may reach the next minute.
         Assert.InRange(failures.Count, 10, 20);
@@ -90,14 +88,9 @@ public sealed class HandlerCallTests : IAsyncLifetime
     {
         await _node.Flood.SubscribeAsync<int>(topic, _ => Task.CompletedTask);
         _node.System.Log.Warning("end of the log");
-        await Eventually.Holds(() => _log.Contains("end of the log"), "the log is complete");
-        Assert.Equal(warns, _log.Any(line => line.Contains($"'{topic}' takes", StringComparison.Ordinal)));
+        await Eventually.Holds(() => _log.Messages.Contains("end of the log"), "the log is complete");
+        Assert.Equal(warns, _log.Messages.Any(line => line.Contains($"'{topic}' takes", StringComparison.Ordinal)));
     }
 
     private static Task Refuse(MessageContext<int> context) => throw new InvalidOperationException();
-
-    private sealed class LogCollector : ReceiveActor
-    {
-        public LogCollector(ConcurrentQueue<string> log) => Receive<LogEvent>(line => log.Enqueue($"{line.Message}"));
-    }
 }

@@ -22,10 +22,9 @@ public sealed class MutatedRecordTests : InFolder
     {
         await using var faulty = new TogetherNode("faulty", Folder).Start();
         await using var node = new TogetherNode("node", Folder, faulty).Start();
-        var log = new ConcurrentQueue<LogEvent>();
-        var collector = node.System.ActorOf(Props.Create(() => new LogEventCollectorActor(log)));
         node.System.EventStream.SetLogLevel(LogLevel.WarningLevel);
-        node.System.EventStream.Subscribe(collector, typeof(LogEvent));
+        var collector = AkkaLogCollector.Of(node.System, typeof(LogEvent));
+        var log = collector.Events;
         await node.Flood.WhenConnectedAsync();
         await node.Flood.AnswerAsync("status", (JsonElement question) => Task.FromResult(question));
         var self = (await node.Flood.NodesAsync())[0].Address;
@@ -50,7 +49,7 @@ public sealed class MutatedRecordTests : InFolder
         await node.Flood.AnswerAsync("echo", (string question) => Task.FromResult(question));
         var answers = await node.Flood.AskAllAsync<string, string>("echo", "alive", Eventually.DefaultTimeout);
         Assert.Equal("alive", Assert.Single(answers.Answers).Value);
-        await collector.Ask<ActorIdentity>(new Identify(null));
+        await collector.FlushAsync();
         Assert.Empty(log.OfType<Error>());
         Assert.Equal(2, log.Count(IsInvalidRecordWarning));
         Assert.InRange(InvalidRecords.CountOf(node.Flood, NodeAdvertisement.Topic), Records / 4, Records - 1);
@@ -176,10 +175,5 @@ public sealed class MutatedRecordTests : InFolder
         public void Encode(byte[] value, IBufferWriter<byte> into) => into.Write(value);
 
         public byte[] Decode(ReadOnlyMemory<byte> body) => body.ToArray();
-    }
-
-    private sealed class LogEventCollectorActor : ReceiveActor
-    {
-        public LogEventCollectorActor(ConcurrentQueue<LogEvent> log) => Receive<LogEvent>(log.Enqueue);
     }
 }

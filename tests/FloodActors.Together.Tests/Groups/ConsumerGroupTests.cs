@@ -2,7 +2,6 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using System.Text.Json;
-using Akka.Actor;
 using Akka.Event;
 
 namespace FloodActors.Together.Tests;
@@ -283,13 +282,10 @@ public sealed class ConsumerGroupTests : InFolder
         return values;
     }
 
-    private static ConcurrentQueue<string> LogOf(TogetherNode node)
+    private static IEnumerable<string> LogOf(TogetherNode node)
     {
-        var log = new ConcurrentQueue<string>();
         node.System.EventStream.SetLogLevel(LogLevel.WarningLevel);
-        node.System.EventStream.Subscribe(
-            node.System.ActorOf(Props.Create(() => new LogCollector(log))), typeof(LogEvent));
-        return log;
+        return AkkaLogCollector.Of(node.System, typeof(LogEvent)).Messages;
     }
 
     private Task HandleAsync(MessageContext<Order> order)
@@ -300,9 +296,4 @@ public sealed class ConsumerGroupTests : InFolder
 
     private Task RejectNegativeAsync(MessageContext<Order> order) => order.Value.Number < 0
         ? throw new DeadLetterException($"Order {order.Value.Number} is invalid.") : HandleAsync(order);
-
-    private sealed class LogCollector : ReceiveActor
-    {
-        public LogCollector(ConcurrentQueue<string> log) => Receive<LogEvent>(line => log.Enqueue($"{line.Message}"));
-    }
 }

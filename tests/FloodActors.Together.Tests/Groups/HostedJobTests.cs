@@ -132,14 +132,12 @@ public sealed class HostedJobTests
 
     private async Task<IHost> StartAsync(Action<IServiceCollection> configure)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = TestHostBuilder.Create();
         builder.Configuration.AddInMemoryCollection([new("Flood:Isolated", "true"), new("Flood:Store:Path", "x.db")]);
         builder.Services.AddSingleton<TimeProvider>(_clock).AddSingleton(_sent)
             .AddFloodNode(builder.Configuration.GetSection("Flood"));
         configure(builder.Services);
-        var host = builder.Build();
-        await host.StartAsync();
-        return host;
+        return await builder.BuildAndStartAsync();
     }
 
     private sealed record Reminder(DateTimeOffset Due, bool IsValid);

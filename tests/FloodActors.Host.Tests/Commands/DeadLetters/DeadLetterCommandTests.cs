@@ -8,13 +8,10 @@ namespace FloodActors.Host.Tests.Persistence;
 /// application.
 /// </summary>
 [Trait("Tier", "Integration")]
-public sealed class DeadLetterCommandTests : IDisposable
+public sealed class DeadLetterCommandTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
     private readonly ConcurrentQueue<string> _billed = new();
     private volatile bool _isFixed;
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [Fact]
     public async Task Dead_lettered_message_is_listed_and_retried()
@@ -42,7 +39,7 @@ public sealed class DeadLetterCommandTests : IDisposable
     public async Task Backup_creates_a_copy_and_check_detects_corruption()
     {
         await using var shop = await Shop();
-        var copy = Path.Combine(_folder, "copy.db");
+        var copy = Path.Combine(Folder, "copy.db");
         Assert.Equal((0, ""), await CodeAndError("backup", copy, shop.File));
         Assert.Equal(1, (await Run("backup", copy, shop.File)).ExitCode); // backup never overwrites a file
         var (exitCode, output, _) = await Run("check", shop.File);
@@ -72,7 +69,7 @@ public sealed class DeadLetterCommandTests : IDisposable
     /// <summary>Starts an application that has dead-lettered one of three orders.</summary>
     private async Task<RestartableNode> Shop()
     {
-        var shop = new RestartableNode("shop", _folder);
+        var shop = new RestartableNode("shop", Folder);
         shop.Start();
         await shop.Flood.ListenAsync("billing", Bill, new SubscriberOptions { Attempts = 1 });
         foreach (var order in new[] { "good", "bad", "next" }) await shop.Append(order);

@@ -1,9 +1,7 @@
 using FloodActors.Host.Commands;
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Host.Tests.Queries;
 
@@ -12,9 +10,7 @@ public sealed class DashboardClientTests
     [Fact]
     public async Task Dashboard_client_explains_non_API_responses_and_follows_a_redirect_to_a_moved_dashboard()
     {
-        var builder = WebApplication.CreateSlimBuilder();
-        builder.Logging.ClearProviders();
-        builder.WebHost.UseUrls("http://127.0.0.1:0");
+        var builder = WebApplication.CreateSlimBuilder().OnLoopback();
         builder.Services.AddAuthorization().AddAuthentication().AddCookie();
         await using var app = builder.Build();
         app.MapGet("/cookie/api/peers", Respond("{}")).RequireAuthorization();

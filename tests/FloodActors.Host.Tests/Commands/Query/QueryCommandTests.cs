@@ -4,14 +4,11 @@ namespace FloodActors.Host.Tests.Queries;
 
 /// <summary>Tests the verbs that query a running node from another process.</summary>
 [Trait("Tier", "Integration")]
-public sealed class QueryCommandTests : IDisposable
+public sealed class QueryCommandTests : InFolder
 {
-    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("flood-");
     private readonly Dictionary<string, string> _home;
 
-    public QueryCommandTests() => _home = new() { ["XDG_DATA_HOME"] = _folder.FullName };
-
-    public void Dispose() => _folder.Delete(recursive: true);
+    public QueryCommandTests() => _home = new() { ["XDG_DATA_HOME"] = Folder };
 
     [Fact]
     public async Task Query_commands_without_a_node_option_use_the_only_local_node()

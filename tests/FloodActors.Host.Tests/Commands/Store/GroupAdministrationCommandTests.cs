@@ -9,25 +9,22 @@ namespace FloodActors.Host.Tests.Persistence;
 /// address and by its dashboard URL.
 /// </summary>
 [Trait("Tier", "Integration")]
-public sealed class GroupAdministrationCommandTests : IDisposable
+public sealed class GroupAdministrationCommandTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
     private readonly ConcurrentQueue<string> _billed = new();
     private volatile bool _isFixed;
 
-    private Dictionary<string, string> Home => new() { ["XDG_DATA_HOME"] = _folder };
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    private Dictionary<string, string> Home => new() { ["XDG_DATA_HOME"] = Folder };
 
     [Fact]
     public async Task Operator_diagnoses_retries_and_discards_dead_letters_and_then_deletes_the_group()
     {
         await using var hub = await NodeProcess.StartIn(
-            _folder, Home, "--name", "hub", "--http", "127.0.0.1:0", "--message-id", "sequence", "--store", "hub.db");
+            Folder, Home, "--name", "hub", "--http", "127.0.0.1:0", "--message-id", "sequence", "--store", "hub.db");
         using var http = await NodeHttpApiHelpers.Client(hub);
         var url = http.BaseAddress!.ToString();
         await using var shop = new RestartableNode(
-            "shop", _folder,
+            "shop", Folder,
             s => s with { MessageId = MessageIdMode.Sequence, Peers = [$"akka.tcp://flood@{hub.Address}"] });
         shop.Start();
         var orders = shop.Flood.Topic<string>("orders");

@@ -8,7 +8,7 @@ public sealed class ReservedTopicVisibilityTests
     [Fact, Trait("Tier", "Integration")]
     public async Task Log_command_hides_reserved_topics_by_default_and_excludes_them_from_the_last_N_messages()
     {
-        using var folder = new TemporaryFolder();
+        using var folder = new TempFolder();
         await using var node = new RestartableNode("shop", folder.Path);
         node.Start();
         await node.Append("hello");
@@ -16,12 +16,5 @@ public sealed class ReservedTopicVisibilityTests
         await node.Leave();
         Assert.EndsWith("> hello\n", (await CliProcessRunner.Run("log", node.File, "--last", "1")).Out);
         Assert.Contains("[$flood.shared]", (await CliProcessRunner.Run("log", node.File, "--topic", "$flood.>")).Out);
-    }
-
-    private sealed class TemporaryFolder : IDisposable
-    {
-        public string Path { get; } = Directory.CreateTempSubdirectory("flood-").FullName;
-
-        public void Dispose() => Directory.Delete(Path, recursive: true);
     }
 }

@@ -4,16 +4,13 @@ namespace FloodActors.Host.Tests.Persistence;
 
 /// <summary>Tests <c>--store</c> and <c>flood log</c> with real processes.</summary>
 [Trait("Tier", "Integration")]
-public sealed class StoreTests : IDisposable
+public sealed class StoreTests : InFolder
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-").FullName;
     private readonly Dictionary<string, string> _home;
 
-    public StoreTests() => _home = new() { ["XDG_DATA_HOME"] = _folder };
+    public StoreTests() => _home = new() { ["XDG_DATA_HOME"] = Folder };
 
-    private string File => Path.Combine(_folder, "data", "alice.db");
-
-    public void Dispose() => Directory.Delete(_folder, recursive: true);
+    private string File => Path.Combine(Folder, "data", "alice.db");
 
     [Fact]
     public async Task Log_command_prints_the_stored_messages_while_the_node_runs_and_after_it_exits()
@@ -54,13 +51,13 @@ public sealed class StoreTests : IDisposable
     [Fact]
     public async Task Log_command_prefers_a_running_node_to_a_directory_with_the_same_name()
     {
-        Directory.CreateDirectory(Path.Combine(_folder, "alice"));
+        Directory.CreateDirectory(Path.Combine(Folder, "alice"));
         await using var node = await Start();
         await node.Type("one");
         await node.Until("the message is stored", async () =>
             (await node.Ask("/stats", "stats")).GetProperty("store").GetProperty("messages").GetInt64() == 1);
         var start = CliProcessRunner.Command(["log", "alice"]);
-        start.WorkingDirectory = _folder;
+        start.WorkingDirectory = Folder;
         foreach (var (name, value) in _home) start.Environment[name] = value;
         var (exitCode, output, error) = await CliProcessRunner.RunOf(start, "");
         Assert.Equal((0, ""), (exitCode, error));
@@ -114,7 +111,7 @@ public sealed class StoreTests : IDisposable
     public async Task Send_command_does_not_create_the_store_file_named_in_its_configuration()
     {
         await using var node = await Start();
-        var own = Path.Combine(_folder, "own.db");
+        var own = Path.Combine(Folder, "own.db");
         using var file = new TempConfigFile($"flood.store.path = \"{own}\"");
         var (exitCode, _, error) = await CliProcessRunner.Run(
             "send", "--peer", node.Address, "--config", file.Path, "hello");
@@ -137,20 +134,20 @@ public sealed class StoreTests : IDisposable
     [InlineData("log data/alice.db -n 3", "Did you mean --last?")]
     public async Task Invalid_usage_prints_one_line_and_overwrites_nothing(string arguments, string expected)
     {
-        System.IO.File.WriteAllText(Path.Combine(_folder, "notes.txt"), "some notes");
+        System.IO.File.WriteAllText(Path.Combine(Folder, "notes.txt"), "some notes");
         await using (var node = await Start())
         {
             await node.Signal("TERM");
             await node.WaitForExit();
         }
         await using var busy = arguments.Contains("busy", StringComparison.Ordinal)
-            ? await NodeProcess.Start("alice", "--store", Path.Combine(_folder, "data", "busy.db")) : null;
+            ? await NodeProcess.Start("alice", "--store", Path.Combine(Folder, "data", "busy.db")) : null;
         var start = CliProcessRunner.Command(arguments.Split(' '));
-        start.WorkingDirectory = _folder;
+        start.WorkingDirectory = Folder;
         var (exitCode, output, error) = await CliProcessRunner.RunOf(start, "");
         Assert.Equal((2, ""), (exitCode, output));
         Assert.Contains(expected, Assert.Single(error.TrimEnd().Split('\n')), StringComparison.Ordinal);
-        Assert.Equal("some notes", System.IO.File.ReadAllText(Path.Combine(_folder, "notes.txt")));
+        Assert.Equal("some notes", System.IO.File.ReadAllText(Path.Combine(Folder, "notes.txt")));
     }
 
     private Task<NodeProcess> Start() =>

@@ -84,7 +84,7 @@ public class BrokenConnectionTests
         var frame = ByteString.CopyFrom(new byte[10_000]);
         // Keep retrying, as Akka's writer does with a rejected frame.
         await Eventually.Holds(() => !inbound.Handle.Write(frame) && inbound.HasEnded, "the peer is disconnected");
-        await Eventually.Holds(() => !node.Warnings.IsEmpty, "a warning is logged");
+        await Eventually.Holds(() => node.Warnings.Any(), "a warning is logged");
         Assert.Contains("it has read nothing for 0.2 s", Assert.Single(node.Warnings), StringComparison.Ordinal);
     }
 
@@ -152,7 +152,7 @@ public class BrokenConnectionTests
             await inbound.Ended();
             Assert.Single(inbound.Frames);
         }
-        await Eventually.Holds(() => !node.Warnings.IsEmpty, "a warning is logged");
+        await Eventually.Holds(() => node.Warnings.Any(), "a warning is logged");
         var line = Assert.Single(node.Warnings);
         Assert.Contains("128001 bytes", line, StringComparison.Ordinal);
         Assert.Contains("maximum-frame-size", line, StringComparison.Ordinal);

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Reflection;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
@@ -11,7 +10,7 @@ namespace FloodActors.Tests.Sockets;
 /// <summary>Akka's certificate sources work with both transports that <c>FloodTransport</c> wraps.</summary>
 public sealed class CertificateRotationTests : IDisposable
 {
-    private readonly string _folder = Directory.CreateTempSubdirectory("flood-tls-").FullName;
+    private readonly TempFolder _folder = new();
     private readonly X509Certificate2 _old = TlsPeer.Certificate("node.test", hoursOld: 2);
     private readonly X509Certificate2 _renewed = TlsPeer.Certificate("node.test");
     private readonly X509Certificate2 _peer = TlsPeer.Certificate("peer.test");
@@ -19,7 +18,7 @@ public sealed class CertificateRotationTests : IDisposable
     public void Dispose()
     {
         foreach (var certificate in new[] { _old, _renewed, _peer }) certificate.Dispose();
-        Directory.Delete(_folder, recursive: true);
+        _folder.Dispose();
     }
 
     [Theory, InlineData(TransportUnderTest.Sockets), InlineData(TransportUnderTest.DotNetty)]
@@ -78,7 +77,7 @@ public sealed class CertificateRotationTests : IDisposable
         Save(_old);
         await using var node = TlsPeer.Start(kind, setup: SetupOf(FolderSource()));
         var warnings = Warnings(node.System);
-        await File.WriteAllTextAsync(Path.Combine(_folder, "damaged.pfx"), "half of it");
+        await File.WriteAllTextAsync(_folder.PathOf("damaged.pfx"), "half of it");
         await Eventually.HoldsAsync(
             async () =>
             {
@@ -98,7 +97,7 @@ public sealed class CertificateRotationTests : IDisposable
         await using var node = await StandaloneTestTransport.Start(
             tcp: "enable-ssl = on", setup: SetupOf(FolderSource()),
             hocon: "akka.scheduler.implementation = \"Akka.TestKit.TestScheduler, Akka.TestKit\"");
-        await File.WriteAllTextAsync(Path.Combine(_folder, "damaged.pfx"), "half of it");
+        await File.WriteAllTextAsync(_folder.PathOf("damaged.pfx"), "half of it");
         await Eventually.Holds(
             () =>
             {
@@ -137,29 +136,27 @@ public sealed class CertificateRotationTests : IDisposable
     }
 
     private string FolderSettings =>
-        $$"""suppress-validation = on, certificate { path = "{{_folder.Replace('\\', '/')}}", password = secret }""";
+        $$"""
+        suppress-validation = on, certificate { path = "{{_folder.Path.Replace('\\', '/')}}", password = secret }
+        """;
 
     private static DotNettySslSetup SetupOf(TlsCertificateSource source) => DotNettySslSetup.FromSource(
         source, suppressValidation: true, requireMutualAuthentication: true, validateCertificateHostname: false, null);
 
-    private static ConcurrentQueue<string> Warnings(ActorSystem system)
-    {
-        var lines = new ConcurrentQueue<string>();
-        system.EventStream.Subscribe(system.ActorOf(Props.Create(() => new LogReader(lines))), typeof(Warning));
-        return lines;
-    }
+    private static IEnumerable<string> Warnings(ActorSystem system) =>
+        AkkaLogCollector.Of(system, typeof(Warning)).Lines;
 
     /// <summary>Returns a source that reads the folder again without Akka's pause of 10 seconds.</summary>
     private TlsCertificateSource FolderSource()
     {
-        var source = TlsCertificateSource.FromFolder(_folder, "secret");
+        var source = TlsCertificateSource.FromFolder(_folder.Path, "secret");
         typeof(TlsCertificateSource).GetProperty("ScanInterval", BindingFlags.Instance | BindingFlags.NonPublic)!
             .SetValue(source, TimeSpan.FromMilliseconds(20));
         return source;
     }
 
     private void Save(X509Certificate2 certificate) => File.WriteAllBytes(
-        Path.Combine(_folder, $"{certificate.Thumbprint}.pfx"), certificate.Export(X509ContentType.Pfx, "secret"));
+        _folder.PathOf($"{certificate.Thumbprint}.pfx"), certificate.Export(X509ContentType.Pfx, "secret"));
 
     private async Task Presents(TlsPeer node, X509Certificate2 expected)
     {
@@ -172,10 +169,5 @@ public sealed class CertificateRotationTests : IDisposable
         await Eventually.HoldsAsync(
             async () => await node.ServerThumbprint(_peer) == _renewed.Thumbprint, "the certificate has changed");
         await Presents(node, _renewed);
-    }
-
-    private sealed class LogReader(ConcurrentQueue<string> lines) : UntypedActor
-    {
-        protected override void OnReceive(object message) => lines.Enqueue($"{message}");
     }
 }

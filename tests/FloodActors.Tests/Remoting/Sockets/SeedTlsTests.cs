@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Security.Cryptography.X509Certificates;
-using Akka.Actor;
 using Akka.Remote.Transport.DotNetty;
 
 namespace FloodActors.Tests.Sockets;
@@ -17,7 +16,7 @@ public sealed class SeedTlsTests
         await using var trusted = Start(good, good.Thumbprint);
         await using var untrusted = Start(bad, good.Thumbprint);
         await using var joiner = Start(good, good.Thumbprint);
-        string[] seeds = [$"{((ExtendedActorSystem)seed.System).Provider.DefaultAddress}"];
+        string[] seeds = [$"{seed.System.OwnAddress()}"];
         // These nodes dial no learned address, so the joiner must dial them.
         foreach (var (node, name) in new[] { (seed, "seed"), (trusted, "trusted"), (untrusted, "untrusted") })
             Flood.Start(node.System, null, s => s with { NodeName = name, Seeds = seeds, MemberHosts = ["127.0.0.2"] });

@@ -186,7 +186,7 @@ public sealed class SocketSettingsTests
         await using var set = await StandaloneTestTransport.Start(
             tcp: "batching.enabled = off, client-socket-worker-pool.pool-size-max = 8, "
                 + "write-buffer-high-water-mark = 1 MiB");
-        await Eventually.Holds(() => !set.Warnings.IsEmpty, "the ignored keys are logged");
+        await Eventually.Holds(() => set.Warnings.Any(), "the ignored keys are logged");
         Assert.EndsWith(
             ": batching.enabled, client-socket-worker-pool.pool-size-max, write-buffer-high-water-mark",
             Assert.Single(set.Warnings), StringComparison.Ordinal);

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Sockets;
 using System.Reflection;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Configuration;
@@ -16,12 +15,8 @@ namespace FloodActors.Tests.Sockets;
 /// <summary>
 /// TLS with the settings of Akka's transport, between socket transports and across the two transports.
 /// </summary>
-public class SocketTlsTests : IDisposable
+public class SocketTlsTests : InFolder
 {
-    private readonly string _directory = Directory.CreateTempSubdirectory("flood-tls-").FullName;
-
-    public void Dispose() => Directory.Delete(_directory, recursive: true);
-
     [Theory]
     [InlineData(TransportUnderTest.Sockets, TransportUnderTest.Sockets, true),
         InlineData(TransportUnderTest.Sockets, TransportUnderTest.Sockets, false)]
@@ -67,7 +62,7 @@ public class SocketTlsTests : IDisposable
         await ChannelOf(inbound.Handle).EventLoop.SubmitAsync(() => true);
         await here.Transport.Shutdown();
         await inbound.Ended();
-        Assert.True(there.Warnings.IsEmpty, string.Join("\n", there.Warnings));
+        Assert.False(there.Warnings.Any(), string.Join("\n", there.Warnings));
     }
 
     [Fact]
@@ -104,7 +99,7 @@ public class SocketTlsTests : IDisposable
             await (await here.Dial(there.Address)).Ended();
             await (await there.Next()).Ended();
         }
-        await Eventually.Holds(() => !there.Warnings.IsEmpty, "a warning is logged");
+        await Eventually.Holds(() => there.Warnings.Any(), "a warning is logged");
         Assert.Single(there.Warnings);
     }
 
@@ -207,7 +202,7 @@ public class SocketTlsTests : IDisposable
         var before = shown;
 
         await File.WriteAllTextAsync(path, "half of it");
-        await Eventually.HoldsAsync(() => Dials(() => !there.Warnings.IsEmpty), "a warning is logged");
+        await Eventually.HoldsAsync(() => Dials(() => there.Warnings.Any()), "a warning is logged");
         Assert.Contains(path, Assert.Single(there.Warnings), StringComparison.Ordinal);
         Assert.Equal(before, shown);
         File.Copy(renewed, path, overwrite: true);
@@ -240,7 +235,7 @@ public class SocketTlsTests : IDisposable
         await (await here.Dial(there.Address)).Send([1]);
         await (await there.Next()).Receives(1);
         Assert.Equal(2, asked);
-        await Eventually.Holds(() => !here.Warnings.IsEmpty, "a warning is logged");
+        await Eventually.Holds(() => here.Warnings.Any(), "a warning is logged");
         Assert.Contains("akka.remote.dot-netty.tcp.ssl has no effect", Assert.Single(here.Warnings));
         Assert.Empty(there.Warnings);
     }
@@ -273,15 +268,8 @@ public class SocketTlsTests : IDisposable
 
     private string Certificate(string file, string host)
     {
-        using var key = RSA.Create(2048);
-        var request = new CertificateRequest($"CN={host}", key, HashAlgorithmName.SHA256, RSASignaturePadding.Pkcs1);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(host);
-        request.CertificateExtensions.Add(names.Build());
-        using var certificate = request.CreateSelfSigned(
-            DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
-        var path = Path.Combine(_directory, $"{file}-{Guid.NewGuid():n}.pfx");
-        File.WriteAllBytes(path, certificate.Export(X509ContentType.Pfx, "secret"));
+        var path = Path.Combine(Folder, $"{file}-{Guid.NewGuid():n}.pfx");
+        TestCertificate.Write(path, host, TestCertificate.DnsName(host));
         return path;
     }
 }

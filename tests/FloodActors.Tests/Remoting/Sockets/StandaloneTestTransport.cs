@@ -42,10 +42,10 @@ internal sealed class StandaloneTestTransport : IAsyncDisposable, IAssociationEv
     public IReadOnlyCollection<FrameRecordingConnection> Accepted => _accepted;
 
     /// <summary>Log lines at warning level and above.</summary>
-    public ConcurrentQueue<string> Warnings { get; private init; } = [];
+    public IEnumerable<string> Warnings { get; private init; } = [];
 
     /// <summary>Log lines at debug level, if enabled.</summary>
-    public ConcurrentQueue<string> DebugLines { get; private init; } = [];
+    public IEnumerable<string> DebugLines { get; private init; } = [];
 
     /// <summary>Starts a transport in its own actor system.</summary>
     /// <param name="kind">The transport implementation.</param>
@@ -66,8 +66,8 @@ internal sealed class StandaloneTestTransport : IAsyncDisposable, IAssociationEv
                 "Akka.Remote.Configuration.Remote.conf", typeof(Transport).Assembly));
         var bootstrap = ActorSystemSetup.Create(BootstrapSetup.Create().WithConfig(config));
         var system = ActorSystem.Create("wire", setup is null ? bootstrap : bootstrap.And(setup));
-        var warnings = ReadLog(system, typeof(Warning), typeof(Error));
-        var details = ReadLog(system, typeof(Debug));
+        var warnings = AkkaLogCollector.Of(system, typeof(Warning), typeof(Error)).Lines;
+        var details = AkkaLogCollector.Of(system, typeof(Debug)).Lines;
         try
         {
             var wire = new StandaloneTestTransport(
@@ -127,19 +127,6 @@ internal sealed class StandaloneTestTransport : IAsyncDisposable, IAssociationEv
         var (address, listener) = await Transport.Listen();
         Address = address;
         listener.SetResult(this);
-    }
-
-    private static ConcurrentQueue<string> ReadLog(ActorSystem system, params Type[] levels)
-    {
-        var lines = new ConcurrentQueue<string>();
-        var reader = system.ActorOf(Props.Create(() => new LogReader(lines)));
-        foreach (var level in levels) system.EventStream.Subscribe(reader, level);
-        return lines;
-    }
-
-    private sealed class LogReader(ConcurrentQueue<string> lines) : UntypedActor
-    {
-        protected override void OnReceive(object message) => lines.Enqueue(((LogEvent)message).ToString());
     }
 }
 

@@ -1,7 +1,6 @@
 using System.Net;
 using System.Net.Security;
 using System.Net.Sockets;
-using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Actor.Setup;
@@ -39,13 +38,8 @@ internal sealed class TlsPeer(ActorSystem system) : IAsyncDisposable
     /// <summary>Creates a self-signed certificate that became valid some hours ago.</summary>
     public static X509Certificate2 Certificate(string name, int hoursOld = 1)
     {
-        using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
-        var request = new CertificateRequest($"CN={name}", key, HashAlgorithmName.SHA256);
-        var names = new SubjectAlternativeNameBuilder();
-        names.AddDnsName(name);
-        request.CertificateExtensions.Add(names.Build());
-        var now = DateTimeOffset.UtcNow;
-        using var certificate = request.CreateSelfSigned(now.AddHours(-hoursOld), now.AddDays(1));
+        using var certificate = TestAuthority.Create(
+            name, null, TimeSpan.FromHours(hoursOld + 24), TimeSpan.FromDays(1), [TestCertificate.DnsName(name)]);
         // Windows cannot use the ephemeral key of a new certificate for TLS.
         return X509CertificateLoader.LoadPkcs12(
             certificate.Export(X509ContentType.Pfx), null, X509KeyStorageFlags.Exportable);
@@ -59,7 +53,7 @@ internal sealed class TlsPeer(ActorSystem system) : IAsyncDisposable
         try
         {
             await socket.ConnectAsync(
-                IPAddress.Loopback, ((ExtendedActorSystem)system).Provider.DefaultAddress.Port!.Value);
+                IPAddress.Loopback, system.OwnAddress().Port!.Value);
             tls = new SslStream(new NetworkStream(socket, ownsSocket: true));
             await tls.AuthenticateAsClientAsync(new SslClientAuthenticationOptions
             {

@@ -1,41 +1,20 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Configuration;
 
-namespace FloodActors.Tests.Actors;
+namespace FloodActors.Tests;
 
 /// <summary>
 /// A node in its own actor system on a free port, which records its events. The node uses the
 /// <see cref="SteadyClock"/>, so its links do not time out when the machine stalls.
 /// </summary>
-internal sealed class TestNode : IAsyncDisposable
+public sealed class TestNode : NodeFixture
 {
     /// <summary>Default HOCON for all nodes of the current test.</summary>
     public static AsyncLocal<string?> Common { get; } = new();
 
-    private TestNode(ActorSystem system, Flood flood, ConcurrentQueue<FloodEvent> events)
-    {
-        System = system;
-        Flood = flood;
-        Events = events;
-    }
-
-    public ActorSystem System { get; }
-
-    public Flood Flood { get; }
-
-    public ConcurrentQueue<FloodEvent> Events { get; }
-
     public SteadyScheduler Clock => SteadyScheduler.Of(System);
 
-    public string Address
-    {
-        get
-        {
-            var address = ((ExtendedActorSystem)System).Provider.DefaultAddress;
-            return $"{address.Host}:{address.Port}";
-        }
-    }
+    public string Address => System.HostAndPort();
 
     /// <summary>Texts received from peers, in order.</summary>
     public IReadOnlyList<string> Received =>
@@ -57,12 +36,8 @@ internal sealed class TestNode : IAsyncDisposable
               coordinated-shutdown.default-phase-timeout = 2m
             }
             """));
-        var system = ActorSystem.Create("flood", config);
-        var events = new ConcurrentQueue<FloodEvent>();
-        var flood = Flood.Start(system, new FloodCallbacks { OnEvent = events.Enqueue }, s =>
-            (configure ?? (x => x))(s with { NodeName = name }));
-        return new TestNode(system, flood, events);
+        var node = new TestNode { System = ActorSystem.Create("flood", config) };
+        node.StartFlood(name, configure);
+        return node;
     }
-
-    public async ValueTask DisposeAsync() => await System.Terminate();
 }

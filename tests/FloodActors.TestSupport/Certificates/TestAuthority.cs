@@ -1,10 +1,10 @@
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 
-namespace FloodActors.Hosting.Tests;
+namespace FloodActors.Tests;
 
 /// <summary>A root authority that issues certificates through an intermediate one.</summary>
-internal sealed class TestAuthority
+public sealed class TestAuthority
 {
     public TestAuthority(int daysLeft = 100)
     {
