@@ -11,7 +11,7 @@ namespace FloodActors.Tests.Ingest;
 /// Tests edge cases of <see cref="GapDetector"/>, which reports lost messages from gaps in sequence numbers. The
 /// simulator's tests cover loss reports across many nodes.
 /// </summary>
-public sealed class GapDetectorTests
+public sealed partial class GapDetectorTests
 {
     private readonly List<long> _missed = [];
     private readonly NodeLogRecorder _logged = new();

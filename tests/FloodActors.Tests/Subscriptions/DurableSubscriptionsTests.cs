@@ -171,6 +171,30 @@ public sealed class DurableSubscriptionsTests
         Assert.All(told, stuck => Assert.Equal("billing", stuck.Subscriber));
     }
 
+    [Theory, InlineData(2), InlineData(5)]
+    public void Subscription_that_stops_before_handling_a_batch_is_told_of_every_deleted_message_on_return(int firstGap)
+    {
+        var node = With(names: 1);
+        var (subscribers, durable) = (node.State.Subscribers, node.State.Subscribers.Durable);
+        var stopping = subscribers.Add(
+            new Subscriber(new StalledSubscriberStub(), wantsDrops: false) { Name = "billing" }, false, "orders");
+        for (var i = 0; i < 5; i++) Append(node, "orders", $"{i}");
+        Save(node);
+        // Retention deletes all five messages, but the subscriber still reads those after the first gap from memory.
+        node.State.StoredLog.State = new StoreExtentAndSize(First: 5, 0, 0);
+        durable.OnDeleted([new("billing", "orders", Count: 5)]);
+        durable.OnGap(stopping, firstGap, end: firstGap);
+        stopping.Next = firstGap;
+        Assert.IsType<SubscriberLagged>(node.Notices(stopping).First().Event);
+        subscribers.Deliver(stopping, new SubscriberBatchDemand());
+        subscribers.Remove(stopping);
+
+        var returning = Add(node, "billing", "orders");
+        durable.OnGap(returning, positions: 5, end: 5);
+
+        Assert.Equal((0, 5), (returning.Next, returning.Skipped));
+    }
+
     private static List<string> Delivered(NodeStateHarness node, string? topic)
     {
         var subscriber = Add(node, "billing", topic);

@@ -87,6 +87,34 @@ public sealed class GroupCoordinatorTests
         Assert.True(MayStartAfter(1, isSyncing: true));
     }
 
+    [Fact]
+    public void Process_pause_does_not_count_towards_the_wait_for_the_initial_sync()
+    {
+        Join(Other, Self);
+        Follow(ViewOf(11, Self, Other));
+        Assert.False(MayStartAfter(0, isSyncing: true));
+        _context.Now += 60_000;
+        _coordinator.OnPaused(gapMs: 60_000);
+        _coordinator.OnProbeReply(Other.Id, new AssignmentProbeReply(Self.Id, _context.Now, 11));
+
+        Assert.False(MayStartAfter(0, isSyncing: true));
+        Assert.True(MayStartAfter(_context.Timeouts.AckTimeoutMs, isSyncing: true));
+    }
+
+    [Fact]
+    public void Wait_for_the_previous_owner_does_not_count_towards_the_wait_for_the_initial_sync()
+    {
+        Join(Other, Self);
+        var view = ViewOf(11, Self, Other);
+        _coordinator.OnRecord(Self, view);
+        Assert.False(MayStartAfter(0));
+        _context.Now += _context.Timeouts.AckTimeoutMs;
+        _coordinator.OnRecord(Other, new ViewAck(view.Id, view.Rule, default, HasLeft: false));
+
+        Assert.False(MayStartAfter(0, isSyncing: true));
+        Assert.True(MayStartAfter(_context.Timeouts.AckTimeoutMs, isSyncing: true));
+    }
+
     [Theory]
     [InlineData(true), InlineData(false)]
     public void Reassigned_partition_is_released_only_when_its_last_handler_call_ends(bool hasLeft)

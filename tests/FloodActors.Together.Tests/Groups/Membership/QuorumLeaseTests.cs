@@ -97,6 +97,23 @@ public sealed class QuorumLeaseTests
         Assert.Equal(default, lease.Tick(wantsLease: true, Now + QuorumLease.VoterWaitMs)!.Blocked);
     }
 
+    [Fact]
+    public void Voter_withholds_the_partitions_of_a_member_that_is_cut_off_between_two_rebalances_until_its_lease_ends()
+    {
+        var lease = Following(First, voters: 3);
+        lease.OnVote(GrantOf(Other) with { Request = 1 });
+        lease.Tick(wantsLease: false, Now);
+        // The owner keeps its partitions and acknowledges that, but is cut off before its next lease request.
+        lease.Follow(ViewOf(2, Other), Now);
+        lease.OnAck(Other.Id, inFlight: default);
+        var third = ViewOf(3, Self);
+        lease.Follow(third, Now);
+        lease.OnViewStored(third.Id);
+
+        Assert.Equal(PartitionSet.All, lease.Tick(wantsLease: true, Now + QuorumLease.LeaseMs)!.Blocked);
+        Assert.Equal(default, lease.Tick(wantsLease: true, Now + QuorumLease.VoterWaitMs)!.Blocked);
+    }
+
     private static View ViewOf(long number, Member owner) =>
         new(new ViewId(number, owner.Id), "", [owner], new int[PartitionSet.Capacity], []);
 
