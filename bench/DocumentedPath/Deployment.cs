@@ -1,6 +1,5 @@
 using System.Diagnostics;
-using AdapterBenchmarks.Measurement;
-using FloodActors.Benchmarks.Systems;
+using FloodActors.Benchmarks.Support.Brokers;
 
 namespace DocumentedPath;
 

@@ -1,5 +1,5 @@
 using DocumentedPath.Clients;
-using FloodActors.Benchmarks.Systems;
+using FloodActors.Benchmarks.Support.Brokers;
 
 namespace DocumentedPath;
 

@@ -4,7 +4,6 @@ using BenchmarkDotNet.Diagnosers;
 using BenchmarkDotNet.Jobs;
 using BenchmarkDotNet.Running;
 using BenchmarkDotNet.Toolchains.InProcess.Emit;
-using FloodActors.Benchmarks.Common;
 using FloodActors.Benchmarks.Disk;
 using FloodActors.Benchmarks.Growth;
 using FloodActors.Benchmarks.Memory;

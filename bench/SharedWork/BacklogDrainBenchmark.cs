@@ -1,6 +1,5 @@
 using System.CommandLine;
 using System.Diagnostics;
-using FloodActors.Benchmarks.Common;
 
 namespace SharedWork;
 

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using FloodActors.Benchmarks.Common;
 
 namespace SharedWork;
 

@@ -1,5 +1,4 @@
 using FloodActors;
-using FloodActors.Benchmarks.Common;
 using FloodActors.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

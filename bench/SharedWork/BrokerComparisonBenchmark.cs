@@ -1,6 +1,5 @@
 using System.CommandLine;
-using FloodActors.Benchmarks.Common;
-using FloodActors.Benchmarks.Systems;
+using FloodActors.Benchmarks.Support.Brokers;
 
 namespace SharedWork;
 

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using FloodActors.Benchmarks.Common;
-using FloodActors.Benchmarks.Systems;
+using FloodActors.Benchmarks.Support.Brokers;
 
 namespace SharedWork;
 

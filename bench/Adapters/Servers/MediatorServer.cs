@@ -4,7 +4,6 @@ using Akka.Cluster.Tools.PublishSubscribe;
 using Akka.Configuration;
 using FloodActors;
 using FloodActors.Cluster;
-using FloodActors.Hosting;
 using FloodActors.PubSub;
 
 namespace AdapterBenchmarks.Servers;
@@ -26,7 +25,7 @@ internal static class MediatorServer
               # Neither full load nor a cut may mark a member as unreachable.
               cluster.failure-detector.acceptable-heartbeat-pause = 60s
             }
-            """).WithFallback(LowIdleCpuConfig.Config());
+            """).WithFallback(AkkaSettings.Quiet);
         if (settings.Contestant.UsesFloodTransport) config = config.WithFallback(FloodRemoting.Config());
         var system = ActorSystem.Create("bench", config);
         var cluster = Cluster.Get(system);

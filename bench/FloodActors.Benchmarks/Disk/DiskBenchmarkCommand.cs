@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text;
-using FloodActors.Benchmarks.Common;
 using FloodActors.Storage;
 using FloodActors.Store;
 

@@ -1,6 +1,5 @@
 using Akka.Actor;
 using Akka.Configuration;
-using FloodActors.Benchmarks.Common;
 using FloodActors.Peers;
 using FloodActors.Wire;
 

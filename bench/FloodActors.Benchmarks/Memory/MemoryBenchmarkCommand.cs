@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Text;
 using Akka.Actor;
 using Akka.Configuration;
-using FloodActors.Benchmarks.Common;
 using FloodActors.Core;
 using FloodActors.Deduplication;
 using FloodActors.Payloads;

@@ -1,6 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
-using FloodActors.Benchmarks.Common;
+using FloodActors.Benchmarks.Support.Brokers;
 using FloodActors.Benchmarks.Systems;
 
 namespace FloodActors.Benchmarks.Processes;

@@ -2,7 +2,6 @@ using System.Globalization;
 using System.Runtime;
 using System.Text.Json;
 using System.Text.Json.Serialization;
-using FloodActors.Benchmarks.Common;
 using FloodActors.Benchmarks.Systems;
 
 namespace FloodActors.Benchmarks.Processes;

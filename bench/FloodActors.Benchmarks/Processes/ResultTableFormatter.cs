@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using FloodActors.Benchmarks.Common;
 
 namespace FloodActors.Benchmarks.Processes;
 

@@ -1,7 +1,6 @@
 using System.Globalization;
 using System.Reflection;
 using System.Text.Json.Serialization;
-using FloodActors.Benchmarks.Common;
 using FloodActors.Benchmarks.Systems;
 
 namespace FloodActors.Benchmarks.Processes;
@@ -124,7 +123,7 @@ internal static class SystemComparisonRunner
             var setup = new WorkerProcessSettings
             {
                 Contestant = contestant, Nodes = window.Nodes, Size = window.Size,
-                Hocon = string.Join('\n', Hosting.LowIdleCpuConfig.Config(), contestant.Hocon, options.Hocon),
+                Hocon = string.Join('\n', AkkaSettings.Quiet, contestant.Hocon, options.Hocon),
             };
             // Disposing the fleet kills its processes, which also ends a scenario that has timed out.
             await scenario(fleet, setup, options, window, Add).WaitAsync(TimeSpan.FromSeconds(options.Timeout));

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Threading.Channels;
-using FloodActors.Benchmarks.Common;
 
 namespace FloodActors.Benchmarks.Processes;
 

@@ -16,7 +16,7 @@ internal sealed class FloodDurableLog : IDurableMessageLog
     public FloodDurableLog(string folder, string name, params string[] peers)
     {
         _system = Systems.RemoteActorSystemFactory.Start(
-            "remote", $"{Hosting.LowIdleCpuConfig.Config()}\n{FloodRemoting.Config()}");
+            "remote", $"{AkkaSettings.Quiet}\n{FloodRemoting.Config()}");
         _flood = Flood.Start(_system, configure: settings => settings with
         {
             NodeName = name, StorePath = Path.Combine(folder, $"{name}.db"), Peers = peers,

@@ -2,7 +2,7 @@ using System.Diagnostics;
 using System.Globalization;
 using System.Reflection;
 using System.Text;
-using FloodActors.Benchmarks.Common;
+using FloodActors.Benchmarks.Support.Brokers;
 using FloodActors.Benchmarks.Systems;
 
 namespace FloodActors.Benchmarks.Stores;

@@ -1,4 +1,4 @@
-using FloodActors.Benchmarks.Systems;
+using FloodActors.Benchmarks.Support.Brokers;
 
 namespace FloodActors.Benchmarks.Stores;
 

@@ -1,5 +1,5 @@
 using System.Globalization;
-using FloodActors.Benchmarks.Common;
+using FloodActors.Benchmarks.Support.Brokers;
 
 namespace FloodActors.Benchmarks.Systems;
 

@@ -1,5 +1,4 @@
 using System.Runtime.InteropServices;
-using FloodActors.Benchmarks.Common;
 
 namespace FloodActors.Benchmarks.Systems;
 

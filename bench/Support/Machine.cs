@@ -1,11 +1,11 @@
 using System.Runtime.InteropServices;
 
-namespace FloodActors.Benchmarks.Common;
+namespace FloodActors.Benchmarks.Support;
 
 /// <summary>
 /// The hardware and runtime of a measurement. Every result includes them, so that results can be compared.
 /// </summary>
-internal sealed record Machine(
+public sealed record Machine(
     string Cpu, int Cores, long MemoryMiB, string System, string Runtime, string Akka, DateTime MeasuredUtc)
 {
     public static Machine This() => new(

@@ -1,9 +1,9 @@
 using System.Diagnostics;
 
-namespace FloodActors.Benchmarks.Systems;
+namespace FloodActors.Benchmarks.Support.Brokers;
 
 /// <summary>A running broker that all nodes of a system connect to. Disposing kills the broker.</summary>
-internal interface IBroker : IAsyncDisposable
+public interface IBroker : IAsyncDisposable
 {
     Process Process { get; }
 

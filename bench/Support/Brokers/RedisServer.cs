@@ -1,10 +1,9 @@
 using System.Diagnostics;
-using FloodActors.Benchmarks.Common;
 
-namespace FloodActors.Benchmarks.Systems;
+namespace FloodActors.Benchmarks.Support.Brokers;
 
 /// <summary>Runs the locally installed redis-server on a free loopback port, without persistence.</summary>
-internal sealed class RedisServer(Process process, int port) : IBroker
+public sealed class RedisServer(Process process, int port) : IBroker
 {
     private const string Name = "redis-server";
 

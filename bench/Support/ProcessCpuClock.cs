@@ -1,13 +1,13 @@
 using System.ComponentModel;
 using System.Runtime.InteropServices;
 
-namespace AdapterBenchmarks.Measurement;
+namespace FloodActors.Benchmarks.Support;
 
 /// <summary>
 /// Reads the CPU time of another process on Linux. <c>Process.TotalProcessorTime</c> advances in steps of 10 ms, which
 /// is too coarse for a few seconds of light load.
 /// </summary>
-internal static class ProcessCpuClock
+public static class ProcessCpuClock
 {
     /// <summary>Returns the user and kernel time of all threads of a process, in microseconds.</summary>
     public static double ReadMicroseconds(int processId)

@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
 
-namespace FloodActors.Benchmarks.Common;
+namespace FloodActors.Benchmarks.Support;
 
 /// <summary>A Markdown table, so that the output can be pasted into the documentation unchanged.</summary>
-internal sealed class Table(params string[] headers)
+public sealed class Table(params string[] headers)
 {
     private readonly List<string[]> _rows = [];
 

@@ -1,13 +1,13 @@
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
-namespace FloodActors.Benchmarks.Common;
+namespace FloodActors.Benchmarks.Support;
 
 /// <summary>
 /// Writes a result to stdout as a table or, with --json, as one JSON object. With --output, also writes the JSON to a
 /// file. Progress goes to stderr.
 /// </summary>
-internal static class BenchmarkOutput
+public static class BenchmarkOutput
 {
     public static JsonSerializerOptions Json { get; } = new(JsonSerializerDefaults.Web)
     {

@@ -1,6 +1,6 @@
-namespace FloodActors.Benchmarks.Common;
+namespace FloodActors.Benchmarks.Support;
 
-internal static class Statistics
+public static class Statistics
 {
     /// <summary>Returns the median, or NaN for an empty sequence.</summary>
     public static double Median(IEnumerable<double> values)

@@ -1,7 +1,7 @@
 using System.Buffers.Binary;
 using System.Runtime.InteropServices;
 
-namespace FloodActors.Benchmarks.Common;
+namespace FloodActors.Benchmarks.Processes;
 
 /// <summary>
 /// Measures this process's TCP traffic from the kernel's per-connection counters, so other traffic on the machine has

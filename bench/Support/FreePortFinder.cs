@@ -1,9 +1,9 @@
 using System.Net;
 using System.Net.Sockets;
 
-namespace FloodActors.Benchmarks.Common;
+namespace FloodActors.Benchmarks.Support;
 
-internal static class FreePortFinder
+public static class FreePortFinder
 {
     /// <summary>Returns unused loopback ports.</summary>
     public static int[] Free(int count)

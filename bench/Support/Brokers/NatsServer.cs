@@ -1,11 +1,10 @@
 using System.Diagnostics;
 using System.Text.Json;
-using FloodActors.Benchmarks.Common;
 
-namespace FloodActors.Benchmarks.Systems;
+namespace FloodActors.Benchmarks.Support.Brokers;
 
 /// <summary>Runs the locally installed nats-server on a free port. Disposing kills the server.</summary>
-internal sealed class NatsServer : IBroker
+public sealed class NatsServer : IBroker
 {
     private const string Synced = "jetstream { sync_interval: always }";
 

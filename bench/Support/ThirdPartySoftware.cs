@@ -1,13 +1,13 @@
 using System.Diagnostics;
 using System.Text.RegularExpressions;
 
-namespace FloodActors.Benchmarks.Common;
+namespace FloodActors.Benchmarks.Support;
 
 /// <summary>A third-party system that a benchmark compares with. It must be installed separately.</summary>
 /// <param name="Name">The name of the program or library.</param>
 /// <param name="Version">The installed version, or null if the software is not installed.</param>
 /// <param name="Remark">A caveat, such as "an old release", that reports print after the version.</param>
-internal sealed partial record ThirdPartySoftware(string Name, string? Version, string Remark = "")
+public sealed partial record ThirdPartySoftware(string Name, string? Version, string Remark = "")
 {
     public bool IsInstalled => Version is not null;
 
