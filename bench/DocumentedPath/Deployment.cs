@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.Json;
 using FloodActors.Benchmarks.Support.Brokers;
 
 namespace DocumentedPath;
@@ -49,22 +50,27 @@ internal sealed class Deployment : IAsyncDisposable
         _publishers = [.. Start(publisher, 1), .. Start($"extra-{publisher}", size.Publishers - 1)];
         _subscribers = size == DeploymentSize.Replicas ? _publishers : [.. Start("subscriber", size.Subscribers)];
 
-        IEnumerable<WorkerProcess> Start(string role, int count) =>
-            Enumerable.Range(0, count).Select(_ => new WorkerProcess(system, role, address));
+        IEnumerable<WorkerProcess> Start(string role, int count)
+        {
+            var start = WorkerProcess.StartInfo([role, system, address], allowsSpinning: true);
+            // The application watches its working directory for configuration changes.
+            start.WorkingDirectory = AppContext.BaseDirectory;
+            return Enumerable.Range(0, count).Select(_ => new WorkerProcess($"{system} {role}", start));
+        }
     }
 
     /// <summary>The highest share of the expected deliveries that did not happen in any phase.</summary>
     public double LostPercent { get; private set; }
 
     /// <summary>The largest working set that a publisher or a subscriber has had.</summary>
-    public double PeakMiB => Workers.Max(worker => worker.Process.PeakWorkingSet64) / (1024.0 * 1024);
+    public double PeakMiB => Workers.Max(worker => worker.Process.PeakMiB());
 
     private IEnumerable<WorkerProcess> Workers => _subscribers.Union(_publishers);
 
     /// <summary>Publishes until every subscriber has a message, and returns their mean CPU time in seconds.</summary>
     public async Task<double> ConnectAsync()
     {
-        await Task.WhenAll(Workers.Select(worker => worker.ReadReplyAsync()));
+        await Task.WhenAll(Workers.Select(worker => worker.ReadAsync("start")));
         var watch = Stopwatch.StartNew();
         while ((await AskSubscribersAsync(WorkerCommandKind.Count)).Any(reply => reply.Messages == 0))
         {
@@ -98,11 +104,12 @@ internal sealed class Deployment : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        // Kill all workers first, so that none logs the loss of another.
-        foreach (var worker in Workers) worker.Process.Kill();
-        foreach (var worker in Workers) worker.Dispose();
+        await WorkerProcess.DisposeAllAsync([.. Workers]);
         if (_broker is not null) await _broker.DisposeAsync();
     }
+
+    private static async Task<WorkerReply> ExecuteAsync(WorkerProcess worker, WorkerCommand command) =>
+        JsonSerializer.Deserialize<WorkerReply>(await worker.AskAsync(JsonSerializer.Serialize(command)))!;
 
     private static double CpuMicroseconds(IEnumerable<Process> processes) =>
         processes.Sum(process => ProcessCpuClock.ReadMicroseconds(process.Id));
@@ -149,18 +156,18 @@ internal sealed class Deployment : IAsyncDisposable
     /// <summary>The first publisher asks the first subscriber. Each answer counts as one delivery.</summary>
     private async Task<PhaseResult> RunQueriesAsync(WorkerCommand command)
     {
-        await _subscribers[0].ExecuteAsync(command with { Kind = WorkerCommandKind.Answer });
-        var asked = await _publishers[0].ExecuteAsync(command);
+        await ExecuteAsync(_subscribers[0], command with { Kind = WorkerCommandKind.Answer });
+        var asked = await ExecuteAsync(_publishers[0], command);
         return new PhaseResult(asked.Messages / Stopwatch.GetElapsedTime(asked.Timestamp).TotalSeconds, []);
     }
 
     private async Task<double> CompilationSecondsAsync() =>
-        (await Task.WhenAll(Workers.Select(worker => worker.ExecuteAsync(new(WorkerCommandKind.Count)))))
+        (await Task.WhenAll(Workers.Select(worker => ExecuteAsync(worker, new(WorkerCommandKind.Count)))))
             .Average(reply => reply.CompilationSeconds);
 
     private Task<WorkerReply[]> AskPublishersAsync(WorkerCommand command) =>
-        Task.WhenAll(_publishers.Select(publisher => publisher.ExecuteAsync(command)));
+        Task.WhenAll(_publishers.Select(publisher => ExecuteAsync(publisher, command)));
 
     private Task<WorkerReply[]> AskSubscribersAsync(WorkerCommandKind kind) =>
-        Task.WhenAll(_subscribers.Select(subscriber => subscriber.ExecuteAsync(new WorkerCommand(kind))));
+        Task.WhenAll(_subscribers.Select(subscriber => ExecuteAsync(subscriber, new WorkerCommand(kind))));
 }

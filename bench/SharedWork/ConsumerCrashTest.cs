@@ -21,7 +21,7 @@ internal static class ConsumerCrashTest
         var instances = Names.Select(name => Start(name, folder, shop.Address)).ToArray();
         try
         {
-            foreach (var instance in instances) await instance.StandardOutput.ReadLineAsync();
+            foreach (var instance in instances) await instance.ReadAsync("start");
             var (clock, length, kills) = (Stopwatch.StartNew(), TimeSpan.FromMinutes(minutes), 0);
             var killing = Task.Run(async () =>
             {
@@ -29,12 +29,10 @@ internal static class ConsumerCrashTest
                 {
                     await Task.Delay(KillInterval);
                     var which = kills % instances.Length;
-                    instances[which].Kill();
-                    await instances[which].WaitForExitAsync();
-                    instances[which].Dispose();
+                    await instances[which].DisposeAsync();
                     instances[which] = Start(Names[which], folder, shop.Address);
                     // Wait until the instance is ready. On a busy machine, startup can outlast the kill interval.
-                    await instances[which].StandardOutput.ReadLineAsync();
+                    await instances[which].ReadAsync("start");
                 }
             });
             for (var number = 0; number < orders; number++)
@@ -58,11 +56,7 @@ internal static class ConsumerCrashTest
         }
         finally
         {
-            foreach (var instance in instances)
-            {
-                instance.Kill();
-                await instance.WaitForExitAsync();
-            }
+            await WorkerProcess.DisposeAllAsync(instances);
             Directory.Delete(folder, recursive: true);
         }
     }
@@ -88,11 +82,8 @@ internal static class ConsumerCrashTest
         return 0;
     }
 
-    private static Process Start(string name, string folder, string peer) => Process.Start(
-        new ProcessStartInfo("dotnet", [typeof(ConsumerCrashTest).Assembly.Location, "instance", name, folder, peer])
-        {
-            RedirectStandardOutput = true,
-        })!;
+    private static WorkerProcess Start(string name, string folder, string peer) =>
+        new(name, WorkerProcess.StartInfo(["instance", name, folder, peer], allowsSpinning: true));
 
     /// <summary>
     /// Counts how often each order was handled. Ignores an incomplete last line left by a killed instance.

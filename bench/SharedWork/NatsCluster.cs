@@ -35,11 +35,6 @@ internal sealed class NatsCluster : IAsyncDisposable
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var server in _servers)
-        {
-            server.Kill();
-            await server.WaitForExitAsync();
-            server.Dispose();
-        }
+        foreach (var server in _servers) await server.KillAndDisposeAsync();
     }
 }

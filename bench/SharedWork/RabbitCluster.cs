@@ -90,11 +90,7 @@ internal sealed class RabbitCluster : IAsyncDisposable
     {
         // Kill the Erlang port mapper last, because a running server would restart it as a daemon.
         foreach (var process in Enumerable.Reverse(_processes))
-        {
-            process.Kill(entireProcessTree: true);
-            await process.WaitForExitAsync();
-            process.Dispose();
-        }
+            await process.KillAndDisposeAsync(entireProcessTree: true);
     }
 
     private static string NameOf(int port) => $"bench{port}@localhost";

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.IO.MemoryMappedFiles;
 
 namespace SharedWork;
 
@@ -8,7 +7,7 @@ namespace SharedWork;
 /// first <see cref="MaxSamples"/> order numbers, the publish and handling times are also recorded, using the
 /// machine-wide monotonic clock.
 /// </summary>
-internal sealed unsafe class SharedMemoryDeliveryTracker : IDisposable
+internal sealed class SharedMemoryDeliveryTracker(string folder) : IDisposable
 {
     public const int MaxSamples = 100_000;
     public const int MaxOrders = 64_000_000;
@@ -19,22 +18,7 @@ internal sealed unsafe class SharedMemoryDeliveryTracker : IDisposable
     private const int Bits = Timestamps + (2 * MaxSamples);
     private const int Words = Bits + (MaxOrders / 64);
 
-    private readonly MemoryMappedFile _file;
-    private readonly MemoryMappedViewAccessor _view;
-    private readonly long* _words;
-
-    public SharedMemoryDeliveryTracker(string folder)
-    {
-        var file = new FileStream(
-            Path.Combine(folder, "ledger"), FileMode.OpenOrCreate, FileAccess.ReadWrite, FileShare.ReadWrite);
-        _file = MemoryMappedFile.CreateFromFile(
-            file, mapName: null, Words * sizeof(long), MemoryMappedFileAccess.ReadWrite, HandleInheritability.None,
-            leaveOpen: false);
-        _view = _file.CreateViewAccessor();
-        byte* start = null;
-        _view.SafeMemoryMappedViewHandle.AcquirePointer(ref start);
-        _words = (long*)start;
-    }
+    private readonly SharedCounters _words = new(Path.Combine(folder, "ledger"), Words);
 
     /// <summary>The number of distinct orders that were handled.</summary>
     public long Handled => Volatile.Read(ref _words[0]);
@@ -56,12 +40,7 @@ internal sealed unsafe class SharedMemoryDeliveryTracker : IDisposable
     /// <summary>Returns the time from just before publishing to the first handler call.</summary>
     public TimeSpan Latency(int sample) => Stopwatch.GetElapsedTime(Timestamp(sample, 0), Timestamp(sample, 1));
 
-    public void Dispose()
-    {
-        _view.SafeMemoryMappedViewHandle.ReleasePointer();
-        _view.Dispose();
-        _file.Dispose();
-    }
+    public void Dispose() => _words.Dispose();
 
     private ref long Timestamp(int sample, int which)
     {

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Globalization;
 
 namespace SharedWork;
 
@@ -29,7 +30,8 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
 
     private readonly string _folder = Directory.CreateTempSubdirectory("groups-").FullName;
     private readonly CancellationTokenSource _deadline = new(timeout);
-    private readonly List<QueueClientProcess> _clients = []; // the producer, then the consumers
+    private readonly List<WorkerProcess> _clients = []; // the producer, then the consumers
+    private readonly List<string> _addresses = []; // in the order of _clients
     private IAsyncDisposable? _broker;
     private IReadOnlyList<string> _brokerUrls = [];
     private SharedMemoryDeliveryTracker? _ledger;
@@ -40,7 +42,7 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
     public SharedMemoryDeliveryTracker Ledger => _ledger ??= new SharedMemoryDeliveryTracker(_folder);
 
     /// <summary>The largest peak working set of a running consumer process.</summary>
-    public double ConsumerPeakMiB => _clients.Skip(1).Max(client => client.PeakMiB);
+    public double ConsumerPeakMiB => _clients.Skip(1).Max(client => client.Process.PeakMiB());
 
     /// <summary>The orders per second in the first seconds, while most code is not optimized yet.</summary>
     public double ColdThroughput { get; private set; }
@@ -65,7 +67,7 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
             await cluster.StartAsync(_deadline.Token);
         }
         await StartClientAsync("producer");
-        await _clients[0].RunAsync("produce");
+        await RunAsync(_clients[0], "produce");
         await StartConsumersAsync();
         await JoinConsumersAsync();
     }
@@ -83,22 +85,23 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
     public Task JoinConsumersAsync()
     {
         Status = "waiting for the consumers to catch up and join";
-        return Task.WhenAll(_clients.Skip(1).Select(client => client.RunAsync("consume")));
+        return Task.WhenAll(_clients.Skip(1).Select(client => RunAsync(client, "consume")));
     }
 
     public async Task StopConsumersAsync()
     {
         Status = "stopping the consumers";
-        await Task.WhenAll(_clients.Skip(1).Select(client => client.StopAsync()));
+        await Task.WhenAll(_clients.Skip(1).Select(client => client.StopAsync(_deadline.Token)));
         foreach (var client in _clients.Skip(1)) await client.DisposeAsync();
         _clients.RemoveRange(1, Consumers);
+        _addresses.RemoveRange(1, Consumers);
     }
 
     /// <summary>Sends a publishing command to the producer, and returns the number of orders published.</summary>
     public async Task<int> PublishAsync(string command)
     {
         Status = $"running '{command}'";
-        var count = await _clients[0].RunAsync(command);
+        var count = await RunAsync(_clients[0], command);
         _published += count;
         return count;
     }
@@ -138,7 +141,7 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
         {
             await PublishAsync($"pace {2 * rate} {rate}");
             var before = compiledMs;
-            compiledMs = (await Task.WhenAll(_clients.Select(client => client.RunAsync("jit")))).Sum();
+            compiledMs = (await Task.WhenAll(_clients.Select(client => RunAsync(client, "jit")))).Sum();
             if (compiledMs - before < IdleJitMs || clock.Elapsed.TotalSeconds >= maxSeconds) return;
             await MeasureThroughputAsync(2);
         }
@@ -146,7 +149,7 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
 
     public async ValueTask DisposeAsync()
     {
-        foreach (var client in _clients) await client.DisposeAsync();
+        await WorkerProcess.DisposeAllAsync(_clients);
         if (_broker is not null) await _broker.DisposeAsync();
         _ledger?.Dispose();
         _deadline.Dispose();
@@ -157,12 +160,15 @@ internal sealed class SystemUnderTest(string system, TimeSpan timeout) : IAsyncD
     /// Starts a producer or consumer process. Broker clients are spread over the broker's servers, and a FloodActors
     /// node connects to all nodes that were started before it.
     /// </summary>
-    private Task StartClientAsync(string name)
+    private async Task StartClientAsync(string name)
     {
-        string[] endpoints = _broker is null
-            ? [.. _clients.Select(client => client.Address)]
-            : [_brokerUrls[_clients.Count % Servers]];
-        _clients.Add(new QueueClientProcess(system, name, _folder, endpoints, _deadline.Token));
-        return _clients[^1].WaitUntilReadyAsync();
+        string[] endpoints = _broker is null ? [.. _addresses] : [_brokerUrls[_clients.Count % Servers]];
+        var start = WorkerProcess.StartInfo(["client", system, name, _folder, .. endpoints]);
+        _clients.Add(new WorkerProcess(name, start) { ReplyTimeout = Timeout.InfiniteTimeSpan });
+        _addresses.Add(await _clients[^1].ReadAsync("start", _deadline.Token));
     }
+
+    /// <summary>Runs a command of <see cref="QueueClientCommandLoop"/>, and returns its answer.</summary>
+    private async Task<int> RunAsync(WorkerProcess client, string command) =>
+        int.Parse(await client.AskAsync(command, _deadline.Token), CultureInfo.InvariantCulture);
 }

@@ -21,7 +21,6 @@ internal sealed class Deployment(Contestant contestant, bool isCuttable) : IAsyn
     /// <summary>Starts the processes, and completes when messages reach the receiver.</summary>
     public async Task StartAsync()
     {
-        await File.WriteAllBytesAsync(_countersPath, new byte[ArrivalCounters.SizeBytes]);
         if (contestant.UsesRedis) _redis = await RedisServer.StartAsync();
         await AddServerAsync(ServerRole.Sender);
         await AddServerAsync(ServerRole.Receiver);

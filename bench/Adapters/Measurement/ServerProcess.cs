@@ -1,55 +1,23 @@
-using System.Diagnostics;
 using System.Text.Json;
 using AdapterBenchmarks.Servers;
 
 namespace AdapterBenchmarks.Measurement;
 
 /// <summary>A child process that runs <see cref="ServerCommandLoop"/>.</summary>
-internal sealed class ServerProcess : IAsyncDisposable
+internal sealed class ServerProcess(ServerSettings settings) : IAsyncDisposable
 {
-    private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(90);
+    private readonly WorkerProcess _worker = new(
+        $"{settings.Contestant.Name} {settings.Role}",
+        WorkerProcess.StartInfo(["server", JsonSerializer.Serialize(settings)]));
 
-    private readonly Process _process;
+    public ServerSettings Settings => settings;
 
-    public ServerProcess(ServerSettings settings)
-    {
-        Settings = settings;
-        string[] arguments = [typeof(ServerProcess).Assembly.Location, "server", JsonSerializer.Serialize(settings)];
-        _process = Process.Start(new ProcessStartInfo("dotnet", arguments)
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            // Disable thread pool spinning for every system, because the processes share the cores.
-            Environment = { ["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0" },
-        })!;
-    }
+    public int ProcessId => _worker.Process.Id;
 
-    public ServerSettings Settings { get; }
+    public Task WaitUntilStartedAsync() => _worker.ReadAsync("start");
 
-    public int ProcessId => _process.Id;
+    public async Task<double[]> ExecuteAsync(ServerCommand command, int argument = 0) =>
+        JsonSerializer.Deserialize<double[]>(await _worker.AskAsync($"{command} {argument}"))!;
 
-    public Task WaitUntilStartedAsync() => ReadAnswerAsync("start");
-
-    public async Task<double[]> ExecuteAsync(ServerCommand command, int argument = 0)
-    {
-        await _process.StandardInput.WriteLineAsync($"{command} {argument}");
-        return await ReadAnswerAsync($"{command}");
-    }
-
-    public async ValueTask DisposeAsync()
-    {
-        _process.Kill();
-        await _process.WaitForExitAsync();
-        _process.Dispose();
-    }
-
-    private async Task<double[]> ReadAnswerAsync(string operation)
-    {
-        var server = $"The server '{Settings.Role}' of '{Settings.Contestant.Name}'";
-        var read = _process.StandardOutput.ReadLineAsync();
-        await ((Task)read).WaitAsync(AnswerTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (!read.IsCompleted) throw new TimeoutException($"{server} did not complete '{operation}'.");
-        return JsonSerializer.Deserialize<double[]>(
-            await read ?? throw new IOException($"{server} exited during '{operation}'."))!;
-    }
+    public ValueTask DisposeAsync() => _worker.DisposeAsync();
 }

@@ -1,5 +1,3 @@
-using System.IO.MemoryMappedFiles;
-
 namespace AdapterBenchmarks.Servers;
 
 /// <summary>
@@ -8,31 +6,21 @@ namespace AdapterBenchmarks.Servers;
 /// </summary>
 internal sealed class ArrivalCounters(string path) : IDisposable
 {
-    public const int SizeBytes = 2 * sizeof(long);
-
-    private readonly MemoryMappedViewAccessor _view = Map(path);
+    private readonly SharedCounters _counters = new(path, 2);
 
     /// <summary>The number of latency and throughput messages that have arrived.</summary>
     public long Received
     {
-        get => _view.ReadInt64(0);
-        set => _view.Write(0, value);
+        get => Volatile.Read(ref _counters[0]);
+        set => Volatile.Write(ref _counters[0], value);
     }
 
     /// <summary>The send timestamp of the latest connectivity check that has arrived.</summary>
     public long LatestCheck
     {
-        get => _view.ReadInt64(sizeof(long));
-        set => _view.Write(sizeof(long), value);
+        get => Volatile.Read(ref _counters[1]);
+        set => Volatile.Write(ref _counters[1], value);
     }
 
-    public void Dispose() => _view.Dispose();
-
-    private static MemoryMappedViewAccessor Map(string path)
-    {
-        using var file = MemoryMappedFile.CreateFromFile(
-            File.Open(path, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite), null, SizeBytes,
-            MemoryMappedFileAccess.ReadWrite, HandleInheritability.None, leaveOpen: false);
-        return file.CreateViewAccessor();
-    }
+    public void Dispose() => _counters.Dispose();
 }

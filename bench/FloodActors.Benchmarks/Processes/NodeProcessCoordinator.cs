@@ -127,7 +127,7 @@ internal sealed class NodeProcessCoordinator : IAsyncDisposable
             Allocated = after.Sum(s => s.Allocated) - before.Sum(s => s.Allocated),
             Paused = after.Zip(before, (a, b) => a.Paused - b.Paused).Max() / 1000 / seconds,
             MethodsCompiled = Compiled(before, after),
-            PeakMiB = Processes.Max(PeakMiB),
+            PeakMiB = Processes.Max(process => process.PeakMiB()),
             Counters = after[0].Counters.Keys.ToDictionary(
                 name => name, name => after.Sum(s => s.Counters[name]) - before.Sum(s => s.Counters[name])),
         };
@@ -214,12 +214,6 @@ internal sealed class NodeProcessCoordinator : IAsyncDisposable
 
     private static long Compiled(List<WorkerProcessResponse> before, List<WorkerProcessResponse> after) =>
         before.Zip(after, (b, a) => a.Methods - b.Methods).Max();
-
-    private static double PeakMiB(Process process)
-    {
-        process.Refresh();
-        return process.PeakWorkingSet64 / 1048576.0;
-    }
 
     /// <summary>
     /// Returns the total TCP bytes. Each byte counts once: traffic from nodes is counted at the sender, and traffic

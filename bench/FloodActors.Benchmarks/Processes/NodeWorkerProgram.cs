@@ -86,17 +86,11 @@ internal static class NodeWorkerProgram
 
     public static string Format<T>(T value) => JsonSerializer.Serialize(value, s_json);
 
-    public static WorkerProcessResponse? Parse(string line)
-    {
-        try
-        {
-            return line.StartsWith('{') ? JsonSerializer.Deserialize<WorkerProcessResponse>(line, s_json) : null;
-        }
-        catch (JsonException)
-        {
-            return null; // a log line of the system under test; the caller forwards it to stderr
-        }
-    }
+    /// <summary>Distinguishes a response from a log line of the system under test.</summary>
+    public static bool IsResponse(string line) => line.StartsWith("{\"event\":", StringComparison.Ordinal);
+
+    public static WorkerProcessResponse Parse(string line) =>
+        JsonSerializer.Deserialize<WorkerProcessResponse>(line, s_json)!;
 
     private static async Task RunCommands()
     {

@@ -1,16 +1,11 @@
 using System.Diagnostics;
-using System.Threading.Channels;
 
 namespace FloodActors.Benchmarks.Processes;
 
 /// <summary>Worker processes that read commands from stdin and respond on stdout. Disposing kills them.</summary>
 internal sealed class WorkerProcessPool : IAsyncDisposable
 {
-    private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(90);
-
-    private readonly List<(Process Process, Channel<WorkerProcessResponse> Events)> _workers = [];
-
-    private volatile bool _ending;
+    private readonly List<WorkerProcess> _workers = [];
 
     public int Count => _workers.Count;
 
@@ -19,58 +14,18 @@ internal sealed class WorkerProcessPool : IAsyncDisposable
 
     public IEnumerable<Process> Processes => _workers.Select(worker => worker.Process);
 
-    /// <summary>
-    /// Returns start information for this program with the given arguments and redirected stdin and stdout.
-    /// </summary>
-    public static ProcessStartInfo StartInfo(params string[] arguments)
-    {
-        string[] program = Path.GetFileNameWithoutExtension(Environment.ProcessPath) == "dotnet"
-            ? [typeof(WorkerProcessPool).Assembly.Location] : [];
-        var start = new ProcessStartInfo(Environment.ProcessPath!, [.. program, .. arguments])
-        {
-            RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-        };
-        // Disable thread pool spinning, as FloodActors recommends for applications, to reduce idle CPU use.
-        start.Environment["DOTNET_ThreadPool_UnfairSemaphoreSpinLimit"] = "0";
-        return start;
-    }
+    public void StartWorker() => _workers.Add(new WorkerProcess(
+        $"worker {Count}", WorkerProcess.StartInfo([NodeWorkerProgram.Verb]), NodeWorkerProgram.IsResponse));
 
-    public void StartWorker()
-    {
-        var process = Process.Start(StartInfo(NodeWorkerProgram.Verb))!;
-        var events = Channel.CreateUnbounded<WorkerProcessResponse>();
-        process.OutputDataReceived += (_, line) =>
-        {
-            if (line.Data is null) events.Writer.TryComplete();
-            else if (NodeWorkerProgram.Parse(line.Data) is { } said) events.Writer.TryWrite(said);
-            else if (!_ending) BenchmarkOutput.Progress(line.Data);
-        };
-        process.BeginOutputReadLine();
-        _workers.Add((process, events));
-    }
+    public Task Send(int worker, string line) => _workers[worker].SendAsync(line);
 
-    public Task Send(int worker, string line) => _workers[worker].Process.StandardInput.WriteLineAsync(line);
-
-    public async Task<WorkerProcessResponse> Receive(int worker, string expected, TimeSpan? responseTimeout = null)
+    public async Task<WorkerProcessResponse> Receive(int worker, string expected)
     {
-        using var timeout = new CancellationTokenSource(responseTimeout ?? DefaultTimeout);
-        try
-        {
-            var said = await _workers[worker].Events.Reader.ReadAsync(timeout.Token);
-            return said.Event == expected
-                ? said
-                : throw new InvalidOperationException(
-                    $"worker {worker}: {said.Problem ?? said.Event} (expected '{expected}')");
-        }
-        catch (OperationCanceledException)
-        {
-            throw new TimeoutException($"worker {worker} did not respond with '{expected}' in time");
-        }
-        catch (ChannelClosedException)
-        {
-            throw new InvalidOperationException($"worker {worker} exited before responding with '{expected}'");
-        }
+        var response = NodeWorkerProgram.Parse(await _workers[worker].ReadAsync(expected));
+        return response.Event == expected
+            ? response
+            : throw new InvalidOperationException(
+                $"worker {worker}: {response.Problem ?? response.Event} (expected '{expected}')");
     }
 
     /// <summary>
@@ -85,15 +40,5 @@ internal sealed class WorkerProcessPool : IAsyncDisposable
         return answers;
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        // Suppress Akka's expected warnings about killed peers.
-        _ending = true;
-        foreach (var (process, _) in _workers)
-        {
-            if (!process.HasExited) process.Kill();
-            await process.WaitForExitAsync();
-            process.Dispose();
-        }
-    }
+    public async ValueTask DisposeAsync() => await WorkerProcess.DisposeAllAsync(_workers);
 }

@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using FloodActors.Benchmarks.Processes;
 using FloodActors.Benchmarks.Systems;
 
 namespace FloodActors.Benchmarks.Stores;
@@ -17,30 +16,14 @@ internal static class CatchUpSubscriberProcess
     /// </summary>
     public static async Task<(double Seconds, double Cpu)> Start(TemporaryStoreUnderTest store, int last)
     {
-        var start = WorkerProcessPool.StartInfo(
-            Verb, store.StoreKind == StoreKind.Flood ? store.Folder : "", store.Log.Address, $"{last}");
+        var start = WorkerProcess.StartInfo(
+            [Verb, store.StoreKind == StoreKind.Flood ? store.Folder : "", store.Log.Address, $"{last}"]);
         var clock = Stopwatch.StartNew();
-        using var process = Process.Start(start)!;
-        using var timeout = new CancellationTokenSource(s_timeout);
-        try
-        {
-            while (await process.StandardOutput.ReadLineAsync(timeout.Token) is var line && line != DoneMarker)
-                if (line is null) throw new InvalidOperationException("the subscriber ended early");
-            var seconds = clock.Elapsed.TotalSeconds;
-            process.Refresh();
-            var cpu = process.TotalProcessorTime.TotalSeconds;
-            await process.StandardInput.WriteLineAsync();
-            await process.WaitForExitAsync(timeout.Token);
-            return (seconds, cpu);
-        }
-        catch (OperationCanceledException)
-        {
-            throw new TimeoutException($"the subscriber did not get message {last} within {s_timeout.TotalSeconds} s");
-        }
-        finally
-        {
-            if (!process.HasExited) process.Kill();
-        }
+        await using var worker = new WorkerProcess(Verb, start, DoneMarker.Equals) { ReplyTimeout = s_timeout };
+        await worker.ReadAsync($"read up to message {last}");
+        var result = (clock.Elapsed.TotalSeconds, worker.Process.TotalProcessorTime.TotalSeconds);
+        await worker.StopAsync();
+        return result;
     }
 
     public static async Task Run(string folder, string address, int last)

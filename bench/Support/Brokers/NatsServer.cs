@@ -82,9 +82,7 @@ public sealed class NatsServer : IBroker
 
     public async ValueTask DisposeAsync()
     {
-        if (!Process.HasExited) Process.Kill();
-        await Process.WaitForExitAsync();
-        Process.Dispose();
+        await Process.KillAndDisposeAsync();
         _folder.Delete(recursive: true);
     }
 }

@@ -23,10 +23,5 @@ public sealed class RedisServer(Process process, int port) : IBroker
         return new RedisServer(Process.Start(ThirdPartySoftware.Find(Name)!, arguments), port);
     }
 
-    public async ValueTask DisposeAsync()
-    {
-        process.Kill();
-        await process.WaitForExitAsync();
-        process.Dispose();
-    }
+    public ValueTask DisposeAsync() => process.KillAndDisposeAsync();
 }
