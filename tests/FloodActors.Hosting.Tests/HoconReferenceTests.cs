@@ -83,7 +83,7 @@ public sealed class HoconReferenceTests
             The first three keys and their defaults belong to [`AddFloodNode`](../guides/hosting.md), as do
             `PublicPort`, `Hardened` and `Isolated`. In a container, `Flood:Hostname=*` advertises its IP address.
 
-            The rest of this page is for look-up, and [internal settings](../internals/settings.md) tune the protocol.
+            [Internal settings](../internals/settings.md) tune the protocol.
             An unknown key or a value out of range is an error.
             [Durations, sizes and lists](../../hocon/README.md#how-values-are-written) may be written in several ways.
             {_userEntries}
@@ -129,6 +129,7 @@ public sealed class HoconReferenceTests
                 : "");
             else if (line.Length == 0) Flush(_userEntries, path.Count == 0 ? comment : []);
             else if (line == "}") path.RemoveAt(path.Count - 1);
+            else if (line is "cluster {}" or "discovery {}") comment.Clear(); // These packages have their own sections.
             else if (line.EndsWith(" {}", StringComparison.Ordinal) && !line.Contains('='))
             {
                 WriteEntry(path.Append(line[..^3]), null, comment);
@@ -155,9 +156,11 @@ public sealed class HoconReferenceTests
         if (value is not null)
         {
             _defaults[key] = value;
+            // An application's own `trace = off` has another effect than the same value in reference.conf.
+            var shown = key == "flood.trace" ? "unset" : $"`{value}`";
             // Only the section `flood` is read from IConfiguration.
             text.Append(key.StartsWith("flood.", StringComparison.Ordinal) ? $"\n`{DotNetKeyOf(key)}`. " : "\n")
-                .Append($"Default: `{value}`\n");
+                .Append($"Default: {shown}\n");
         }
         Flush(text, comment);
     }

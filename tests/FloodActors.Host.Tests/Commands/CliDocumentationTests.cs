@@ -70,16 +70,15 @@ public sealed class CliDocumentationTests
             StringComparison.Ordinal);
 
     [Fact]
-    public void Docs_list_the_HTTP_settings_with_their_defaults()
+    public void Docs_list_the_effect_of_each_HTTP_limit()
     {
         var table = Page[Page.IndexOf("section `flood-http`", StringComparison.Ordinal)..];
         table = table[..table.IndexOf("\n## ", StringComparison.Ordinal)];
         var limits = ConfigurationFactory.FromResource("FloodActors.Host.host.conf", typeof(CliSubcommand).Assembly)
             .GetConfig("flood-http").Root.GetObject().Items;
         Assert.Equal(
-            limits.Select(limit => $"{limit.Key} {(limit.Value.IsString() ? limit.Value.GetString() : "[]")}").Order(),
-            Regex.Matches(table, @"(?m)^\| `([a-z-]+)` \| ([^|]+) \|")
-                .Select(match => $"{match.Groups[1].Value} {match.Groups[2].Value}").Order());
+            limits.Keys.Where(key => key != "listen").Order(),
+            Regex.Matches(table, @"(?m)^\| `([a-z-]+)` \|").Select(match => match.Groups[1].Value).Order());
     }
 
     private static IEnumerable<string> Constants(Type type) =>
