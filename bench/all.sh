@@ -91,9 +91,11 @@ measure() {
   read -r project arguments < <(command_of "$section")
   folder=bench/$project/bin/Release/net10.0
   if [[ $project == DocumentedPath ]]; then
-    # Publishing adds the packages' precompiled assemblies.
+    # Publishing adds the packages' precompiled assemblies. The sections share the result.
     folder=$work/documented-path
-    dotnet publish "bench/$project" -c Release -v q --disable-build-servers --no-build -o "$folder" >&2 || return
+    [[ -d $folder ]] ||
+      dotnet publish "bench/$project" -c Release -v q --disable-build-servers --no-build -o "$folder" >&2 ||
+      { rm -rf "$folder" && return 1; }
   elif [[ $section == ready-to-run ]]; then
     folder=$work/ready-to-run
     dotnet publish "bench/$project" -c Release -v q --disable-build-servers -o "$folder" \

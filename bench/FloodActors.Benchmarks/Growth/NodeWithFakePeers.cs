@@ -9,7 +9,8 @@ namespace FloodActors.Benchmarks.Growth;
 
 /// <summary>
 /// Runs one node's protocol state machine without actors or a network. Its simulated peers acknowledge every batch of
-/// messages immediately.
+/// messages immediately. The tests' scripted peers keep every record and are searched linearly, so their own cost would
+/// grow with the counts that this benchmark varies.
 /// </summary>
 internal sealed class NodeWithFakePeers : INodeDriver
 {

@@ -27,7 +27,7 @@ internal class DistributedPubSubBenchmarkNode : IBenchmarkNode
 
     public async Task Join(WorkerProcessSettings setup)
     {
-        var cluster = Cluster.Get(_system);
+        var cluster = Akka.Cluster.Cluster.Get(_system);
         await cluster.JoinAsync(Akka.Actor.Address.Parse(setup.Addresses[0]));
         using var timer = new PeriodicTimer(TimeSpan.FromMilliseconds(50));
         while (cluster.State.Members.Count(member => member.Status == MemberStatus.Up) < setup.Nodes)
