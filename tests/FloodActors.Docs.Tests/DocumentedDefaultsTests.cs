@@ -23,7 +23,7 @@ public sealed class DocumentedDefaultsTests
 
     private static void AssertPageContains(string page, params string[] statements)
     {
-        var text = File.ReadAllText(Path.Combine(MarkdownPageReader.Root, page)).ReplaceLineEndings(" ");
+        var text = File.ReadAllText(Repository.PathOf(page)).ReplaceLineEndings(" ");
         Assert.All(statements, statement => Assert.Contains(statement, text, StringComparison.Ordinal));
     }
 }
