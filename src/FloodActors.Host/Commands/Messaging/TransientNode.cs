@@ -122,18 +122,25 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
     private Task<NodeActorSystem> StartAsync(MessageIdMode? mode) => NodeActorSystem.Start(
         (options with { Hocon = $"{options.Hocon}\n{IsolationHocon}" }).ToConfig(),
         callbacks ?? new FloodCallbacks(),
-        settings => settings with
+        settings => WithRoomForInput(settings with
         {
             NodeName = "",
             Peers = [],
             Seeds = [],
             StorePath = "",
             Capacity = Math.Max(settings.Capacity, Capacity),
-            CapacityBytes = Input?.SizeFor(settings.CapacityBytes) ?? settings.CapacityBytes,
             MessageId = mode ?? settings.MessageId,
             // With tracing on, each message carries the time at which it was sent, which receiving nodes display.
             Trace = true,
             // Apply backpressure when the input is faster than the peer.
             OnLag = LagPolicy.Wait,
-        });
+        }));
+
+    /// <summary>Enlarges the log for the input. Validation comes first, because this can hide a wrong size.</summary>
+    private FloodSettings WithRoomForInput(FloodSettings settings)
+    {
+        if (Input is null) return settings;
+        settings.Validate();
+        return settings with { CapacityBytes = Input.SizeFor(settings.CapacityBytes) };
+    }
 }
