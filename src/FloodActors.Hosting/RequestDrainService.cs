@@ -22,7 +22,7 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
     public Task StartingAsync(CancellationToken cancellationToken)
     {
         if (handlers.WebServer is null || handlers.ServiceStillStopping is null) return Task.CompletedTask;
-        _hasBarrier = StoppingBarrier.TryAdd(handlers.Host, DrainAsync);
+        _hasBarrier = StoppingBarrier.TryAdd(handlers.Host, this, DrainAsync);
         if (listener is not null && handlers.ServiceAfterWebServer is null) _requests = new RunningRequests(listener);
         return Task.CompletedTask;
     }

@@ -15,20 +15,39 @@ namespace FloodActors.Hosting;
 /// </remarks>
 internal sealed class StoppingBarrier(Func<CancellationToken, Task> step)
 {
+    private const BindingFlags InstanceFields = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
+
     private readonly Lock _gate = new();
     private readonly HashSet<Participant> _pending = [];
     private Task? _step; // shared, because a host can be stopped twice
 
-    /// <summary>Adds the step to a host that is starting. Returns false if the host is not that of .NET.</summary>
-    public static bool TryAdd(IHost? host, Func<CancellationToken, Task> step)
+    /// <summary>
+    /// Adds the step to the host that is starting the caller. Returns false if the given host neither is that of .NET
+    /// nor holds it in a field, directly or through other decorators.
+    /// </summary>
+    public static bool TryAdd(IHost? host, IHostedLifecycleService caller, Func<CancellationToken, Task> step)
     {
-        var list = Type.GetType("Microsoft.Extensions.Hosting.Internal.Host, Microsoft.Extensions.Hosting")
-            ?.GetField("_hostedLifecycleServices", BindingFlags.Instance | BindingFlags.NonPublic);
-        if (list?.DeclaringType?.IsInstanceOfType(host) != true
-            || list.GetValue(host) is not List<IHostedLifecycleService> services) return false;
-        var barrier = new StoppingBarrier(step);
-        list.SetValue(host, services.ConvertAll<IHostedLifecycleService>(barrier.Join));
-        return true;
+        var type = Type.GetType("Microsoft.Extensions.Hosting.Internal.Host, Microsoft.Extensions.Hosting");
+        if (host is null || type?.GetField("_hostedLifecycleServices", InstanceFields) is not { } list) return false;
+        foreach (var inner in Unwrap(host).Where(type.IsInstanceOfType))
+        {
+            if (list.GetValue(inner) is not List<IHostedLifecycleService> services || !services.Contains(caller))
+                continue;
+            list.SetValue(inner, services.ConvertAll<IHostedLifecycleService>(new StoppingBarrier(step).Join));
+            return true;
+        }
+        return false;
+    }
+
+    /// <summary>Returns a host and all hosts that it decorates.</summary>
+    private static List<IHost> Unwrap(IHost host)
+    {
+        List<IHost> hosts = [host];
+        for (var i = 0; i < hosts.Count; i++)
+            for (var type = hosts[i].GetType(); type is not null; type = type.BaseType)
+                foreach (var field in type.GetFields(InstanceFields))
+                    if (field.GetValue(hosts[i]) is IHost inner && !hosts.Contains(inner)) hosts.Add(inner);
+        return hosts;
     }
 
     private Participant Join(IHostedLifecycleService service)

@@ -55,8 +55,8 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     /// <summary>Completes when the host begins to start. Continuations run before any service starts.</summary>
     public TaskCompletionSource HostStarting { get; } = new();
 
-    /// <summary>The host that <see cref="HandlerStoppingHost"/> decorates, or null.</summary>
-    public IHost? Host { get; set; }
+    /// <summary>The host that <see cref="HandlerStoppingHost"/> decorates, or else the registered one.</summary>
+    public IHost? Host { get => field ?? services.GetService<IHost>(); set; }
 
     public bool ServicesStopConcurrently => HostOptionsReader.ServicesStopConcurrently(services);
 

@@ -33,10 +33,12 @@ public sealed class DelayedStopTests : IDisposable
     }
 
     [Theory]
-    [InlineData(true), InlineData(false)]
-    public async Task Web_server_answers_during_the_delay_of_a_concurrent_or_first_service(bool isConcurrent)
+    [InlineData(true, false), InlineData(false, false), InlineData(true, true)]
+    public async Task Web_server_answers_during_the_delay_of_a_concurrent_or_first_service(
+        bool isConcurrent, bool isDecorated)
     {
-        await using var app = Build(isConcurrent);
+        await using var app = Build(
+            isConcurrent, decorate: isDecorated ? host => new HostDecorator(new HostDecorator(host)) : null);
         var begun = new TaskCompletionSource();
         app.MapGet("/{number}", HandleAsync);
         app.MapGet("/running", async (Flood flood, Recorder recorder) =>
@@ -158,7 +160,7 @@ public sealed class DelayedStopTests : IDisposable
     [Fact]
     public async Task Custom_host_finishes_running_requests_and_listens_during_the_delay()
     {
-        await using var app = Build(isConcurrent: true, hasCustomHost: true);
+        await using var app = Build(isConcurrent: true, decorate: host => new CustomHost(() => host));
         var begun = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         app.MapGet("/", async (Flood flood, Recorder recorder) =>
         {
@@ -210,14 +212,15 @@ public sealed class DelayedStopTests : IDisposable
         return recorder.Handled.Contains(number) ? "handled" : "stopped";
     }
 
-    private WebApplication Build(bool isConcurrent, Action<IServiceCollection>? add = null, bool hasCustomHost = false)
+    private WebApplication Build(
+        bool isConcurrent, Action<IServiceCollection>? add = null, Func<IHost, IHost>? decorate = null)
     {
         var builder = WebApplication.CreateEmptyBuilder(new());
         builder.WebHost.UseKestrelCore().UseUrls("http://127.0.0.1:0");
-        if (hasCustomHost)
+        if (decorate is not null)
         {
             var create = builder.Services.Last(service => service.ServiceType == typeof(IHost)).ImplementationFactory!;
-            builder.Services.AddSingleton<IHost>(provider => new CustomHost((IHost)create(provider)));
+            builder.Services.AddSingleton(provider => decorate((IHost)create(provider)));
         }
         AddNode(builder.Services, isConcurrent)
             .Insert(isConcurrent ? builder.Services.Count : 0, ServiceDescriptor.Singleton<IHostedService>(_delay));
@@ -233,15 +236,28 @@ public sealed class DelayedStopTests : IDisposable
             .AddStep(stop: flood =>
                 Task.FromResult(_wasSubscribedWhenServicesStopped = !flood.DurableSubscriptions.IsEmpty));
 
-    private sealed class CustomHost(IHost host) : IHost
+    private sealed class HostDecorator(IHost host) : DelegatingHost
     {
-        public IServiceProvider Services => host.Services;
+        protected override IHost Inner => host;
+    }
 
-        public Task StartAsync(CancellationToken cancellationToken = default) => host.StartAsync(cancellationToken);
+    /// <summary>A host in which the library cannot find that of .NET.</summary>
+    private sealed class CustomHost(Func<IHost> host) : DelegatingHost
+    {
+        protected override IHost Inner => host();
+    }
 
-        public Task StopAsync(CancellationToken cancellationToken = default) => host.StopAsync(cancellationToken);
+    private abstract class DelegatingHost : IHost
+    {
+        public IServiceProvider Services => Inner.Services;
 
-        public void Dispose() => host.Dispose();
+        protected abstract IHost Inner { get; }
+
+        public Task StartAsync(CancellationToken cancellationToken = default) => Inner.StartAsync(cancellationToken);
+
+        public Task StopAsync(CancellationToken cancellationToken = default) => Inner.StopAsync(cancellationToken);
+
+        public void Dispose() => Inner.Dispose();
     }
 
     private sealed class StopDelay : BackgroundService, IHostedLifecycleService
