@@ -28,7 +28,7 @@ public sealed class FloodMailbox(Settings settings, Config config)
 
     /// <inheritdoc/>
     public override IMessageQueue Create(IActorRef owner, ActorSystem system) =>
-        new Queue(Config.GetInt("foreign-limit", 1024), system.DeadLetters);
+        new Queue((Config ?? Config.Empty).GetInt("foreign-limit", 1024), system.DeadLetters);
 
     /// <summary>
     /// The mailbox's queue. It limits the number of queued messages from peers, and accepts local messages without

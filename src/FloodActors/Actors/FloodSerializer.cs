@@ -1,21 +1,16 @@
 using Akka.Actor;
 using Akka.Serialization;
 using FloodActors.Actors;
-using FloodActors.Sections;
 
 namespace FloodActors.Wire;
 
 /// <summary>
 /// The Akka serializer for link messages, based on <see cref="LinkCodec"/>. It rejects all other types.
 /// </summary>
-public sealed class FloodSerializer : SerializerWithStringManifest
+public sealed class FloodSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
 {
     /// <summary>The serializer's id on the wire.</summary>
     public const int Id = 7463;
-
-    /// <summary>Creates the serializer.</summary>
-    public FloodSerializer(ExtendedActorSystem system)
-        : base(system) => FallbackConfigSetup.ApplyTo(system);
 
     /// <summary>
     /// Creates the serializer and ignores the settings. Akka calls this overload when the serializer is registered

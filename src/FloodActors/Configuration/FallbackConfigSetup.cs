@@ -10,14 +10,18 @@ internal sealed class FallbackConfigSetup(Config fallback) : Setup
     private Config Fallback => fallback;
 
     /// <summary>
-    /// Applies the system's setup, if it has one. The library's serializer calls this method, because it is the first
-    /// object of the library that receives the system. Akka creates the serializers again whenever a fallback is added
-    /// to a running system, and those calls are ignored.
+    /// Adds the fallback to a system that is being created. Akka has no hook for this step, but it creates the
+    /// serializers early enough, so the library's internal serializer calls this method. Akka creates them again
+    /// whenever a fallback is added to a running system, and those calls are ignored.
     /// </summary>
-    public static void ApplyTo(ActorSystem? system)
+    public static void ApplyTo(ActorSystem system)
     {
-        if (system is { Serialization: null }
-            && system.Settings.Setup.Get<FallbackConfigSetup>() is { HasValue: true } setup)
-            system.Settings.InjectTopLevelFallback(setup.Value.Fallback);
+        if (system.Serialization is not null) return;
+        var settings = system.Settings;
+        if (settings.Setup.Get<FallbackConfigSetup>() is { HasValue: true } setup)
+            settings.InjectTopLevelFallback(setup.Value.Fallback);
+        // A system that is created from the HOCON of an Akka.Hosting builder has neither the setup nor the defaults.
+        else if (!settings.Config.HasPath("flood.listener-dispatcher.may-block"))
+            settings.InjectTopLevelFallback(LibraryDefaults.Copy());
     }
 }

@@ -4,6 +4,7 @@ using System.Text.Json.Serialization;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
+using FloodActors.Sections;
 
 namespace FloodActors.Forwarding;
 
@@ -15,7 +16,7 @@ namespace FloodActors.Forwarding;
 /// Hyperion copies the fields of a message and of its decoder. Earlier releases read only that form, so those fields
 /// must not change.
 /// </remarks>
-internal sealed class MessageEventSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system)
+internal sealed class MessageEventSerializer : SerializerWithStringManifest
 {
     private const string DeliveryManifest = "Delivery";
 
@@ -25,7 +26,14 @@ internal sealed class MessageEventSerializer(ExtendedActorSystem system) : Seria
         typeof(MessageUndecodable), typeof(MessageSetAside), typeof(SubscriberStuck),
     ];
 
-    private readonly bool _isHardened = FloodHardening.DistrustsPeers(system);
+    private readonly bool _isHardened;
+
+    public MessageEventSerializer(ExtendedActorSystem system)
+        : base(system)
+    {
+        _isHardened = FloodHardening.DistrustsPeers(system);
+        FallbackConfigSetup.ApplyTo(system);
+    }
 
     public override int Identifier => 7464;
 
