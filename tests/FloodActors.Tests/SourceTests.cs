@@ -1,9 +1,10 @@
 using System.Runtime.CompilerServices;
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 
 namespace FloodActors.Tests;
 
-/// <summary>Source formatting rules that the compiler does not enforce.</summary>
+/// <summary>Rules for the source files that the compiler does not enforce.</summary>
 public sealed class SourceTests
 {
     private const int Columns = 120;
@@ -38,10 +39,26 @@ public sealed class SourceTests
             needing, test => Assert.True(test.IsMarked, $"Add {Trait} after the fact attribute of {test.Name}."));
     }
 
-    /// <summary>Returns the C# files relative to the repository root, excluding build output.</summary>
-    private static IEnumerable<string> Files() => Folders
+    [Fact]
+    public void No_test_or_benchmark_project_compiles_files_from_outside_its_folder()
+    {
+        var projects = Files("*.csproj").Concat(Files("Directory.Build.*"))
+            .Where(file => file.Split('/')[0] is "tests" or "bench").ToList();
+        var linked =
+            (from project in projects
+             from include in XDocument.Load(Repository.PathOf(project)).Descendants("Compile").Attributes("Include")
+             where include.Value.Contains("..") || include.Value.Contains("$(")
+             select $"{project}: {include.Value}")
+            .ToList();
+
+        Assert.Contains("tests/FloodActors.Tests/FloodActors.Tests.csproj", projects);
+        Assert.True(linked.Count == 0, $"Move these files to a support project:\n{string.Join('\n', linked)}");
+    }
+
+    /// <summary>Returns the matching files relative to the repository root, excluding build output.</summary>
+    private static IEnumerable<string> Files(string pattern = "*.cs") => Folders
         .SelectMany(folder => Directory.EnumerateFiles(
-            Repository.PathOf(folder), "*.cs", SearchOption.AllDirectories))
+            Repository.PathOf(folder), pattern, SearchOption.AllDirectories))
         .Select(file => Path.GetRelativePath(Repository.Root, file).Replace('\\', '/'))
         .Where(file => !file.Split('/').Any(part => part is "bin" or "obj"))
         .Order(StringComparer.Ordinal);
