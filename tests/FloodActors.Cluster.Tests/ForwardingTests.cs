@@ -122,7 +122,7 @@ public sealed class ForwardingTests
         }
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData("json", 100), InlineData("hyperion", 100), InlineData("hyperion", 4000)]
     [InlineData("hyperion", 100, "FloodActors.FloodEvent, FloodActors.Protocol")]
     public async Task Forwarded_message_carries_no_bytes_of_other_messages(

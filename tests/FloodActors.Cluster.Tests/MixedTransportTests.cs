@@ -10,6 +10,7 @@ public sealed class MixedTransportTests
     private static readonly string Sockets = FloodRemoting.Config().ToString();
 
     [Theory, InlineData(true), InlineData(false)]
+    [Trait("Tier", "Integration")]
     public async Task Cluster_can_switch_transport_one_member_at_a_time(bool toSockets)
     {
         var (before, after) = toSockets ? ("", Sockets) : (Sockets, "");

@@ -35,7 +35,7 @@ public sealed class OverlayTests(ITestOutputHelper output)
         Assert.True(worst <= 2 * Cycles);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(10, 3)]
     [InlineData(100, 5)]
     [InlineData(1_000, 8)]

@@ -15,7 +15,7 @@ public sealed class StoreTests : InFolder
 {
     private string File => Path.Combine(Folder, "data", "flood.db");
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Messages_appended_during_shutdown_survive_a_restart()
     {
         for (var run = 1; run <= 2; run++)

@@ -4,7 +4,7 @@ namespace FloodActors.Store.Tests;
 
 public sealed class SqliteStoreTests : StoreTestBase
 {
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(1)]
     [InlineData(2)]
     [InlineData(3)]
@@ -340,7 +340,7 @@ public sealed class SqliteStoreTests : StoreTestBase
         Assert.InRange(file.Run("SELECT count(*) FROM messages") ?? 0, 1, 50);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Message_of_40_MiB_round_trips()
     {
         var messages = new[] { new SampleData(9).Message(0, size: 40 << 20), new SampleData(9).Message(1, size: 10) };

@@ -9,7 +9,7 @@ public sealed class GroupMonitoringTests
 {
     private readonly TaskCompletionSource _release = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Hung_handler_degrades_liveness_until_it_returns()
     {
         await using var node = await DashboardTestApp.StartAsync();

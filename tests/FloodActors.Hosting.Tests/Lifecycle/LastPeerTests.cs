@@ -25,7 +25,7 @@ public sealed class LastPeerTests
         await member.StopAsync();
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(true, HealthStatus.Healthy), InlineData(false, HealthStatus.Degraded)]
     public async Task Readiness_check_names_a_lost_peer_and_passes_only_with_StayReady(bool stays, HealthStatus status)
     {

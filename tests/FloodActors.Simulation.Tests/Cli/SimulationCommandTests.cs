@@ -53,7 +53,7 @@ public sealed class SimulationCommandTests
             flood.GetProperty("longestDelayMs").GetDouble(), 1, routes.GetProperty("longestDelayMs").GetDouble() + 1);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData("--blackhole 5:3:3")]
     [InlineData("--freeze 5:3:3")]
     [InlineData("--crash 5:60:3")]

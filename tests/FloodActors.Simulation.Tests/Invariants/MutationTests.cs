@@ -28,12 +28,12 @@ public sealed class MutationTests(ITestOutputHelper output)
         [nameof(Mutations.DropsPendingAnnouncements)] = 6164,
         [nameof(Mutations.FlushesTooEarly)] = 54,
         [nameof(Mutations.ForgetsEvictedTombstones)] = 3157,
-        [nameof(Mutations.DropsUnsentKeyUpdates)] = 684,
+        [nameof(Mutations.DropsUnsentKeyUpdates)] = 1883,
         [nameof(Mutations.ForgetsToReportSkips)] = 58,
         [nameof(Mutations.HoldsAppendsWithoutBound)] = 207,
         [nameof(Mutations.DisconnectsForOldInvalidMessages)] = 53,
         [nameof(Mutations.HidesEvictionsDuringHandshake)] = 150,
-        [nameof(Mutations.IgnoresInFlightLimit)] = 2539,
+        [nameof(Mutations.IgnoresInFlightLimit)] = 4284,
         [nameof(Mutations.IgnoresTransportFrameLimit)] = 56,
         [nameof(Mutations.KeepsStoredMessagesInMemory)] = 58,
         [nameof(Mutations.IgnoresMaxPeerLag)] = 67,
@@ -49,7 +49,7 @@ public sealed class MutationTests(ITestOutputHelper output)
         [nameof(Mutations.RestartsTtlAtEachHop)] = 611,
         [nameof(Mutations.ResumesAppendsAtTheTick)] = 67,
         [nameof(Mutations.RetransmitsForever)] = 1324,
-        [nameof(Mutations.MarksOutOfOrderMessagesAsOrdered)] = 45,
+        [nameof(Mutations.MarksOutOfOrderMessagesAsOrdered)] = 187,
         [nameof(Mutations.SendsZeroMessageAge)] = 222,
         [nameof(Mutations.OmitsTopicBuffersFromCatchUp)] = 2715,
         [nameof(Mutations.TrustsWallClockTtlEstimates)] = 701,
@@ -58,7 +58,7 @@ public sealed class MutationTests(ITestOutputHelper output)
 
     public static TheoryData<string> Bugs => [.. Mutations.All.Select(bug => bug.Plant().GetType().Name)];
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [MemberData(nameof(Bugs))]
     public void Injected_bug_is_detected_by_a_random_simulation_that_passes_without_the_bug(string name)
     {

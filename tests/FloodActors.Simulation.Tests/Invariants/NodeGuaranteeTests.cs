@@ -201,7 +201,7 @@ public sealed class NodeGuaranteeTests
         Assert.All(world.Alive, node => Assert.Equal(50, node.Node.State.Counters.Delivered));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Low_traffic_network_delivers_all_messages_over_three_simulated_months()
     {
         // Append one message every half hour for 90 days, with a log capacity of ten. Every deduplication lookup must

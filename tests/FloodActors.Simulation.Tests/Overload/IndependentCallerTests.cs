@@ -13,7 +13,7 @@ public sealed class IndependentCallerTests
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 24)];
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [MemberData(nameof(Seeds))]
     public void Backlog_below_a_quarter_of_the_room_holds_no_caller(int seed)
     {

@@ -14,7 +14,7 @@ public sealed class OverloadRequestTests
         Assert.InRange(mesh.Run().Duplicates, 0, 0.005);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData("ring", 6, 6, 100_000), InlineData("random", 7, 4, 50_000)]
     public void Estimates_from_a_busy_period_stall_no_node(string shape, int nodes, int publishers, int bytes)
     {

@@ -14,7 +14,7 @@ public sealed class DefaultSettingsTests
     [Trait("Tier", "Integration")]
     public void Default_deployments_lose_and_reorder_nothing() => RunSchedules(2000, DefaultSettingsSchedule.Create);
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Deployments_in_which_some_nodes_have_stores_lose_nothing() =>
         RunSchedules(200, DefaultSettingsSchedule.CreateWithStores);
 

@@ -13,7 +13,7 @@ public sealed class LargeFloodTests(ITestOutputHelper output)
         Appends = [new SimulatedAppend(TimeSpan.FromSeconds(2), node, 100, 1)],
     };
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Plain_flooding_sends_a_message_twice_per_link_minus_once_per_receiver_on_1000_random_graphs()
     {
         for (ulong seed = 1; seed <= 1000; seed++)

@@ -31,7 +31,7 @@ public sealed class PostponedRetentionTests : StoreTestBase
         Assert.Empty(CopiesBefore(reopened, 2 * Row));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Messages_beyond_the_space_for_copies_are_reported_as_missed()
     {
         using var store = SqliteStore.Open(Setup with { Recent = Row, KeepBytes = 1 << 20 });

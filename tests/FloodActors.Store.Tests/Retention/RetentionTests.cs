@@ -206,7 +206,7 @@ public sealed class RetentionTests : StoreTestBase
         Assert.Equal(late.First - early.First, late.Missed!.Sum(missed => missed.Count));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Idle_node_deletes_immediately_when_started_with_lower_retention()
     {
         var made = new SampleData(12);

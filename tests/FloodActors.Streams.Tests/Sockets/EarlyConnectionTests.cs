@@ -7,7 +7,7 @@ namespace FloodActors.Streams.Tests.Sockets;
 /// <summary>Connections that arrive while a listener is starting, as happens when a node restarts.</summary>
 public sealed class EarlyConnectionTests
 {
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Connections_during_and_after_listener_startup_become_peers()
     {
         const int listeners = 40;

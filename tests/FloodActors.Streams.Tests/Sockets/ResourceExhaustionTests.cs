@@ -11,7 +11,7 @@ public sealed class ResourceExhaustionTests
 {
     private static readonly TimeSpan ReportInterval = TimeSpan.FromSeconds(1);
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Many_silent_connections_do_not_block_nodes_and_refusals_are_summarized()
     {
         const int attempts = 300;
@@ -152,7 +152,7 @@ public sealed class ResourceExhaustionTests
         await Eventually.Holds(() => node.Received.Count() == 2, "the idle peer's second value has arrived");
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Memory_of_a_large_value_is_released_after_the_flood_accepts_it()
     {
         await using var node = RecordingNode.Start();
@@ -175,7 +175,7 @@ public sealed class ResourceExhaustionTests
     /// This test checks only the accounting of the shared memory budget. The CLI's tests measure the memory of a whole
     /// process under the same attack.
     /// </summary>
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Many_unterminated_JSON_values_stay_within_the_memory_budget_and_a_valid_one_is_accepted()
     {
         const int count = 200;

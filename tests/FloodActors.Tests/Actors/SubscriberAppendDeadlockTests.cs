@@ -35,7 +35,7 @@ public sealed class SubscriberAppendDeadlockTests : IAsyncLifetime
         Assert.Equal(0, _skipped);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Callback_that_blocks_on_its_own_append_does_not_deadlock()
     {
         var answers = new SuccessfulAppendCountdown(Questions);

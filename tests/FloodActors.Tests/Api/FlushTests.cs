@@ -100,7 +100,7 @@ public sealed class FlushTests
         Assert.NotEqual(FlushOutcome.Taken, outcome.Outcome);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Leave_reports_the_number_of_unreplicated_messages()
     {
         using var network = new ProxiedNetwork();

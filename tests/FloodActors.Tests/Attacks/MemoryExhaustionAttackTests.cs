@@ -51,7 +51,7 @@ public sealed class MemoryExhaustionAttackTests(AttackedNodeFixture attack) : IC
         Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, 40 << 20);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Endless_id_announcements_use_bounded_memory_and_end_the_link()
     {
         var link = await attack.Connect("ids");

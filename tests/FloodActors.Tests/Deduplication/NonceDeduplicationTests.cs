@@ -85,6 +85,7 @@ public sealed class NonceDeduplicationTests
     }
 
     [Theory, InlineData(ContentHash.XxHash128, 209_716), InlineData(ContentHash.Sha256, 220_000)]
+    [Trait("Tier", "Integration")]
     public void Default_limits_release_ids_unless_the_hash_is_for_untrusted_peers(ContentHash hash, int expectedIds)
     {
         _state = StateWith(SeenSet.Create(Settings with { ContentHash = hash }, 1, salt: 1));

@@ -260,7 +260,7 @@ public class SequenceDeduplicatorTests
         Assert.Equal(first.Count, seen.Count);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(10_000)]
     [InlineData(1_000_000)]
     public void Tracking_10_000_publishers_takes_less_than_1_MB_for_any_number_of_messages(int maxOrigins)

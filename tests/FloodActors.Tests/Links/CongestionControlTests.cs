@@ -9,6 +9,7 @@ namespace FloodActors.Tests.Links;
 public sealed class CongestionControlTests
 {
     [Theory, InlineData(10), InlineData(40), InlineData(100)]
+    [Trait("Tier", "Integration")]
     public void Window_grows_until_a_high_latency_path_is_saturated(int latency)
     {
         const int rate = 10_000_000;

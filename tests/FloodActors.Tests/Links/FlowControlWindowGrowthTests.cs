@@ -12,6 +12,7 @@ public sealed class FlowControlWindowGrowthTests
     private const int Size = 10_000, BytesPerMs = 10_000; // bytes that the path carries per millisecond
 
     [Theory, InlineData(10), InlineData(40), InlineData(100)]
+    [Trait("Tier", "Integration")]
     public void High_latency_link_saturates_its_path_with_default_settings(int latency) =>
         Assert.InRange(Utilization(Linked(latency, new FlowControlMemoryBudget(64 << 20))), 0.85, 1.01);
 

@@ -18,7 +18,7 @@ public sealed class LinkSettingsNegotiationTests
 
     private static FloodSettings Small(FloodSettings s) => s with { Window = 8 << 10, MaxFrame = 4 << 10 };
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(true), InlineData(false)]
     public async Task Nodes_with_different_window_and_frame_sizes_deliver_both_ways(bool smallDials)
     {
@@ -29,7 +29,7 @@ public sealed class LinkSettingsNegotiationTests
         await AssertDelivered(a, b, texts);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(600, 300, 2, 0.5), InlineData(2, 0.5, 600, 300), InlineData(2, 0.1, 4, 2), InlineData(60, 30, 2, 1)]
     public async Task Nodes_with_different_timeouts_stay_linked(
         double timeoutA, double pingA, double timeoutB, double pingB)

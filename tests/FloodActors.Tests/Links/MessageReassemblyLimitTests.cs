@@ -13,7 +13,7 @@ public sealed class MessageReassemblyLimitTests
     private const int Budget = 8 << 20;
     private const int StalledLinkCount = 40;
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Partly_received_messages_stay_within_a_memory_limit_and_stalled_senders_are_disconnected()
     {
         await using var node = TestNode.Start("node", configure: s => s with

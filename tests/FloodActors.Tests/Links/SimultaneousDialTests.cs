@@ -5,7 +5,7 @@ namespace FloodActors.Tests.Links;
 
 public sealed class SimultaneousDialTests
 {
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(""), InlineData("akka.remote.retry-gate-closed-for = 5s")]
     public async Task Simultaneous_dials_create_exactly_one_link_and_one_event_per_node(string hocon)
     {

@@ -50,7 +50,7 @@ public class HashCollisionAttackTests
 
     public static TheoryData<string> Names => [.. Attacks.Keys];
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [MemberData(nameof(Names))]
     public void Colliding_keys_are_rejected_by_sender_and_receiver(string attack)
     {
@@ -74,7 +74,7 @@ public class HashCollisionAttackTests
         Assert.Equal(0, EqualsCountingKey.Compared);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Large_collections_of_ordinary_keys_are_accepted()
     {
         const int count = 200_000;
@@ -109,7 +109,7 @@ public class HashCollisionAttackTests
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Sorted_collections_are_unaffected_by_colliding_hash_codes()
     {
         object[] values = [

@@ -25,7 +25,7 @@ public class FastPathTests
         Assert.Equal(Enumerable.Range(0, 100).Select(i => $"from b {i}"), a.Received);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(true, false), InlineData(false, true), InlineData(true, true)]
     public async Task Nodes_that_dial_each_other_stay_linked_with_the_fast_path_on_either_side(bool left, bool right)
     {

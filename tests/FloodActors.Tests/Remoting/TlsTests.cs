@@ -89,7 +89,7 @@ public class TlsTests : IDisposable
         await Eventually.Holds(() => port.Connections > 0, "the port is dialled again");
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Repeatedly_dialling_a_port_that_never_responds_leaks_no_connections()
     {
         using var port = new NonTlsTcpServer(isSilent: true);

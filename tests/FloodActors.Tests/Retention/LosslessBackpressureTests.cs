@@ -6,7 +6,7 @@ namespace FloodActors.Tests.Retention;
 /// <summary>With <c>on-lag = wait</c>, appends block instead of making slow peers skip messages.</summary>
 public sealed class LosslessBackpressureTests
 {
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(1, 1 << 20), InlineData(10, 1 << 20), InlineData(1000, 1 << 20), InlineData(1000, 3 << 20)]
     public void Slow_peer_loses_no_message_with_any_mix_of_message_sizes(int capacity, int capacityBytes)
     {

@@ -75,7 +75,7 @@ public sealed class MemoryBudgetTests
         Assert.Equal(0, node.State.Log.First);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Deduplication_table_stops_growing_but_keeps_more_than_half_of_its_ids()
     {
         var node = new NodeStateHarness(_ => new FloodSettings());

@@ -21,7 +21,7 @@ public sealed class JsonCustomizationPropertyTests
         (type, _) => type.OnSerializing += value => (value as Session)?.OnSerializing(),
     ];
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Codec_writes_what_the_serializer_writes_with_random_options() =>
         Assert.All(Enumerable.Range(0, 150), seed =>
         {

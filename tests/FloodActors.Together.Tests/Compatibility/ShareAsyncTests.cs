@@ -109,7 +109,7 @@ public sealed class ShareAsyncTests : InFolder
         Assert.InRange(LostMessagesOf("deleted"), 1, Orders);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task A_disposed_member_is_garbage_collected()
     {
         await using var node = new TogetherNode("one", Folder).Start();

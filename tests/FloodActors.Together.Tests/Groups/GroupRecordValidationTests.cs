@@ -11,7 +11,7 @@ public sealed class GroupRecordValidationTests : InFolder
 {
     private const string Envelope = """{"name":"orders/billing","member":7,"where":"x","openFrom":0,"viewAt":-1,""";
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Mutated_records_are_rejected_or_harmless()
     {
         var (records, votes, values) = (Golden("shared"), Golden("votes"), Golden("shared-values"));
@@ -62,7 +62,7 @@ public sealed class GroupRecordValidationTests : InFolder
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Invalid_records_are_skipped_and_counted_also_after_a_restart()
     {
         var owners = string.Join(',', new int[PartitionSet.Capacity]);

@@ -134,7 +134,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         new GroupSimulation(
             seed: 20_546, Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation).Run();
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(InjectedGroupDefect.NoHandoverGrace, Faults.WrongPresence)]
     [InlineData(InjectedGroupDefect.AckHidesInFlight, Faults.Deployments)]
     [InlineData(InjectedGroupDefect.CompletionsAreDropped, Faults.Deployments)]

@@ -18,6 +18,7 @@ public sealed class AgedFloodTests
     ];
 
     [Theory, MemberData(nameof(Seeds))]
+    [Trait("Tier", "Integration")]
     public void Every_store_has_every_message_once_after_a_rollout(int seed)
     {
         var options = Draw((ulong)seed);

@@ -43,7 +43,7 @@ public sealed class ReplicaSelectionTests
         Assert.InRange(observed.Requests["n1"] + observed.Requests["n2"], 2, 16);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData("crash")]
     [InlineData("freeze")]
     [InlineData("full disk")]
@@ -77,7 +77,7 @@ public sealed class ReplicaSelectionTests
         Assert.InRange(delays.Max(), 1, 4);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Append_that_needs_more_replicas_than_the_earlier_ones_is_not_delayed()
     {
         var options = Publisher(5);

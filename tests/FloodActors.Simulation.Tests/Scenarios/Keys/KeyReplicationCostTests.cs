@@ -9,7 +9,7 @@ public sealed class KeyReplicationCostTests
     private const int Size = 200;
     private const int Removal = 0;
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(12, 11), InlineData(24, 6)]
     public void Each_node_receives_at_most_two_copies_of_a_value_in_steady_state(int nodes, int degree)
     {

@@ -9,7 +9,7 @@ public sealed class SharedNetworkBottleneckTests
     /// All links get a minute's worth of data at once, either as they connect or later. The queueing delay must stay
     /// low, because Akka.Cluster marks a member as unreachable when its heartbeats are three seconds late.
     /// </summary>
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(2, 0.1, 60_000), InlineData(20, 0.1, 60_000), InlineData(100, 0.1, 60_000)]
     [InlineData(2, 3, 60_000), InlineData(20, 3, 60_000), InlineData(100, 3, 60_000)]
     [InlineData(20, 0.1, 1000), InlineData(20, 3, 1000)]
@@ -64,7 +64,7 @@ public sealed class SharedNetworkBottleneckTests
     /// it four times until broadcast trees form, or later by a burst. If nodes requested the delayed messages again,
     /// the extra copies would keep the path saturated.
     /// </summary>
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(40_000, 1, 0), InlineData(10_000, 4, 0), InlineData(1000, 4, 0)]
     [InlineData(40_000, 4, 2_000_000), InlineData(10_000, 1, 2_000_000)]
     public void Saturated_path_recovers_when_the_load_is_below_its_capacity(int size, int authors, int burst)

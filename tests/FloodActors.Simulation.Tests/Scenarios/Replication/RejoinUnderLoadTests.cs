@@ -8,7 +8,7 @@ public sealed class RejoinUnderLoadTests
 {
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData("complete", 500, 10_000, true), InlineData("complete", 1000, 100, false)]
     [InlineData("line", 2000, 100, false), InlineData("line", 50, 1000, true)]
     [InlineData("star", 2000, 10_000, false), InlineData("star", 500, 100, true)]

@@ -33,6 +33,7 @@ public sealed class RestartCatchUpTests
         Outcome.Complete);
 
     [Theory, InlineData(true), InlineData(false)]
+    [Trait("Tier", "Integration")]
     public void Neighbour_that_restarts_from_its_store_still_supplies_everything(bool isKilled) => AssertEach(
         Deployments().Where(options => options.Disks.Contains(1))
             .Select(options => With(options, Restart(1, 15, 2, isKilled), Restart(0, 22, 2, isKilled))),

@@ -4,6 +4,7 @@ namespace FloodActors.Simulation.Tests;
 public sealed class StartupTrafficTests
 {
     [Theory, InlineData(200), InlineData(2000)]
+    [Trait("Tier", "Integration")]
     public void Initial_burst_in_a_full_mesh_costs_at_most_two_transmissions_per_delivery(int at)
     {
         var options = new SimulationOptions
@@ -26,6 +27,7 @@ public sealed class StartupTrafficTests
     /// percentile of the latency can therefore be that of two hops.
     /// </summary>
     [Theory, InlineData(1), InlineData(23), InlineData(69)]
+    [Trait("Tier", "Integration")]
     public void Few_messages_take_a_detour_at_startup_despite_high_jitter(ulong seed)
     {
         var busy = TimeSpan.FromMilliseconds(100);

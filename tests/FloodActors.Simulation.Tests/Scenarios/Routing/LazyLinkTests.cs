@@ -15,7 +15,7 @@ public sealed class LazyLinkTests
         return new object[] { shape, random.Next(5, 13), random.Next(1, 4), 1000 << random.Next(9) };
     });
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [MemberData(nameof(DrawnBursts))]
     [InlineData("complete", 4, 1, 2_000), InlineData("complete", 4, 1, 16_000), InlineData("complete", 4, 1, 200_000)]
     [InlineData("complete", 12, 3, 30_000), InlineData("ring", 5, 2, 30_000), InlineData("star", 4, 2, 60_000)]
@@ -54,7 +54,7 @@ public sealed class LazyLinkTests
         Assert.All(world.Alive, one => Assert.Equal(world.Options.Appends.Count, one.Node.State.Log.Next));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(3, 100), InlineData(4, 100), InlineData(3, 100_000), InlineData(4, 100_000)]
     public void Message_behind_a_frozen_relay_is_requested_before_a_burst_evicts_it(int frozen, int size)
     {
@@ -75,7 +75,7 @@ public sealed class LazyLinkTests
         Assert.Equal(world.Options.Appends.Count, world.Nodes[1]!.Node.State.Log.Next);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(1), InlineData(2)]
     public void Node_whose_requests_find_only_evicted_messages_recovers_while_the_traffic_continues(int frozen)
     {

@@ -8,7 +8,7 @@ public sealed class RegionsTests
     private static readonly TimeSpan Second = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan Apart = Second / 25;
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(1.0)]
     [InlineData(0.05)]
     public void Message_enters_each_region_once_with_minimal_latency(double interval)
@@ -20,7 +20,7 @@ public sealed class RegionsTests
         Assert.InRange(report.SecondHalf.MedianDelay, TimeSpan.Zero, Apart + (Second / 1000));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(1.0, 100)]
     [InlineData(0.05, 5)]
     [InlineData(0.05, 400)]
@@ -59,7 +59,7 @@ public sealed class RegionsTests
         Assert.All(roundTrips, ms => Assert.InRange(ms, 1, RttEstimator.NearMs - 1));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Messages_are_rerouted_when_any_node_between_regions_crashes()
     {
         var gateways = 0;
@@ -97,7 +97,7 @@ public sealed class RegionsTests
         Assert.Equal(2 * 50, Simulator.Run(options).Verify().SecondHalf!.Crossings);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Key_updates_from_distant_nodes_of_an_older_release_cause_no_extra_cross_region_messages()
     {
         var options = RandomSchedule.BetweenRegions(4900073507);

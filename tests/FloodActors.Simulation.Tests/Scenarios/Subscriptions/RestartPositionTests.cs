@@ -6,7 +6,7 @@ namespace FloodActors.Simulation.Tests;
 /// </summary>
 public sealed class RestartPositionTests
 {
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Subscribers_resume_or_are_told_and_new_clients_raise_no_alarm()
     {
         var first = int.Parse(Environment.GetEnvironmentVariable("FLOOD_FIRST_SEED") ?? "1");

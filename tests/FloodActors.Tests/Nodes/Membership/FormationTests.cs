@@ -18,6 +18,7 @@ public sealed class FormationTests
     public static TheoryData<FormationLayout> Layouts => [.. Enum.GetValues<FormationLayout>()];
 
     [Theory, MemberData(nameof(Layouts))]
+    [Trait("Tier", "Integration")]
     public void Every_node_is_linked_and_ready_once_the_faults_stop(FormationLayout layout)
     {
         var schedules = int.TryParse(Environment.GetEnvironmentVariable("FLOOD_FORMATIONS"), out var n) ? n : 20;

@@ -151,7 +151,7 @@ public sealed class SeedOverlayTests
         Assert.Equal((1, 1), (left.Unacknowledged, left.Unshared));
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Hundred_nodes_have_bounded_links_and_traffic_and_survive_the_loss_of_half()
     {
         Start(100);
@@ -171,7 +171,7 @@ public sealed class SeedOverlayTests
         Assert.Equal(50, _network.CountReachable(100));
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(4), InlineData(30)]
     public void Partition_that_outlasts_the_TTL_merges_when_it_heals(int count)
     {
@@ -184,7 +184,7 @@ public sealed class SeedOverlayTests
         AssertSettled();
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(6, true), InlineData(6, false), InlineData(26, true)]
     public void Partition_that_outlasts_the_TTL_merges_without_the_seed(int count, bool isSeedKilledFirst)
     {
@@ -211,7 +211,7 @@ public sealed class SeedOverlayTests
         AssertSettled();
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public void Flood_stays_connected_while_every_member_moves_to_a_new_address()
     {
         Start(20);

@@ -73,7 +73,7 @@ public class BrokenConnectionTests
         }
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Peer_that_stops_reading_is_disconnected_when_the_send_queue_stays_full()
     {
         await using var node = await StandaloneTestTransport.Start(

@@ -44,7 +44,7 @@ public sealed class CertificateRotationTests : IDisposable
         await Rotates(dotNetty);
     }
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(TransportUnderTest.Sockets, false), InlineData(TransportUnderTest.Sockets, true)]
     [InlineData(TransportUnderTest.DotNetty, false), InlineData(TransportUnderTest.DotNetty, true)]
     public async Task Certificate_folder_source_rotates_certificates_whether_or_not_it_loaded_before_startup(

@@ -103,7 +103,7 @@ public class SocketTlsTests : InFolder
         Assert.Single(there.Warnings);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Silent_or_non_TLS_port_fails_the_dial_and_leaks_no_connection()
     {
         await using var here = await StandaloneTestTransport.Start(

@@ -8,7 +8,7 @@ public sealed class FullRecordTests
 {
     private readonly Random _random = new(1);
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData("Handler", 400, 9), InlineData(SubscriberIdentity.Lambda, 400, 9)]
     [InlineData("Handler", 4000, 2), InlineData(SubscriberIdentity.Lambda, 4000, 2)]
     public void Subscriber_repeats_nothing_beside_topics_of_users_who_never_return(string identity, int users, int runs)

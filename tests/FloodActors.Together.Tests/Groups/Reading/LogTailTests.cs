@@ -49,7 +49,7 @@ public sealed class LogTailTests : InFolder
         Assert.Equal(others, reported);
     }
 
-    [Fact]
+    [Fact, Trait("Tier", "Integration")]
     public async Task Member_whose_queue_overflows_handles_every_message_once_and_in_order()
     {
         const int Count = 100;

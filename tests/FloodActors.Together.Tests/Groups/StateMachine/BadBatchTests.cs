@@ -9,7 +9,7 @@ public sealed class BadBatchTests
     private static readonly HandlerCallResult Failure = new(HandlerCallOutcome.Failed);
     private static readonly DeliveryPolicy Defaults = new ConsumerOptions<Order>().ToPolicy();
 
-    [Theory]
+    [Theory, Trait("Tier", "Integration")]
     [InlineData(1), InlineData(2), InlineData(3)]
     public void Fifty_healthy_messages_among_800_bad_ones_finish_within_30_seconds(int members) =>
         Assert.All(Enumerable.Range(0, 20), seed =>
