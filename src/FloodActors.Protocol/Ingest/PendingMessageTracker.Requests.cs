@@ -62,7 +62,7 @@ internal sealed partial class PendingMessageTracker
             if (!IsRequestable(id, inbox, out var message)) continue;
             ref var announced = ref message.Announced;
             var (weight, before) = (OutOfOrderWeight(size), inbox.Wants.PendingBytes + waitingBytes);
-            var dueAt = Schedule.DueAt(ref announced, peer, before, IsLargeMessageArriving?.Invoke() == true, now);
+            var dueAt = Schedule.DueAt(ref announced, peer, before, IsLargeMessageArriving?.Invoke() == true, now).At;
             if (dueAt > now)
             {
                 waitingBytes += weight;

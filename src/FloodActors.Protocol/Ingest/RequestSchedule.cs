@@ -4,6 +4,9 @@ using FloodActors.Scheduling;
 
 namespace FloodActors.Ingest;
 
+/// <summary>The rule of <see cref="RequestSchedule.DueAt"/> that last changed the time of a request.</summary>
+internal enum RequestReason { ExpectedArrival, EarlierRequests, Immediate, LargeMessage, Backlog, Congestion, Silence }
+
 /// <summary>
 /// Decides when a missing message is requested. A message that is only late must not be requested, because the request
 /// adds a duplicate to a busy path and changes the broadcast tree. <see cref="DueAt"/> has all the rules, and the other
@@ -25,51 +28,52 @@ internal sealed class RequestSchedule
 
     /// <summary>
     /// Returns a time that has passed if the message must be requested from the peer now, and otherwise the time at
-    /// which to decide again.
+    /// which to decide again. The reason names the rule that chose the time.
     /// </summary>
     /// <param name="announced">The message. Its <c>RequestAt</c> keeps any change of the wait.</param>
     /// <param name="peer">The peer that would be asked.</param>
     /// <param name="bytesAhead">The bytes requested from the peer, plus those that wait ahead of this message.</param>
     /// <param name="isLargeArriving">Whether a link is receiving a message that spans several frames.</param>
     /// <param name="now">The current time.</param>
-    public long DueAt(
+    public (long At, RequestReason Reason) DueAt(
         ref AnnouncedMessageFetchState announced, Peer peer, long bytesAhead, bool isLargeArriving, long now)
     {
         // The wait begins as the expected arrival of the message, or of the response to the last request.
         ref var requestAt = ref announced.RequestAt;
+        var reason = RequestReason.ExpectedArrival;
 
         // Extend the wait while the peer that was last asked is still serving earlier requests, because a peer responds
         // in order.
         if (announced is { GoneCount: 0, LastRequestedFrom: { Connected: true } last })
         {
             var turn = last.Inbox.Wants.LastProgressBefore(announced.RequestNumber) + TimeoutMs(announced);
-            requestAt = Math.Max(
-                requestAt, Math.Min(turn, announced.RequestedAt + TransitTimeEstimator.MaxRequestTimeoutMs));
+            turn = Math.Min(turn, announced.RequestedAt + TransitTimeEstimator.MaxRequestTimeoutMs);
+            if (turn > requestAt) (requestAt, reason) = (turn, RequestReason.EarlierRequests);
         }
-        if (requestAt == AnnouncedMessageFetchState.Immediately) return now;
+        if (requestAt == AnnouncedMessageFetchState.Immediately) return (now, RequestReason.Immediate);
 
         // Extend the wait while a large message is arriving, because it may be the missing message or precede it.
         if (requestAt <= now && isLargeArriving
             && now - Math.Max(announced.Since, announced.RequestedAt) < TransitTimeEstimator.MaxMsFor(announced.Size))
-            requestAt = now + MinDelayMs;
+            (requestAt, reason) = (now + MinDelayMs, RequestReason.LargeMessage);
 
         // Delay the first request while a backlog is arriving. Messages offered as history have Size 0 and are exempt,
         // because they are not part of that backlog.
-        var dueAt = announced is { Size: > 0, Attempts: 0 }
-            ? _backlog.RequestTimeOf(announced, now) : requestAt;
+        var dueAt = announced is { Size: > 0, Attempts: 0 } ? _backlog.RequestTimeOf(announced, now) : requestAt;
+        if (dueAt != requestAt) reason = RequestReason.Backlog;
 
         // A request to a distant peer waits while the path may be saturated.
         if (dueAt <= now && announced.ExpectedTransitMs > 0 && Congestion.Defers(peer, bytesAhead, now))
-            dueAt = Math.Max(Congestion.SuppressedUntil, now + MinDelayMs);
-        if (dueAt <= now || announced.Attempts > 0 || isLargeArriving) return dueAt;
+            (dueAt, reason) = (Math.Max(Congestion.SuppressedUntil, now + MinDelayMs), RequestReason.Congestion);
+        if (dueAt <= now || announced.Attempts > 0 || isLargeArriving) return (dueAt, reason);
 
         // A wait is checked once no message has arrived for a second, because it may rest on estimates from a time when
         // a process was busy. A nearby peer is then asked, and one that seems distant is measured again.
         var checkAt = Math.Max(_lastPushedAt, announced.Since) + CongestionDetector.BrokenRouteMs;
-        if (now < checkAt) return Math.Min(dueAt, checkAt);
+        if (now < checkAt) return (Math.Min(dueAt, checkAt), reason);
         if (peer.Rtt.IsNear) requestAt = Math.Min(requestAt, now);
         if (peer.Rtt.IsFar) peer.Rtt.ProbeSoon(now);
-        return Math.Min(dueAt, now + RetryMs);
+        return (Math.Min(dueAt, now + RetryMs), RequestReason.Silence);
     }
 
     /// <summary>When a message that is announced now should have arrived over another link.</summary>
