@@ -88,6 +88,9 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     /// <summary>The accounted size in bytes of all messages that the log has ever held.</summary>
     public long TotalBytes => EndOffset(Next - 1);
 
+    /// <summary>The mean accounted size of the messages since the node started; at least 1.</summary>
+    public long MeanSize => Math.Max(1, TotalBytes / Math.Max(1, Next - _begunAt));
+
     public FloodMessage this[long position] => _messages[(int)position & _mask] ?? Unpack(position);
 
     /// <summary>Returns the header of a message that the log holds, without unpacking the message.</summary>

@@ -86,7 +86,7 @@ internal sealed class FlowController
     {
         (_node, _state) = (node, node.State);
         Requests = new PauseRequests(_state);
-        Overload = new OverloadController(_state, Requests);
+        Overload = new OverloadController(_state, Requests, node.Settings.StoreKeepBytes);
         _state.Deadlines.TickWhile(() => !IsIdle);
     }
 
@@ -247,14 +247,13 @@ internal sealed class FlowController
     private ReaderProgress Examine(ILogReader reader, long position, (long, long) handled)
     {
         var log = _state.Log;
-        // A reader of messages that have left the log is catching up, and no pause helps it.
+        // A reader of messages that have left the log is catching up, and the floor does not help it.
         var lag = position < log.First ? long.MaxValue : log.BytesBetween(position, log.Next);
         var progress = _readers[reader] = _previousReaders.GetValueOrDefault(reader)
             ?? new ReaderProgress(initialLag: Math.Max(0, lag - (log.TotalBytes - _scannedBytes)));
         var (frames, skipped) = reader is Peer peer
             ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore) : default;
-        var limits = Limits with { DelaysGroups = reader is Peer && _state.Keys.HasSeenGroups };
-        progress.Update(lag, handled, frames, skipped, limits, Now);
+        progress.Update(lag, handled, frames, skipped, Limits, Now);
         var isDurable = reader is Subscriber { Name: not null };
         progress.MayLoseMessages = !_state.StoredLog.HasStore || (_state.Retention.HasUnstoredTopics && !isDurable);
         // The store limits a publisher to the rate that one node can write. Several publishers together exceed that

@@ -11,7 +11,7 @@ namespace FloodActors.Nodes;
 /// readers achieve. The controller measures each reader's <see cref="StarvationState"/>, combines these states and the
 /// peers' reports into an <see cref="OverloadState"/>, and applies the rate that <see cref="PacingPolicy"/> decides.
 /// </summary>
-internal sealed class OverloadController(FloodState state, PauseRequests requests)
+internal sealed class OverloadController(FloodState state, PauseRequests requests, long keepBytes)
 {
     /// <summary>A reader without progress for this long is frozen or cut off, and not starved.</summary>
     internal const long FrozenAfterMs = 3000;
@@ -108,13 +108,35 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
         var isFrozen = Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0) >= FrozenAfterMs;
         // A stream is exempt, because it may lead to a slow application. So is a new peer that still reads history.
-        if (isFrozen || !progress.SlowsPublishers || progress.Lag == long.MaxValue || peer is { IsStream: true }
-            || progress.Needed < peer?.Cursor.OfferEnd) return progress.Starvation.Reset();
+        var isExempt = peer is null ? progress.Needed < log.First : peer.IsStream || peer.Cursor.Acked < peer.JoinPosition;
+        if (isFrozen || isExempt || !progress.SlowsPublishers)
+        {
+            progress.CatchUp = null;
+            return progress.Starvation.Reset();
+        }
         var handlerMs = reader is Subscriber subscriber ? subscriber.HandlerMs ?? Now : 0;
-        var position = Math.Clamp(progress.Needed, log.First, log.Next);
-        var backlog = log.BytesBetween(position, log.Next);
+        var position = Math.Min(peer is null ? progress.Needed : BacklogStartOf(peer, progress), log.Next);
+        var inMemory = Math.Max(position, log.First);
+        var backlog = ((inMemory - position) * log.MeanSize) + log.BytesBetween(inMemory, log.Next);
         var sample = new ReaderSample(Now, position, log.TotalBytes - backlog, handlerMs, backlog);
-        return progress.Starvation.Classify(sample, progress.Lag, weight, progress.Limits);
+        var limits = Limits with { DelaysGroups = state.Keys.HasSeenGroups && position == peer?.Cursor.Acked };
+        return progress.Starvation.Classify(sample, Math.Min(progress.Lag, backlog), weight, limits);
+    }
+
+    /// <summary>
+    /// Returns the position from which a peer's backlog counts. For a peer that has reconnected or that the store
+    /// serves, only the growth of the backlog counts, so that a peer that gains ground holds nobody. The store also has
+    /// room for a quarter of <c>keep-bytes</c>.
+    /// </summary>
+    private long BacklogStartOf(Peer peer, ReaderProgress progress)
+    {
+        var (log, acked) = (state.Log, peer.Cursor.Acked);
+        var last = progress.CatchUp ?? (acked, log.Next);
+        progress.CatchUp = null;
+        if (acked >= Math.Max(log.First, peer.Cursor.OfferEnd)) return acked;
+        var credited = Math.Min(log.Next, last.Credited + Math.Max(0, acked - last.Acked));
+        progress.CatchUp = (acked, credited);
+        return state.StoredLog.Serves(acked) ? Math.Max(credited, acked + (keepBytes / 4 / log.MeanSize)) : credited;
     }
 
     /// <summary>

@@ -29,8 +29,11 @@ internal sealed class ReaderProgress(long initialLag)
     /// <summary>The accounted bytes that wait, or <see cref="long.MaxValue"/> if that is unknown.</summary>
     public long Lag { get; private set; }
 
-    /// <summary>The thresholds for this reader.</summary>
-    public FlowThresholds Limits { get; private set; }
+    /// <summary>
+    /// For a peer that is catching up, the position that it has acknowledged, and the one that it would have reached if
+    /// it had begun without a backlog; otherwise null.
+    /// </summary>
+    public (long Acked, long Credited)? CatchUp { get; set; }
 
     /// <summary>False if the store serves the reader once it is <c>max-lag</c> behind.</summary>
     public bool MayLoseMessages { get; set; }
@@ -86,7 +89,7 @@ internal sealed class ReaderProgress(long initialLag)
         (_handled, _frames, _wasIdle) = (handled, frames, lag == 0);
         var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= limits.FarBehind;
         _toleratedLag = Math.Min(limits.Tolerated, isIgnored ? lag : Math.Min(lag, _toleratedLag));
-        (Limits, Lag, _newLag) = (limits, lag, isIgnored ? 0 : lag - _toleratedLag);
+        (Lag, _newLag) = (lag, isIgnored ? 0 : lag - _toleratedLag);
         var isBehind = _newLag > limits.Behind / (BehindSince is null ? 1 : 2);
         BehindSince = isBehind ? BehindSince ?? now : null;
         AtRiskSince = !isBehind ? null : lag > limits.AtRisk ? AtRiskSince ?? now : AtRiskSince;
