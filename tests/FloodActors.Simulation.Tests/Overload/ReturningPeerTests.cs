@@ -1,0 +1,57 @@
+namespace FloodActors.Simulation.Tests;
+
+/// <summary>After an outage, publishers wait for a peer only if it loses ground and runs out of room.</summary>
+public sealed class ReturningPeerTests
+{
+    private const int MessageBytes = 64_000;
+
+    /// <summary>Each of two publishers offers about twice what its link carries.</summary>
+    private const int HeavyRate = 40;
+
+    /// <summary>A load that exceeds a light publisher's allowance, but leaves the link time to catch up.</summary>
+    private const int ModerateRate = 14;
+
+    [Theory, InlineData(2, 24), InlineData(16, 0)]
+    public void Peer_that_loses_ground_slows_publishers_before_its_room_is_full(int maxLagMiB, int keepMiB)
+    {
+        var (lost, pausedMs) = Run(HeavyRate, maxLagMiB, keepMiB);
+
+        Assert.Equal(0, lost);
+        Assert.NotEqual(0, pausedMs);
+    }
+
+    [Fact]
+    public void Peer_that_loses_ground_holds_nobody_while_the_store_has_room() =>
+        Assert.Equal((0, 0), Run(HeavyRate, maxLagMiB: 2, keepMiB: 1024));
+
+    [Theory, InlineData(2, 12), InlineData(8, 0)]
+    public void Peer_that_gains_ground_holds_nobody(int maxLagMiB, int keepMiB) =>
+        Assert.Equal((0, 0), Run(ModerateRate, maxLagMiB, keepMiB));
+
+    /// <summary>Returns the lost deliveries, and the waits after the outage. 0 MiB to keep means no stores.</summary>
+    private static (long Lost, long PausedMs) Run(int rate, int maxLagMiB, int keepMiB)
+    {
+        var scenario = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
+        {
+            Cores = _ => 1, Scale = 3, MessageBytes = MessageBytes, OfferedPerSecond = rate,
+            Adjust = options => options with
+            {
+                Settings = options.Settings with
+                {
+                    MaxLag = maxLagMiB << 20, MaxMessageSize = 100_000,
+                    StoreKeepBytes = keepMiB > 0 ? keepMiB << 20 : options.Settings.StoreKeepBytes,
+                },
+                Disks = keepMiB > 0 ? new HashSet<int> { 0, 1 } : [],
+                DiskKeeps = (keepMiB << 20) / MessageBytes,
+                Network = options.Network with { BytesPerSecond = 600_000 },
+                Faults = [new LinkFailureFault(OverloadScenario.Start, Node: 1, Neighbour: 0)],
+            },
+        };
+        SimWorld? observed = null;
+        var pausedInOutage = 0L;
+        var result = scenario.Run(world => (observed = world).Later(8_000_000, () => pausedInOutage = PausedMs()));
+        return (result.Lost, PausedMs() - pausedInOutage);
+
+        long PausedMs() => observed!.Alive.Sum(node => node.Publisher.PausedMs);
+    }
+}
