@@ -104,13 +104,22 @@ internal sealed class FlowController
     /// <summary>Notes a peer's requests and reports. Call this before the batch is processed.</summary>
     public void OnReceiving(Peer from, ReceivedBatch batch)
     {
-        Requests.OnReceiving(from, batch);
-        Overload.Reports.OnReceiving(from, batch);
+        for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
+        {
+            if (batch.Entries[i] is { Type: RecordType.Pause, Body.Span: [var hops, ..] })
+                Requests.OnRequest(from, hops, PauseRequests.LeaseMs);
+            else if (batch.Entries[i] is { Type: RecordType.Prune, Body.IsEmpty: true })
+                Requests.OnRequest(from, hops: 1, PauseRequests.RenewalMs);
+            else if (batch.Entries[i] is { Type: RecordType.Starved, Body: var body })
+                Overload.Reports.OnReport(from, body.Span);
+        }
     }
 
     /// <summary>Counts the messages with which a peer's batch has extended the log from a position.</summary>
     public void OnReceived(Peer from, long position)
     {
+        position = Math.Max(position, _state.Log.First);
+        if (position == _state.Log.Next) return;
         Requests.OnReceived(from, position);
         Overload.Reports.OnReceived(from, position);
         Overload.Rates.Add(_state.Log, position, Now);

@@ -108,7 +108,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
         var isFrozen = Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0) >= FrozenAfterMs;
         // A stream is exempt, because it may lead to a slow application. So is a new peer that still reads history.
-        var isExempt = peer is null ? progress.Needed < log.First : peer.IsStream || peer.Cursor.Acked < peer.JoinPosition;
+        var isExempt = peer is null
+            ? progress.Needed < log.First : peer.IsStream || peer.Cursor.Acked < peer.JoinPosition;
         if (isFrozen || isExempt || !progress.SlowsPublishers)
         {
             progress.CatchUp = null;

@@ -38,25 +38,15 @@ internal sealed class PauseRequests(FloodState state)
     /// <summary>A peer whose request is in force, or null.</summary>
     public Peer? Requester => _received.Keys.FirstOrDefault();
 
-    /// <summary>Notes a peer's requests. Call this before the batch is processed, because it may be reused.</summary>
-    public void OnReceiving(Peer from, ReceivedBatch batch)
-    {
-        for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
-        {
-            if (batch.Entries[i] is { Type: RecordType.Pause, Body.Span: [var hops, ..] })
-                _received[from] = new ReceivedRequest(hops, state.Call.Now + LeaseMs);
-            else if (batch.Entries[i] is { Type: RecordType.Prune, Body.IsEmpty: true })
-                _received[from] = new ReceivedRequest(Hops: 1, state.Call.Now + RenewalMs);
-        }
-    }
+    /// <summary>Replaces a peer's request. A request with 0 hops is a withdrawal.</summary>
+    public void OnRequest(Peer from, int hops, long leaseMs) => _received[from] = new(hops, state.Call.Now + leaseMs);
 
     /// <summary>Asks a peer to pause if necessary, after its batch has extended the log from a position.</summary>
     [MethodImpl(Compilation.Untiered)]
     public void OnReceived(Peer from, long position)
     {
         var log = state.Log;
-        position = Math.Max(position, log.First);
-        if (_reach == 0 || from.IsStream || position == log.Next) return;
+        if (_reach == 0 || from.IsStream) return;
         if (!_sent.TryGetValue(from, out var sent)) _sent[from] = sent = new SentRequest();
         if ((sent.Bytes += log.BytesBetween(position, log.Next)) < MinBytes) return;
         sent.Bytes = 0;

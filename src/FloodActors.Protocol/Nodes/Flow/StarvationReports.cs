@@ -28,27 +28,16 @@ internal sealed class StarvationReports(FloodState state)
 
     public bool IsIdle => _received.Count + _sent.Count + _reach.Count == 0;
 
-    /// <summary>
-    /// Records a peer's report. Call this before processing the batch, because a processed batch may be reused.
-    /// </summary>
-    public void OnReceiving(Peer from, ReceivedBatch batch)
-    {
-        for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
-        {
-            if (batch.Entries[i] is not { Type: RecordType.Starved, Body: var body }) continue;
-            _received[from] = new ReceivedReport(
-                body[..Math.Min(body.Length, MaxEntries * EntrySize)].ToArray(),
-                state.Call.Now + StarvedNodes.MemoryMs);
-        }
-    }
+    /// <summary>Replaces a peer's report. The entries are copied, because their batch may be reused.</summary>
+    public void OnReport(Peer from, ReadOnlySpan<byte> entries) => _received[from] = new ReceivedReport(
+        entries[..Math.Min(entries.Length, MaxEntries * EntrySize)].ToArray(), state.Call.Now + StarvedNodes.MemoryMs);
 
     /// <summary>Makes a peer a recipient of the report, after its batch has extended the log from a position.</summary>
     [MethodImpl(Compilation.Untiered)]
     public void OnReceived(Peer from, long position)
     {
         var log = state.Log;
-        position = Math.Max(position, log.First);
-        if (_reach.Count == 0 || position == log.Next || !from.Capabilities.Supports(RecordType.Starved)) return;
+        if (_reach.Count == 0 || !from.Capabilities.Supports(RecordType.Starved)) return;
         if (!_sent.TryGetValue(from, out var sent)) _sent[from] = sent = new SentReport();
         for (; position < log.Next; position++) sent.Hops = Math.Max(sent.Hops, log[position].Hops);
     }
