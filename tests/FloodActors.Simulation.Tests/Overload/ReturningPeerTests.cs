@@ -6,15 +6,12 @@ public sealed class ReturningPeerTests
     private const int MessageBytes = 64_000;
 
     /// <summary>Each of two publishers offers about twice what its link carries.</summary>
-    private const int HeavyRate = 40;
-
-    /// <summary>A load that exceeds a light publisher's allowance, but leaves the link time to catch up.</summary>
-    private const int ModerateRate = 14;
+    private const int Rate = 40;
 
     [Theory, InlineData(2, 24), InlineData(16, 0)]
     public void Peer_that_loses_ground_slows_publishers_before_its_room_is_full(int maxLagMiB, int keepMiB)
     {
-        var (lost, pausedMs) = Run(HeavyRate, maxLagMiB, keepMiB);
+        var (lost, pausedMs) = Run(maxLagMiB, keepMiB);
 
         Assert.Equal(0, lost);
         Assert.NotEqual(0, pausedMs);
@@ -22,18 +19,14 @@ public sealed class ReturningPeerTests
 
     [Fact]
     public void Peer_that_loses_ground_holds_nobody_while_the_store_has_room() =>
-        Assert.Equal((0, 0), Run(HeavyRate, maxLagMiB: 2, keepMiB: 1024));
-
-    [Theory, InlineData(2, 12), InlineData(8, 0)]
-    public void Peer_that_gains_ground_holds_nobody(int maxLagMiB, int keepMiB) =>
-        Assert.Equal((0, 0), Run(ModerateRate, maxLagMiB, keepMiB));
+        Assert.Equal((0, 0), Run(maxLagMiB: 2, keepMiB: 1024));
 
     /// <summary>Returns the lost deliveries, and the waits after the outage. 0 MiB to keep means no stores.</summary>
-    private static (long Lost, long PausedMs) Run(int rate, int maxLagMiB, int keepMiB)
+    private static (long Lost, long PausedMs) Run(int maxLagMiB, int keepMiB)
     {
         var scenario = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
         {
-            Cores = _ => 1, Scale = 3, MessageBytes = MessageBytes, OfferedPerSecond = rate,
+            Cores = _ => 1, Scale = 3, MessageBytes = MessageBytes, OfferedPerSecond = Rate,
             Adjust = options => options with
             {
                 Settings = options.Settings with

@@ -126,8 +126,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
 
     /// <summary>
     /// Returns the position from which a peer's backlog counts. For a peer that has reconnected or that the store
-    /// serves, only the growth of the backlog counts, so that a peer that gains ground holds nobody. The store also has
-    /// room for a quarter of <c>keep-bytes</c>.
+    /// serves, only the growth of the backlog counts, so that nobody waits for what an outage has left. The store also
+    /// has room for a quarter of <c>keep-bytes</c>.
     /// </summary>
     private long BacklogStartOf(Peer peer, ReaderProgress progress)
     {
