@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FloodActors.Deduplication;
 using FloodActors.Log;
@@ -88,6 +89,7 @@ internal sealed class LogAppender(
     public static bool IsInitialSyncResponse(in ReceivedRecord entry, Peer from) =>
         entry.Type == RecordType.Answer && !from.InitialSync.IsDone;
 
+    [MethodImpl(Compilation.Untiered)]
     private void AddRun(in AcceptedMessageRange run, ReadOnlySpan<int> indexes, MonotonicAndWallTime at)
     {
         byte[] slab = [];
@@ -136,6 +138,7 @@ internal sealed class LogAppender(
         run.Carrier.CountReceived(indexes.Length);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Add(
         in MessageId id, PayloadKind kind, ReadOnlyMemory<byte> body, Origin author, bool bringsOrigin, Peer? carrier,
         in LogEntryMetadata metadata, int hops, MonotonicAndWallTime at, byte[]? header, long number,
@@ -162,6 +165,7 @@ internal sealed class LogAppender(
     /// <summary>
     /// Stops waiting for a message that was just added to the log, if a peer had announced it or a copy was held back.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private void CompletePending(in MessageId id, long position)
     {
         if (pending.OnIngested(id, call.Now) is { } waited) ApplyPendingState(waited, position);

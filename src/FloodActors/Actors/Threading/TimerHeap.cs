@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 
@@ -85,6 +86,7 @@ internal sealed class TimerHeap(Func<TimeSpan> clock, TimeSpan resolution, ILogg
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Enqueue(Entry entry)
     {
         // An actor with a receive timeout cancels one timer for each message, long before that timer is due.
