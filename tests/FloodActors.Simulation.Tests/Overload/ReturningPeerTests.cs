@@ -1,3 +1,5 @@
+using FloodActors.Nodes;
+
 namespace FloodActors.Simulation.Tests;
 
 /// <summary>After an outage, publishers wait for a peer only if it loses ground and runs out of room.</summary>
@@ -20,6 +22,35 @@ public sealed class ReturningPeerTests
     [Fact]
     public void Peer_that_loses_ground_holds_nobody_while_the_store_has_room() =>
         Assert.Equal((0, 0), Run(maxLagMiB: 2, keepMiB: 1024));
+
+    [Fact]
+    public void Peer_that_gains_ground_between_acknowledgements_holds_nobody()
+    {
+        // Each node publishes a third of what its link carries, during an outage of 50 s and for 20 s after it.
+        var world = new SimWorld(new SimulationOptions
+        {
+            Topology = Topology.Parse("complete", 2, seed: 1),
+            Settings = new() { Capacity = 100, MaxLag = 16 << 20, StoreKeepBytes = 64 << 20 },
+            Disks = new HashSet<int> { 0, 1 },
+            DiskKeeps = 4000,
+            Network = new() { BytesPerSecond = 1_200_000 },
+            Faults = [new PartitionFault(TimeSpan.FromSeconds(5), TimeSpan.FromSeconds(50), 1)],
+            Appends =
+            [
+                .. Enumerable.Range(0, 3600).Select(i =>
+                    new SimulatedAppend(TimeSpan.FromSeconds(3 + (i / 50.0)), i % 2, Size: 16_000, i)),
+            ],
+        });
+        var longestMs = 0L;
+        for (var second = 55; second < 75; second++) world.Later(second * 1_000_000L, Sample);
+
+        world.Run().Verify();
+
+        Assert.InRange(longestMs, 0, FlowController.BriefPauseMs);
+
+        void Sample() =>
+            longestMs = Math.Max(longestMs, world.Alive.Max(node => node.Publisher.PauseOf(PublisherKind.Bulk)));
+    }
 
     /// <summary>Returns the lost deliveries, and the waits after the outage. 0 MiB to keep means no stores.</summary>
     private static (long Lost, long PausedMs) Run(int maxLagMiB, int keepMiB)

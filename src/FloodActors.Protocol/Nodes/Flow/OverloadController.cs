@@ -131,13 +131,18 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     /// </summary>
     private long BacklogStartOf(Peer peer, ReaderProgress progress)
     {
-        var (log, acked) = (state.Log, peer.Cursor.Acked);
-        var last = progress.CatchUp ?? (acked, log.Next);
+        var (log, acked, exchanged) = (state.Log, peer.Cursor.Acked, peer.Forwarded + peer.Received);
+        var last = progress.CatchUp ?? (exchanged, acked, log.Next);
         progress.CatchUp = null;
         if (acked >= Math.Max(log.First, peer.Cursor.OfferEnd)) return acked;
-        var credited = Math.Min(log.Next, last.Credited + Math.Max(0, acked - last.Acked));
-        progress.CatchUp = (acked, credited);
-        return state.StoredLog.Serves(acked) ? Math.Max(credited, acked + (keepBytes / 4 / log.MeanSize)) : credited;
+        // The peer acknowledges a batch of ids only once it has fetched all of its messages, which can take a minute.
+        // Until then, the messages that cross the link show its progress, unless a loss is near.
+        var kept = keepBytes / log.MeanSize;
+        var isLossNear = progress.Starvation.State >= StarvationState.AtRisk || log.Next - acked >= kept;
+        var reached = Math.Max(acked, last.Reached + (isLossNear ? 0 : exchanged - last.Exchanged));
+        var credited = Math.Min(log.Next, last.Credited + reached - last.Reached);
+        progress.CatchUp = (exchanged, reached, credited);
+        return state.StoredLog.Serves(acked) ? Math.Max(credited, acked + (kept / 4)) : credited;
     }
 
     /// <summary>

@@ -30,10 +30,10 @@ internal sealed class ReaderProgress(long initialLag)
     public long Lag { get; private set; }
 
     /// <summary>
-    /// For a peer that is catching up, the position that it has acknowledged, and the one that it would have reached if
-    /// it had begun without a backlog; otherwise null.
+    /// For a peer that is catching up, the number of messages exchanged with it, its estimated position, and the
+    /// position that it would have reached if it had begun without a backlog; otherwise null.
     /// </summary>
-    public (long Acked, long Credited)? CatchUp { get; set; }
+    public (long Exchanged, long Reached, long Credited)? CatchUp { get; set; }
 
     /// <summary>False if the store serves the reader once it is <c>max-lag</c> behind.</summary>
     public bool MayLoseMessages { get; set; }
