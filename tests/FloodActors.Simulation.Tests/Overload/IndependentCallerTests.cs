@@ -3,6 +3,7 @@ using FloodActors.Nodes;
 namespace FloodActors.Simulation.Tests;
 
 /// <summary>Callers are held when a backlog threatens a loss, and never otherwise.</summary>
+[Trait("Tier", "Integration")]
 public sealed class IndependentCallerTests
 {
     /// <summary>Two publishers, of which the first builds a backlog of about 40 MiB.</summary>
@@ -13,7 +14,7 @@ public sealed class IndependentCallerTests
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, 24)];
 
-    [Theory, Trait("Tier", "Integration")]
+    [Theory]
     [MemberData(nameof(Seeds))]
     public void Backlog_below_a_quarter_of_the_room_holds_no_caller(int seed)
     {

@@ -3,6 +3,7 @@ using FloodActors.Nodes;
 namespace FloodActors.Simulation.Tests;
 
 /// <summary>An overload slows the publishers, and one slow reader does not.</summary>
+[Trait("Tier", "Integration")]
 public sealed class OverloadTests
 {
     /// <summary>The time for a burst at the floor, with a tenth more for the ends of the pauses.</summary>
@@ -18,7 +19,7 @@ public sealed class OverloadTests
         .. Enumerable.Range(0, int.TryParse(Environment.GetEnvironmentVariable("FLOOD_OVERLOADS"), out var n) ? n : 4),
     ];
 
-    [Theory, Trait("Tier", "Integration")]
+    [Theory]
     [MemberData(nameof(Seeds))]
     public void Starved_flood_loses_nothing_keeps_its_rate_and_becomes_idle(int seed)
     {
@@ -74,7 +75,7 @@ public sealed class OverloadTests
     public void Publishers_share_the_floor_for_a_handler_that_is_faster_than_it() =>
         AssertLossless((s_single with { Publishers = 4, HandlerMicros = node => node == 3 ? 1500 : 0 }).Run());
 
-    [Theory, Trait("Tier", "Integration")]
+    [Theory]
     [InlineData(2, 1, 0.01), InlineData(3, 1, 0.01), InlineData(4, 1, 0.0005), InlineData(5, 4, 0.01)]
     public void One_slow_or_frozen_peer_leaves_the_publishers_the_floor(int nodes, int publishers, double cores) =>
         AssertKeepsFloor(s_single with

@@ -7,6 +7,7 @@ namespace FloodActors.Tests.Attacks;
 
 /// <summary>Attacks on the node's memory. The heap is measured, so these tests must run alone.</summary>
 [Collection(HeapMeasuringTestCollection.Name)]
+[Trait("Tier", "Integration")]
 public sealed class MemoryExhaustionAttackTests(AttackedNodeFixture attack) : IClassFixture<AttackedNodeFixture>
 {
     private TestNode Node { get; } = attack.Begin();
@@ -51,7 +52,7 @@ public sealed class MemoryExhaustionAttackTests(AttackedNodeFixture attack) : IC
         Assert.InRange(GC.GetTotalMemory(forceFullCollection: true) - before, long.MinValue, 40 << 20);
     }
 
-    [Fact, Trait("Tier", "Integration")]
+    [Fact]
     public async Task Endless_id_announcements_use_bounded_memory_and_end_the_link()
     {
         var link = await attack.Connect("ids");

@@ -7,6 +7,7 @@ using FloodActors.Wire;
 namespace FloodActors.Tests.Attacks;
 
 /// <summary>Spoofing: false claims about a peer's own identity or about other peers.</summary>
+[Trait("Tier", "Integration")]
 public sealed class PeerSpoofingTests
 {
     private static FloodSettings Quick(FloodSettings s) => s with

@@ -7,12 +7,12 @@ namespace FloodActors.Tests.Links;
 /// <summary>
 /// With default settings, a link saturates its path at any RTT, and the total memory of all windows is bounded.
 /// </summary>
+[Trait("Tier", "Integration")]
 public sealed class FlowControlWindowGrowthTests
 {
     private const int Size = 10_000, BytesPerMs = 10_000; // bytes that the path carries per millisecond
 
     [Theory, InlineData(10), InlineData(40), InlineData(100)]
-    [Trait("Tier", "Integration")]
     public void High_latency_link_saturates_its_path_with_default_settings(int latency) =>
         Assert.InRange(Utilization(Linked(latency, new FlowControlMemoryBudget(64 << 20))), 0.85, 1.01);
 
@@ -54,7 +54,6 @@ public sealed class FlowControlWindowGrowthTests
     }
 
     [Fact]
-    [Trait("Tier", "Integration")]
     public void Windows_of_200_peers_stay_within_the_shared_memory_budget_while_the_store_is_stalled()
     {
         const int peers = 200;

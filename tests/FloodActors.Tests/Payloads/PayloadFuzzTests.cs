@@ -9,6 +9,7 @@ namespace FloodActors.Tests.Payloads;
 /// Fuzzes the payload decoders. Each decoder must return a value or throw <see cref="UndecodablePayloadException"/>,
 /// with allocations bounded by the input size.
 /// </summary>
+[Trait("Tier", "Integration")]
 public class PayloadFuzzTests(ITestOutputHelper output)
 {
     private const int Inputs = 30_000;

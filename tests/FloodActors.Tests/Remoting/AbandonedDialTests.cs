@@ -9,6 +9,7 @@ namespace FloodActors.Tests.Remoting;
 /// Akka stops its writer while it is redialling a killed peer, but leaves the dial running. A proxy delays that dial
 /// until the peer's new process can answer it.
 /// </summary>
+[Trait("Tier", "Integration")]
 public sealed class AbandonedDialTests : IDisposable
 {
     private const string Timeouts =

@@ -6,6 +6,7 @@ namespace FloodActors.Simulation.Tests;
 /// A node that restarts under its name gets what its previous run has missed, or a loss notice. Node 0 publishes while
 /// node 2 is down. Node 1 is their relay in a chain, and a third node in a mesh.
 /// </summary>
+[Trait("Tier", "Integration")]
 public sealed class RestartCatchUpTests
 {
     private const int Returning = 2;
@@ -33,7 +34,6 @@ public sealed class RestartCatchUpTests
         Outcome.Complete);
 
     [Theory, InlineData(true), InlineData(false)]
-    [Trait("Tier", "Integration")]
     public void Neighbour_that_restarts_from_its_store_still_supplies_everything(bool isKilled) => AssertEach(
         Deployments().Where(options => options.Disks.Contains(1))
             .Select(options => With(options, Restart(1, 15, 2, isKilled), Restart(0, 22, 2, isKilled))),

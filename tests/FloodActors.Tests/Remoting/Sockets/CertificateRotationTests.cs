@@ -8,6 +8,7 @@ using Akka.Remote.Transport.DotNetty;
 namespace FloodActors.Tests.Sockets;
 
 /// <summary>Akka's certificate sources work with both transports that <c>FloodTransport</c> wraps.</summary>
+[Trait("Tier", "Integration")]
 public sealed class CertificateRotationTests : IDisposable
 {
     private readonly TempFolder _folder = new();
@@ -31,7 +32,7 @@ public sealed class CertificateRotationTests : IDisposable
     }
 
     /// <summary>Akka reads the folder at most every 10 seconds, which HOCON cannot change.</summary>
-    [Fact, Trait("Tier", "Integration")]
+    [Fact]
     public async Task Certificate_added_to_the_configured_folder_is_used_without_a_restart()
     {
         Save(_old);
@@ -44,7 +45,7 @@ public sealed class CertificateRotationTests : IDisposable
         await Rotates(dotNetty);
     }
 
-    [Theory, Trait("Tier", "Integration")]
+    [Theory]
     [InlineData(TransportUnderTest.Sockets, false), InlineData(TransportUnderTest.Sockets, true)]
     [InlineData(TransportUnderTest.DotNetty, false), InlineData(TransportUnderTest.DotNetty, true)]
     public async Task Certificate_folder_source_rotates_certificates_whether_or_not_it_loaded_before_startup(
