@@ -155,7 +155,8 @@ internal static class FloodHealthChecks
         try
         {
             if (!flood.Completion.IsCompleted)
-                return await flood.Read(node => (node.Stats(), string.Join(", ", node.Expected.LostPeers.Order()), ""))
+                return await flood
+                    .Invoke(node => (node.Stats(), string.Join(", ", node.Expected.LostPeers.Order()), ""))
                     .WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false);
         }
         catch (TimeoutException)

@@ -34,7 +34,7 @@ public static class FloodTestingExtensions
         long? idleAt = null;
         while (true)
         {
-            var (end, busy) = await hosted.Read(node =>
+            var (end, busy) = await hosted.Invoke(node =>
                 (node.State.Log.Next, hosted.HandlerSubscriptions.Keys.FirstOrDefault(one => one.IsBusy)))
                 .WaitAsync(cancellation).ConfigureAwait(false);
             var group = busy is null ? GroupRunner.FindBusy(hosted, end) : null;

@@ -83,7 +83,7 @@ public sealed partial class FloodNetwork
         {
             try
             {
-                var end = await node.Flood.Read(state => state.State.Log.Next).ConfigureAwait(false);
+                var end = await node.Flood.Invoke(state => state.State.Log.Next).ConfigureAwait(false);
                 _logEnds.Add((stopped, node, end));
             }
             catch (ObjectDisposedException)

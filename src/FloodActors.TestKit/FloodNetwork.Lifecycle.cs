@@ -99,7 +99,7 @@ public sealed partial class FloodNetwork
     {
         foreach (var node in Running.Where(node => !node.Flood.Completion.IsCompleted).ToList())
         {
-            await node.Flood.Read(state =>
+            await node.Flood.Invoke(state =>
             {
                 var link = state.State.Peers.Find(peer => peer.Id == stopped.Name && peer.Connected)?.Link;
                 link?.Driver.End(LinkEnd.Timeout, $"the test stopped {stopped.Name}");

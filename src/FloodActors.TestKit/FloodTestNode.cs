@@ -56,7 +56,7 @@ public abstract class FloodTestNode
     internal async Task RecordRecoveredAsync()
     {
         var stored = await Flood.ReadAsync().ToListAsync().ConfigureAwait(false);
-        stored.AddRange(await Flood.Read(KeyedValues).ConfigureAwait(false));
+        stored.AddRange(await Flood.Invoke(KeyedValues).ConfigureAwait(false));
         _recovered = [.. stored.Where(IsVisible).DistinctBy(message => message.Id)];
     }
 
@@ -67,7 +67,7 @@ public abstract class FloodTestNode
     internal async Task<bool> HasRecordedAllAsync()
     {
         if ((await Flood.StatsAsync().ConfigureAwait(false)).AppendsWaiting > 0) return false;
-        var expected = await Flood.Read(node => KeyedValues(node).Concat(NewestMessage(node)).ToList())
+        var expected = await Flood.Invoke(node => KeyedValues(node).Concat(NewestMessage(node)).ToList())
             .ConfigureAwait(false);
         var recorded = Messages.Select(message => message.Id).ToHashSet();
         return expected.All(message => recorded.Contains(message.Id));

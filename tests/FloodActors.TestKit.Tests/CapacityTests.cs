@@ -15,6 +15,6 @@ public sealed class CapacityTests : LongTimeoutTestKit
         for (var i = 0; i < 300; i++) await flood.AppendAsync($"{i}".PadRight(10_000));
 
         Assert.Equal(100, (await flood.DataAsync()).Count);
-        Assert.Equal(inMemory, await flood.Read(node => node.State.Log.Next - node.State.Log.First));
+        Assert.Equal(inMemory, await flood.Invoke(node => node.State.Log.Next - node.State.Log.First));
     }
 }

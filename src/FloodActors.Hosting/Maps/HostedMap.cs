@@ -49,7 +49,7 @@ internal sealed class HostedMap<T>(IServiceProvider services, Func<FloodTopic<T>
         {
             var map = await topic.MapAsync().ConfigureAwait(false);
             // A leaving node expects no peers, so its initial sync ends without their values.
-            var phase = await topic.Flood.Read(node => node.State.Call.Phase).ConfigureAwait(false);
+            var phase = await topic.Flood.Invoke(node => node.State.Shared.Phase).ConfigureAwait(false);
             ObjectDisposedException.ThrowIf(phase == ShutdownPhase.Leaving, topic.Flood);
             return map;
         }

@@ -90,7 +90,7 @@ internal sealed partial class FloodState
             peer.SkipCounts.BeginLink(Math.Max(0, (Log.TopicBuffers is null ? start : Log.Dropped) - droppedAnnounced));
             Log.EnsureSlot(peer.Slot);
             _peers.Add(peer);
-            Call.PendingWork |= PendingWork.RecomputeRetention;
+            Shared.PendingWork |= PendingWork.RecomputeRetention;
         }
         else
         {

@@ -19,7 +19,7 @@ internal sealed partial class FloodState
     /// <summary>Restores the state that this node saved in its store before it was restarted.</summary>
     private void Restore(RecoveredState stored)
     {
-        Call.ContinueAfter(stored.LastTicks);
+        Shared.ContinueAfter(stored.LastTicks);
         Keys.Restore(stored);
         OnKeysChanged();
         Subscribers.Durable.Restore(stored);

@@ -27,7 +27,7 @@ internal sealed class DurabilityCoordinator
     {
         _state = state;
         _coldHistory = new ColdHistoryPolicy(settings, state);
-        var (log, storedLog, call) = (state.Log, state.StoredLog, state.Call);
+        var (log, storedLog, call) = (state.Log, state.StoredLog, state.Shared);
         var refused = new RecentMessageIdSet();
         Checkpoints = new ReplicationCheckpoints(settings, storedLog, log, call, state.Retention);
         Local = new LocalDurabilityTracker(log, state.Keys, seen, refused, call);

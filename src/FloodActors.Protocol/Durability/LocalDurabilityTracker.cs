@@ -15,7 +15,7 @@ namespace FloodActors.Durability;
 /// </para>
 /// </summary>
 internal sealed class LocalDurabilityTracker(
-    FloodLog log, KeyMap keys, SeenSet seen, RecentMessageIdSet refused, SharedNodeContext call)
+    FloodLog log, KeyMap keys, SeenSet seen, RecentMessageIdSet refused, SharedNodeContext shared)
 {
     /// <summary>
     /// How long a lost message affects the responses to <c>Sync</c> requests, in milliseconds. No append waits this
@@ -79,7 +79,7 @@ internal sealed class LocalDurabilityTracker(
     public void OnLost(long end)
     {
         _losses++;
-        (_lostAt, _lostEnd) = (call.Now, Math.Max(_lostEnd, end));
+        (_lostAt, _lostEnd) = (shared.Now, Math.Max(_lostEnd, end));
     }
 
     /// <summary>
@@ -111,7 +111,7 @@ internal sealed class LocalDurabilityTracker(
     private MessagePositionLookupResult Find(in MessageId id, bool isValue)
     {
         var position = SeenSet.NoPosition;
-        if (refused.Contains(id) || (!isValue && !seen.Contains(id, call.Now, out position)))
+        if (refused.Contains(id) || (!isValue && !seen.Contains(id, shared.Now, out position)))
             return new MessagePositionLookupResult(id, NotPresent);
         // The message is no longer in memory, so only the list of rejected ids can show whether it was accepted. If
         // that list has dropped entries recently, report the message as not present.
@@ -127,10 +127,10 @@ internal sealed class LocalDurabilityTracker(
     private bool IsMissing(MessagePositionLookupResult message) =>
         message.Position == NotPresent || (message.Position < _lostEnd && IsRecent(_lostAt));
 
-    private bool IsRecent(long? at) => call.Now - at <= LossRelevanceMs;
+    private bool IsRecent(long? at) => shared.Now - at <= LossRelevanceMs;
 
     private bool IsInDoubt(in MessageId id) =>
-        IsRecent(call.StartedAt) && id.Low <= _seenBeforeRestart.GetValueOrDefault(id.High) && !_loaded.Contains(id);
+        IsRecent(shared.StartedAt) && id.Low <= _seenBeforeRestart.GetValueOrDefault(id.High) && !_loaded.Contains(id);
 
     /// <param name="Id">The requested message.</param>
     /// <param name="Position">

@@ -12,10 +12,10 @@ namespace FloodActors.Durability;
 /// append after a second, or when an append is overdue. A peer that disconnects or lacks a message is replaced.
 /// </remarks>
 /// <param name="awaited">The messages that appends wait for.</param>
-/// <param name="call">The node's clock.</param>
+/// <param name="shared">The node's clock.</param>
 /// <param name="deadlines">The node's timers.</param>
 internal sealed class PeerCopySelector(
-    IReadOnlyList<PendingPeerCopies> awaited, SharedNodeContext call, DeadlineRegistry deadlines)
+    IReadOnlyList<PendingPeerCopies> awaited, SharedNodeContext shared, DeadlineRegistry deadlines)
 {
     /// <summary>The longest time for which an append relies on the selected peers alone.</summary>
     internal const long MaxWaitMs = 100;
@@ -37,10 +37,10 @@ internal sealed class PeerCopySelector(
     /// <summary>Called after a message has been added to the awaited messages.</summary>
     public void OnAwaiting(PendingPeerCopies message)
     {
-        if (call.Now - _selectionBeganAt >= SelectionIntervalMs)
+        if (shared.Now - _selectionBeganAt >= SelectionIntervalMs)
         {
             _selected.Clear();
-            (_selectionBeganAt, _needed) = (call.Now, awaited.Max(static waiting => waiting.RequiredCopies));
+            (_selectionBeganAt, _needed) = (shared.Now, awaited.Max(static waiting => waiting.RequiredCopies));
         }
         _needed = Math.Max(_needed, message.RequiredCopies);
         if (!_isAppendOverdue) _nextCheck.NoLaterThan(message.OverdueAt);
@@ -56,10 +56,10 @@ internal sealed class PeerCopySelector(
     /// <summary>Starts a new selection if one of the waiting appends is overdue.</summary>
     public void Tick()
     {
-        if (call.Now < _nextCheck.At) return;
+        if (shared.Now < _nextCheck.At) return;
         var overdueAt = awaited.Count > 0 ? awaited.Min(static message => message.OverdueAt) : DeadlineRegistry.Never;
-        _isAppendOverdue = overdueAt <= call.Now;
-        _nextCheck.At = _isAppendOverdue ? call.Now + MaxWaitMs : overdueAt;
+        _isAppendOverdue = overdueAt <= shared.Now;
+        _nextCheck.At = _isAppendOverdue ? shared.Now + MaxWaitMs : overdueAt;
         if (_isAppendOverdue) _selected.Clear();
     }
 }

@@ -12,14 +12,14 @@ namespace FloodActors.Durability;
 /// </summary>
 internal sealed class PeerCopyTracker
 {
-    private readonly SharedNodeContext _call;
+    private readonly SharedNodeContext _shared;
     private readonly PeerCopySelector _selector;
     private readonly List<PendingPeerCopies> _awaited = []; // ordered by Number
     private long _last;
     private ulong _requestNumber;
 
-    public PeerCopyTracker(SharedNodeContext call, DeadlineRegistry deadlines) =>
-        (_call, _selector) = (call, new PeerCopySelector(_awaited, call, deadlines));
+    public PeerCopyTracker(SharedNodeContext shared, DeadlineRegistry deadlines) =>
+        (_shared, _selector) = (shared, new PeerCopySelector(_awaited, shared, deadlines));
 
     /// <summary>The number of responses from peers to requests to confirm that messages are on disk.</summary>
     public long ResponseCount { get; private set; }
@@ -29,7 +29,7 @@ internal sealed class PeerCopyTracker
         message.Number = ++_last;
         _awaited.Add(message);
         _selector.OnAwaiting(message);
-        _call.PendingWork |= PendingWork.RequestReplicaAcks;
+        _shared.PendingWork |= PendingWork.RequestReplicaAcks;
     }
 
     public void Tick() => _selector.Tick();
@@ -38,7 +38,7 @@ internal sealed class PeerCopyTracker
     public void RemoveCompleted()
     {
         _awaited.RemoveAll(static message => message.IsCompleted);
-        if (_awaited.Count == 0) _call.PendingWork &= ~PendingWork.RequestReplicaAcks;
+        if (_awaited.Count == 0) _shared.PendingWork &= ~PendingWork.RequestReplicaAcks;
     }
 
     /// <summary>

@@ -18,7 +18,7 @@ namespace FloodActors.Durability;
 /// announcements.
 /// </remarks>
 internal sealed class ReplicationCheckpoints(
-    FloodSettings settings, StoredLog storedLog, FloodLog log, SharedNodeContext call, LogRetention retention)
+    FloodSettings settings, StoredLog storedLog, FloodLog log, SharedNodeContext shared, LogRetention retention)
 {
     /// <summary>
     /// The maximum number of peers' logs for which a checkpoint is kept. Beyond that, the least recently updated
@@ -133,13 +133,13 @@ internal sealed class ReplicationCheckpoints(
         var outbox = peer.Outbox;
         var position = Math.Min(peer.Cursor.Sent, storedLog.Durable);
         if (position <= outbox.CheckpointPosition
-            || (call.Now - outbox.CheckpointAt < CheckpointIntervalMs
+            || (shared.Now - outbox.CheckpointAt < CheckpointIntervalMs
                 && position - outbox.CheckpointPosition < MessagesPerCheckpoint)) return;
         var mark = new WireReplicationCheckpoint(position, storedLog.EpochAt(position), 0)
             .ToBytes(WireReplicationCheckpoint.MarkSize);
         outbox.EnqueueControl(new LinkRecord(RecordType.Mark, null, mark), position,
             aloneAt: outbox.CheckpointAt + IdleCheckpointIntervalMs);
-        (outbox.CheckpointPosition, outbox.CheckpointAt) = (position, call.Now);
+        (outbox.CheckpointPosition, outbox.CheckpointAt) = (position, shared.Now);
     }
 
     /// <summary>Records a peer's checkpoint. All messages before the checkpoint have been processed.</summary>
@@ -174,7 +174,7 @@ internal sealed class ReplicationCheckpoints(
         var wire = new WireReplicationCheckpoint(checkpoint.Position, checkpoint.Epoch, depth)
             .ToBytes(WireReplicationCheckpoint.Size);
         if (peer.CopiesWholeLog)
-            wire = [.. wire, .. new ClockReading(storedLog.Ages.WallTicks, call.UptimeMs).ToBytes()];
+            wire = [.. wire, .. new ClockReading(storedLog.Ages.WallTicks, shared.UptimeMs).ToBytes()];
         peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Place, null, wire));
     }
 

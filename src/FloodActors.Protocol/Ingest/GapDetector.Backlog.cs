@@ -22,7 +22,7 @@ internal sealed partial class GapDetector
         foreach (var peer in peers.All)
         {
             if (peer is { IsStream: false, Link: { } link } && peer.Capabilities.Has(LinkFeatures.Progress)
-                && (peer.Inbox.Length > 0 || call.Now - link.LastBatchAt < BusyLinkMs))
+                && (peer.Inbox.Length > 0 || shared.Now - link.LastBatchAt < BusyLinkMs))
                 passed = Math.Min(passed, progress.PassedBy(peer));
         }
         return Math.Max(passed, progress.RefusedEnd);

@@ -26,7 +26,7 @@ internal sealed partial class GapDetector
 
     /// <summary>True while the node is copying a peer's stored log, and that copy is making progress.</summary>
     private bool IsCopyingStore =>
-        peers.All.Exists(peer => peer.IsSendingStoredLog && call.Now - peer.InitialSync.HistoryAt < MaxHistoryWaitMs);
+        peers.All.Exists(peer => peer.IsSendingStoredLog && shared.Now - peer.InitialSync.HistoryAt < MaxHistoryWaitMs);
 
     /// <summary>The number of changes to <see cref="Backfills"/>.</summary>
     public long BackfillChanges { get; private set; }
@@ -50,7 +50,7 @@ internal sealed partial class GapDetector
     public bool IsSurplusHistory(in ReceivedRecord entry) =>
         !_hasStore && entry.Number > 0 && Find(entry.Author.Incarnation) is { } progress
         && (entry.IsLate || (progress.Received.Count == 0 && entry.Number <= progress.PeerBackfillEnd))
-        && (entry.Number <= progress.HistoryEnd || entry.PublishedAtMs(call.UptimeMs) < 0)
+        && (entry.Number <= progress.HistoryEnd || entry.PublishedAtMs(shared.UptimeMs) < 0)
         && (!IsResumed || entry.Number < progress.ResumedFrom);
 
     /// <summary>
@@ -69,7 +69,7 @@ internal sealed partial class GapDetector
         if (orderedBy.InitialSync.SuppliedOrigins.Contains(progress.Origin)) return false;
         // A leaving node closes its links one by one. The run then ends with the link that supplied it.
         return OtherPeerAt(progress.SupplierSlot, orderedBy) is not null
-            || (call.Phase == Log.ShutdownPhase.Leaving
+            || (shared.Phase == Log.ShutdownPhase.Leaving
                 && progress.SupplierSlot >= 0 && progress.SupplierSlot != orderedBy.Slot);
     }
 
@@ -90,7 +90,7 @@ internal sealed partial class GapDetector
         progress.AcceptedCount++;
         if (entry.IsLate)
         {
-            if (entry.PublishedAtMs(call.UptimeMs) < 0)
+            if (entry.PublishedAtMs(shared.UptimeMs) < 0)
                 OnBackfill(progress, progress.Received.Last - progress.Received.Count);
             return;
         }
@@ -130,9 +130,9 @@ internal sealed partial class GapDetector
     private bool MustWaitForStore(in ReceivedRecord entry, Peer orderedBy) =>
         _hasStore && orderedBy is { LogId: 0, InitialSync.IsDone: false }
         && entry.Number > (Find(entry.Author.Incarnation)?.RunEnd ?? 0) + 1
-        && (IsCopyingStore || (ExpectsStore && call.Now - orderedBy.InitialSync.Since < SettleMs));
+        && (IsCopyingStore || (ExpectsStore && shared.Now - orderedBy.InitialSync.Since < SettleMs));
 
-    private bool MayWait(Peer peer) => call.Now - peer.InitialSync.Since < MaxHistoryWaitMs;
+    private bool MayWait(Peer peer) => shared.Now - peer.InitialSync.Since < MaxHistoryWaitMs;
 
     private static bool IsSendingPartialHistory(Peer peer) => peer.Gaps.GapsFollow && !peer.InitialSync.IsDone;
 

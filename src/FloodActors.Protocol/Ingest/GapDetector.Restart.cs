@@ -41,7 +41,7 @@ internal sealed partial class GapDetector
         if (_origins.Values.All(progress => progress.SkippedBeforeResume <= known[progress.Origin].FirstOrDefault()))
             _lowestInformedCount = Math.Min(_lowestInformedCount ?? long.MaxValue, from.Gaps.InboundMissed);
         _highestCount = Math.Max(_highestCount, from.Gaps.InboundMissed);
-        _resumedAt ??= call.Now;
+        _resumedAt ??= shared.Now;
     }
 
     private static void OnResumedAt(OriginSequenceTracker progress, long number, Peer from, bool isVerified)
@@ -73,7 +73,7 @@ internal sealed partial class GapDetector
     /// <summary>Counts the previous run's loss, once other peers have had time to supply the messages.</summary>
     private void ExpireRestartLoss(bool isSyncing)
     {
-        if (UnreportedRestartLoss == 0 || call.Now - _resumedAt < (isSyncing ? MaxSettleMs : SettleMs)) return;
+        if (UnreportedRestartLoss == 0 || shared.Now - _resumedAt < (isSyncing ? MaxSettleMs : SettleMs)) return;
         // Other peers may have supplied every message, whatever one of them could not.
         if (_origins.Values.Any(other => other.Origin != self.Incarnation && other.AcceptedCount != other.Highest))
             _missed += new MissedMessageCounts(SinceStart: 0, UnreportedRestartLoss);

@@ -19,7 +19,8 @@ namespace FloodActors.Ingest;
 /// from an earlier release or its store, fills no hole.</para>
 /// </remarks>
 internal sealed partial class GapDetector(
-    FloodSettings settings, Origin self, FloodLog log, SharedNodeContext call, PeerList peers, Subscribers subscribers)
+    FloodSettings settings, Origin self, FloodLog log, SharedNodeContext shared, PeerList peers,
+    Subscribers subscribers)
 {
     /// <summary>
     /// How long to wait for another link to deliver missing messages before reporting them as lost. This is also the
@@ -72,7 +73,7 @@ internal sealed partial class GapDetector(
     /// <summary>True if some messages are missing and have neither arrived nor been reported as lost yet.</summary>
     public bool IsPending => _withHoles.Count > 0 || _missed != default || UnreportedRestartLoss > 0;
 
-    private bool HasEvictedActiveOrigin => _evictedUpToMs > call.UptimeMs - ActiveOriginMs;
+    private bool HasEvictedActiveOrigin => _evictedUpToMs > shared.UptimeMs - ActiveOriginMs;
 
     /// <summary>Called with the count of each loss notice.</summary>
     public Action<long>? Reported { get; set; }
@@ -97,7 +98,7 @@ internal sealed partial class GapDetector(
         VerifyResumePoints(peer, vector: []);
         var (_, number, ageMs) = peer.Gaps.InboundLast;
         var known = Find(peer.Incarnation);
-        var publishedAtMs = call.UptimeMs - ageMs;
+        var publishedAtMs = shared.UptimeMs - ageMs;
         // The node may have received the messages of an origin that it has since evicted.
         if (number <= (known?.Highest ?? 0) || (known is null && MayBeEvicted(ageMs))) return;
         var progress = known ?? Add(peer.Incarnation);
@@ -110,7 +111,7 @@ internal sealed partial class GapDetector(
     public void OnAppended(long number)
     {
         var progress = Find(self.Incarnation) ?? Add(self.Incarnation);
-        Advance(progress, number, call.UptimeMs);
+        Advance(progress, number, shared.UptimeMs);
         progress.Received = progress.Received.With(number);
     }
 
@@ -120,7 +121,7 @@ internal sealed partial class GapDetector(
     /// <param name="mayBeOtherAppend">True if that peer may have meant an equal value from another origin.</param>
     public void OnAccepted(ref ReceivedRecord entry, Peer orderedBy, bool mayBeOtherAppend)
     {
-        var (origin, publishedAtMs) = (entry.Author.Incarnation, entry.PublishedAtMs(call.UptimeMs));
+        var (origin, publishedAtMs) = (entry.Author.Incarnation, entry.PublishedAtMs(shared.UptimeMs));
         if (Find(origin) is { HasHoles: false } next && entry.Number == next.Highest + 1)
         {
             Advance(next, entry.Number, publishedAtMs);
@@ -147,7 +148,7 @@ internal sealed partial class GapDetector(
     /// <inheritdoc cref="OnReceived"/>
     public void OnRefused(ref ReceivedRecord entry, Peer orderedBy, bool isMissed)
     {
-        OnPassedOver(entry.PublishedAtMs(call.UptimeMs));
+        OnPassedOver(entry.PublishedAtMs(shared.UptimeMs));
         OnReceived(ref entry, orderedBy, isMissed);
         // No link can supply a refused message, so the messages after it must not wait for one.
         if (Find(entry.Author.Incarnation) is { } progress && entry.Number == progress.RunEnd + 1) progress.RunEnd++;
@@ -182,7 +183,7 @@ internal sealed partial class GapDetector(
         // Report no loss for an unknown publisher if active publishers have been evicted from the version vector. An
         // evicted publisher looks like a new one whose earlier messages were all lost.
         if (known is null && HasEvictedActiveOrigin) mayBeLoss = false;
-        var (progress, publishedAtMs) = (known ?? Add(origin), entry.PublishedAtMs(call.UptimeMs));
+        var (progress, publishedAtMs) = (known ?? Add(origin), entry.PublishedAtMs(shared.UptimeMs));
         if (number > progress.Highest)
         {
             var completeMs = orderedBy.Gaps.InboundCompleteMs;
@@ -193,7 +194,7 @@ internal sealed partial class GapDetector(
         }
         else if (!isMissed)
         {
-            progress.Fill(number, call.Now);
+            progress.Fill(number, shared.Now);
         }
         Settle(progress, number, isHistory: publishedAtMs < 0);
     }
@@ -214,7 +215,7 @@ internal sealed partial class GapDetector(
         }
         foreach (var (origin, number, ageMs) in record.Entries)
         {
-            var (known, publishedAtMs) = (Find(origin), call.UptimeMs - ageMs);
+            var (known, publishedAtMs) = (Find(origin), shared.UptimeMs - ageMs);
             if (origin == self.Incarnation || (known is null && MayBeEvicted(ageMs))) continue;
             var progress = known ?? Add(origin);
             if (number > progress.Highest)
@@ -251,7 +252,7 @@ internal sealed partial class GapDetector(
     /// <summary>Describes this node's start and its messages to a new peer.</summary>
     public CatchUpRequest CreateCatchUpRequest()
     {
-        var request = new CatchUpRequest(call.UptimeMs + 1, []) { DowntimeMs = _downtimeMs };
+        var request = new CatchUpRequest(shared.UptimeMs + 1, []) { DowntimeMs = _downtimeMs };
         foreach (var progress in _origins.Values)
             if (progress.Received.Count > 0) request.Received.Add(progress.Origin, progress.Received);
         return request;
@@ -260,7 +261,7 @@ internal sealed partial class GapDetector(
     /// <summary>Reports missing messages as lost if no link has delivered them in time.</summary>
     public void Tick()
     {
-        var now = call.Now;
+        var now = shared.Now;
         if (!IsPending || now < _nextReportAt) return;
         var isSyncing = peers.All.Exists(static peer => peer.Connected && !peer.InitialSync.IsDone);
         var foundBefore = IsCopyingStore ? long.MinValue : now - MaxSettleMs;
@@ -274,15 +275,15 @@ internal sealed partial class GapDetector(
         _irregularChanges++;
         subscribers.OnMissed(sinceStart, beforeStart);
         var notice = new MessagesMissed(sinceStart + beforeStart);
-        call.Events.Raise(notice, log.Next);
+        shared.Events.Raise(notice, log.Next);
         Reported?.Invoke(notice.Count);
         if (now < _nextLogAt) return;
         _nextLogAt = now + LogIntervalMs;
-        call.LogEvent(notice);
+        shared.LogEvent(notice);
     }
 
     private VersionVectorEntry EntryOf(OriginSequenceTracker progress) =>
-        new(progress.Origin, progress.Highest, call.AgeOf(progress.PublishedAtMs));
+        new(progress.Origin, progress.Highest, shared.AgeOf(progress.PublishedAtMs));
 
     private void Advance(OriginSequenceTracker progress, long number, long publishedAtMs) =>
         (progress.Highest, progress.PublishedAtMs, progress.Change) = (number, publishedAtMs, ++Changes);
@@ -314,7 +315,7 @@ internal sealed partial class GapDetector(
     /// </summary>
     private void AddHole(OriginSequenceTracker progress, long from, long to)
     {
-        progress.AddHole(from, to, call.Now);
+        progress.AddHole(from, to, shared.Now);
         _withHoles.Add(progress);
         AnnounceGap();
     }
@@ -322,7 +323,7 @@ internal sealed partial class GapDetector(
     private void AnnounceGap()
     {
         (_lastGapAt, GapCount) = (log.End, GapCount + 1);
-        call.PendingWork |= PendingWork.DispatchUnordered;
+        shared.PendingWork |= PendingWork.DispatchUnordered;
     }
 
     /// <summary>Updates an origin's missing ranges after one of its sequence numbers has been seen.</summary>
@@ -336,7 +337,7 @@ internal sealed partial class GapDetector(
 
     private void Expire(OriginSequenceTracker progress, long idleBefore, long foundBefore, long passed = long.MaxValue)
     {
-        _missed += progress.Expire(idleBefore, foundBefore, passed, call.Now - MaxBacklogWaitMs);
+        _missed += progress.Expire(idleBefore, foundBefore, passed, shared.Now - MaxBacklogWaitMs);
         if (!progress.HasHoles && _withHoles.Remove(progress)) _irregularChanges++;
     }
 
@@ -345,7 +346,7 @@ internal sealed partial class GapDetector(
     /// the highest age can mean any earlier time.
     /// </summary>
     private bool MayBeEvicted(long ageMs) =>
-        ageMs >= int.MaxValue ? _evictedUpToMs > long.MinValue : call.UptimeMs - ageMs <= _evictedUpToMs;
+        ageMs >= int.MaxValue ? _evictedUpToMs > long.MinValue : shared.UptimeMs - ageMs <= _evictedUpToMs;
 
     private OriginSequenceTracker? Find(ulong origin) =>
         _latest?.Origin == origin ? _latest : _latest = _origins.GetValueOrDefault(origin);
@@ -353,7 +354,7 @@ internal sealed partial class GapDetector(
     private OriginSequenceTracker Add(ulong origin)
     {
         if (_origins.Count == VersionVectorProgressRecord.MaxEntries) EvictOldest();
-        return _latest = _origins[origin] = new OriginSequenceTracker(origin) { PublishedAtMs = call.UptimeMs };
+        return _latest = _origins[origin] = new OriginSequenceTracker(origin) { PublishedAtMs = shared.UptimeMs };
     }
 
     /// <summary>
@@ -363,7 +364,7 @@ internal sealed partial class GapDetector(
     private void EvictOldest()
     {
         if (!_hasWarnedOfEviction)
-            call.LogWarning(
+            shared.LogWarning(
                 $"More than {VersionVectorProgressRecord.MaxEntries} nodes have published, counting each restart. This "
                 + "node now detects lost messages only for the most recently active ones. If that is too few, publish "
                 + "through fewer or longer-lived nodes. This is logged once");

@@ -11,7 +11,7 @@ namespace FloodActors.Ingest;
 /// and number.
 /// </summary>
 internal sealed class HistoryDeduplicator(
-    FloodSettings settings, LogSummary summary, FloodLog log, GapDetector gaps, SharedNodeContext call)
+    FloodSettings settings, LogSummary summary, FloodLog log, GapDetector gaps, SharedNodeContext shared)
 {
     /// <summary>
     /// A pushed message that is younger than this is judged by its id alone. Numbers are not authenticated, so a peer
@@ -49,7 +49,7 @@ internal sealed class HistoryDeduplicator(
     public bool IsDuplicate(in ReceivedRecord entry, Peer from)
     {
         var isLive = entry.Type != RecordType.Answer && !entry.Age.IsCold
-            && call.AgeOf(entry.PublishedAtMs(call.UptimeMs)) < LiveMs;
+            && shared.AgeOf(entry.PublishedAtMs(shared.UptimeMs)) < LiveMs;
         // A restarted node has lost the messages that it does not store, and may get them again.
         if (isLive || !MayHaveForgottenIds || _topics.IsUnstored(entry.Header.Span)) return false;
         // The numbers of earlier runs can include messages that the store lacks. Ids are exact, so they decide about a

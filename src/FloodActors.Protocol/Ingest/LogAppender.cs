@@ -14,7 +14,7 @@ namespace FloodActors.Ingest;
 /// Received messages are collected, and appended together after their batch has been processed.
 /// </summary>
 internal sealed class LogAppender(
-    Origin self, SeenSet seen, FloodLog log, SharedNodeContext call, BroadcastTrees routes,
+    Origin self, SeenSet seen, FloodLog log, SharedNodeContext shared, BroadcastTrees routes,
     PendingMessageTracker pending, Subscribers subscribers, HistoryDeduplicator? history, IPayloadDecoder? decoder)
 {
     /// <summary>
@@ -47,7 +47,7 @@ internal sealed class LogAppender(
         };
         Add(
             id, kind, body, self, bringsOrigin: false, carrier: null, metadata, hops: 0, at, header, number,
-            call.UptimeMs);
+            shared.UptimeMs);
     }
 
     /// <summary>Collects a new message from a peer for the next <see cref="Commit"/>.</summary>
@@ -69,7 +69,7 @@ internal sealed class LogAppender(
             var run = _runs[i];
             AddRun(run, indexes[run.Start..(i + 1 < _runs.Count ? _runs[i + 1].Start : indexes.Length)], at);
         }
-        call.Counters.Delivered += indexes.Length;
+        shared.Counters.Delivered += indexes.Length;
         _new.Clear();
         _runs.Clear();
         log.PendingAppendCount = 0;
@@ -78,7 +78,7 @@ internal sealed class LogAppender(
     /// <summary>Counts a duplicate from a peer.</summary>
     public void CountDuplicate(Peer from)
     {
-        call.Counters.Duplicates++;
+        shared.Counters.Duplicates++;
         from.CountDuplicate();
     }
 
@@ -129,7 +129,7 @@ internal sealed class LogAppender(
             };
             Add(
                 entry.Id, entry.Kind, body, entry.Author, entry.BringsOrigin, run.Carrier, metadata, entry.Hops, at,
-                header, entry.Number, entry.PublishedAtMs(call.UptimeMs), cameEarly: entry.Type == RecordType.Early,
+                header, entry.Number, entry.PublishedAtMs(shared.UptimeMs), cameEarly: entry.Type == RecordType.Early,
                 entry.IsLate, entry.Age);
             if (IsInitialSyncResponse(entry, run.Carrier)) continue;
             if (entry.Type == RecordType.Answer) routes.OnResponse(run.Carrier, route);
@@ -146,7 +146,7 @@ internal sealed class LogAppender(
     {
         var position = log.Next;
         var source = _sources.Of(kind, author, carrier?.Id, hops, bringsOrigin, age);
-        var message = new FloodMessage(id, body, source, position, call.NextTicks(at))
+        var message = new FloodMessage(id, body, source, position, shared.NextTicks(at))
         {
             Header = header, Number = number, PublishedAtMs = publishedAtMs,
             IsLate = isLate,
@@ -154,12 +154,12 @@ internal sealed class LogAppender(
         log.Append(message, metadata);
         seen.OnAppended(message);
         history?.OnAppended(message);
-        call.PendingWork |= PendingWork.Dispatch;
+        shared.PendingWork |= PendingWork.Dispatch;
         subscribers.OnMessage(message);
         if (cameEarly) log.MarkEarly(position, carrier!.Slot);
         else if (carrier is not null) log.MarkKnown(position, carrier.Slot);
         if (metadata.OrderedBy != LogEntryMetadata.NoPeer) log.MarkKnown(position, metadata.OrderedBy);
-        if (call.PendingWork.HasFlag(PendingWork.MatchPending)) CompletePending(id, position);
+        if (shared.PendingWork.HasFlag(PendingWork.MatchPending)) CompletePending(id, position);
     }
 
     /// <summary>
@@ -168,8 +168,8 @@ internal sealed class LogAppender(
     [MethodImpl(Compilation.Untiered)]
     private void CompletePending(in MessageId id, long position)
     {
-        if (pending.OnIngested(id, call.Now) is { } waited) ApplyPendingState(waited, position);
-        if (pending.Count == 0) call.PendingWork &= ~PendingWork.MatchPending;
+        if (pending.OnIngested(id, shared.Now) is { } waited) ApplyPendingState(waited, position);
+        if (pending.Count == 0) shared.PendingWork &= ~PendingWork.MatchPending;
     }
 
     /// <summary>

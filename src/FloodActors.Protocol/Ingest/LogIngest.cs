@@ -23,11 +23,12 @@ internal readonly record struct IngestItem(ReceivedRecord[] Entries, int Index, 
 /// <see cref="LogAppender"/>.
 /// </summary>
 internal sealed class LogIngest(
-    FloodSettings settings, Origin self, SeenSet seen, FloodLog log, SharedNodeContext call,
+    FloodSettings settings, Origin self, SeenSet seen, FloodLog log, SharedNodeContext shared,
     ValidationFilter validation, BroadcastTrees routes, PendingMessageTracker pending, Subscribers subscribers,
     GapDetector gaps, HistoryDeduplicator? history, IPayloadDecoder? decoder)
 {
-    private readonly LogAppender _appender = new(self, seen, log, call, routes, pending, subscribers, history, decoder);
+    private readonly LogAppender _appender =
+        new(self, seen, log, shared, routes, pending, subscribers, history, decoder);
     private ulong _lastSequenceNumber;
 
     /// <summary>
@@ -42,14 +43,14 @@ internal sealed class LogIngest(
         if (seen.TryAdd(id, log.Next, at.Now, out _) != DeduplicationResult.New)
         {
             if (settings.MessageId == MessageIdMode.Sequence) _lastSequenceNumber++;
-            call.Counters.AppendedAgain++;
+            shared.Counters.AppendedAgain++;
             return false;
         }
         // With a validator, every message gets a timestamp, because other nodes validate the time of the append.
         if (settings.Validator is not null) header ??= MessageHeader.Create(default);
         if (header is not null) MessageHeader.Stamp(header, at.WallTicks);
         _appender.AppendLocal(id, kind, body, header, NextNumber(), at);
-        call.Counters.Appended++;
+        shared.Counters.Appended++;
         return true;
     }
 
@@ -69,7 +70,7 @@ internal sealed class LogIngest(
         if (settings.MessageId == MessageIdMode.Sequence && entry.Id.High == self.Incarnation
             && entry.Id.Low - 1 >= _lastSequenceNumber)
         {
-            call.Counters.InvalidFromPeer++;
+            shared.Counters.InvalidFromPeer++;
             validation.Refuse(
                 from, entry.Id, RefusalCategory.ForgedLocalOrigin,
                 "it names this node as its origin, but this node did not append it");
@@ -101,13 +102,13 @@ internal sealed class LogIngest(
             gaps.OnSurplusHistory(ref entry, item.InOrderOf);
             pending.Refuse(entry.Id);
             CountDuplicate(from);
-            call.SurplusObserver?.Invoke(entry.Id);
+            shared.SurplusObserver?.Invoke(entry.Id);
             return true;
         }
         switch (seen.TryAdd(entry.Id, log.End, now, from.Slot, out var known))
         {
             case DeduplicationResult.New:
-                if (seen.ForgottenOrigins != call.Counters.OriginsForgotten) validation.ReportForgottenOrigin();
+                if (seen.ForgottenOrigins != shared.Counters.OriginsForgotten) validation.ReportForgottenOrigin();
                 if (from.IsStream) entry.Number = NextNumber();
                 else gaps.OnAccepted(ref entry, GapSourceOf(item), MayBeOtherAppend(item));
                 _appender.Accept(item);
@@ -169,7 +170,7 @@ internal sealed class LogIngest(
     private bool RefuseIfLooping(Peer from, in MessageId id, long now)
     {
         if (seen.Contains(id, now, out _)) return false;
-        call.Counters.InvalidFromPeer++;
+        shared.Counters.InvalidFromPeer++;
         validation.RefuseFrom(
             from, id, RefusalCategory.HopLimitExceeded,
             $"it has crossed {settings.MaxHops} links, so some nodes forget ids while their messages are still in "
@@ -186,21 +187,21 @@ internal sealed class LogIngest(
         switch (result)
         {
             case DeduplicationResult.Full:
-                call.Counters.OriginsFull++;
+                shared.Counters.OriginsFull++;
                 validation.Refuse(
                     from, id, RefusalCategory.OriginsFull,
                     $"this node remembers flood.seen.max-origins = {settings.SeenMaxOrigins} origins, "
                     + "and none of them has been silent for flood.seen.max-age");
                 break;
             case DeduplicationResult.PeerQuotaFull:
-                call.Counters.OriginsFull++;
+                shared.Counters.OriginsFull++;
                 validation.RefuseFrom(
                     from, id, RefusalCategory.PeerQuotaFull,
                     "the peer has reached its origin quota: one peer may use at most half of the available entries "
                     + $"(flood.seen.max-origins = {settings.SeenMaxOrigins})");
                 break;
             case DeduplicationResult.TooFarAhead:
-                call.Counters.InvalidFromPeer++;
+                shared.Counters.InvalidFromPeer++;
                 validation.Refuse(
                     from, id, RefusalCategory.TooFarAhead,
                     "its sequence number is higher than its origin can have reached");

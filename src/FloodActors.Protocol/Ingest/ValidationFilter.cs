@@ -13,7 +13,7 @@ namespace FloodActors.Ingest;
 /// </summary>
 internal sealed class ValidationFilter(
     FloodSettings settings, Origin self, SeenSet seen, KeyMap keys, PendingMessageTracker pending, FloodLog log,
-    SharedNodeContext call)
+    SharedNodeContext shared)
 {
     private readonly ReservedTopicLimiter _reserved = new();
 
@@ -32,12 +32,12 @@ internal sealed class ValidationFilter(
         if (request.Until is not null && keys.Topics.IsUnstored(request.Header)) return NotStored(request.Header);
         if (ReservedTopics.IsKnown(request.Header))
         {
-            return _reserved.Check(request.Header, request.Body.Length, self.Incarnation, isLocal: true, call.Now)
+            return _reserved.Check(request.Header, request.Body.Length, self.Incarnation, isLocal: true, shared.Now)
                 is { } reason ? new FloodRejection(RejectReason.NotAllowed, $"The record is refused: {reason}.") : null;
         }
         if (settings.Validator is not { } validator) return null;
         var verdict = validator.Check(
-            new FloodCandidate(request.Kind, request.Body, request.Header, self, peer: null, hops: 0, call.Now));
+            new FloodCandidate(request.Kind, request.Body, request.Header, self, peer: null, hops: 0, shared.Now));
         return verdict.Kind == VerdictKind.Accept
             ? null
             : new FloodRejection(
@@ -71,11 +71,11 @@ internal sealed class ValidationFilter(
         verdicts.Count(verdict, IsHistory(from, entry, verdicts), now, settings.MaxRejected);
         if (verdict.Kind == VerdictKind.Ignore)
         {
-            call.Counters.Ignored++;
-            Refused?.Add(id, call.Now);
+            shared.Counters.Ignored++;
+            Refused?.Add(id, shared.Now);
             return true;
         }
-        call.Counters.RejectedFromPeer++;
+        shared.Counters.RejectedFromPeer++;
         Refuse(from, id, RefusalCategory.Rejected, verdict.Reason);
         return true;
     }
@@ -97,9 +97,9 @@ internal sealed class ValidationFilter(
     /// <summary>Raises an event if the deduplication set has evicted a publishing node since the last call.</summary>
     public void ReportForgottenOrigin()
     {
-        if (seen.ForgottenOrigins == call.Counters.OriginsForgotten) return;
-        call.Counters.OriginsForgotten = seen.ForgottenOrigins;
-        call.Events.Raise(new OriginForgotten(seen.LastForgotten), log.End);
+        if (seen.ForgottenOrigins == shared.Counters.OriginsForgotten) return;
+        shared.Counters.OriginsForgotten = seen.ForgottenOrigins;
+        shared.Events.Raise(new OriginForgotten(seen.LastForgotten), log.End);
     }
 
     /// <summary>
@@ -130,8 +130,8 @@ internal sealed class ValidationFilter(
 
     private void Report(Peer from, in MessageId id, RefusalCategory category, string reason)
     {
-        Refused?.Add(id, call.Now);
-        call.Events.Raise(new MessageRefused(from.Id, id, reason) { Topic = category }, log.End);
+        Refused?.Add(id, shared.Now);
+        shared.Events.Raise(new MessageRefused(from.Id, id, reason) { Topic = category }, log.End);
     }
 
     private FloodRejection NotStored(ReadOnlySpan<byte> header)

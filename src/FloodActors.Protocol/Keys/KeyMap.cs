@@ -47,14 +47,14 @@ internal readonly record struct KeyMergeResult(KeyEntry? Entry, bool IsOwn, int 
 /// <param name="settings">Provides the quotas.</param>
 /// <param name="self">The local node.</param>
 /// <param name="isNewer">The version order, normally <see cref="IsNewer"/>.</param>
-/// <param name="call">Provides message timestamps, and receives warnings.</param>
+/// <param name="shared">Provides message timestamps, and receives warnings.</param>
 /// <param name="decoder">Decodes payloads when a message is read.</param>
 /// <param name="salt">A random hash seed that peers do not know.</param>
 internal sealed partial class KeyMap(
-    FloodSettings settings, Origin self, Func<long, ulong, KeyEntry, bool> isNewer, SharedNodeContext call,
+    FloodSettings settings, Origin self, Func<long, ulong, KeyEntry, bool> isNewer, SharedNodeContext shared,
     IPayloadDecoder? decoder, ulong salt) : IReadOnlyCollection<KeyEntry>
 {
-    private readonly KeyTable _table = new(settings, call, salt);
+    private readonly KeyTable _table = new(settings, shared, salt);
     private readonly ValidatorRejectedValueCache _rejected = new(settings.KeysMaxCount, salt);
 
     /// <summary>Called for each evicted tombstone.</summary>
@@ -363,7 +363,7 @@ internal sealed partial class KeyMap(
         MonotonicAndWallTime at, byte[] header, long version) =>
         new(
             new MessageId(author.Incarnation, (ulong)version), kind, body, author, SeenSet.NoPosition,
-            call.NextTicks(at), from, hops, decoder, bringsOrigin)
+            shared.NextTicks(at), from, hops, decoder, bringsOrigin)
         {
             Header = header,
         };

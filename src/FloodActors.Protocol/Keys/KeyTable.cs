@@ -12,9 +12,9 @@ namespace FloodActors.Keys;
 /// When a quota is exhausted, tombstones are evicted, oldest removal first, and recorded in <see cref="Evicted"/>.
 /// </remarks>
 /// <param name="settings">Provides the quotas.</param>
-/// <param name="call">Receives a warning when a quota is nearly exhausted.</param>
+/// <param name="shared">Receives a warning when a quota is nearly exhausted.</param>
 /// <param name="salt">A random hash seed that peers do not know.</param>
-internal sealed class KeyTable(FloodSettings settings, SharedNodeContext call, ulong salt)
+internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared, ulong salt)
 {
     /// <summary>The bookkeeping bytes that each key counts against the byte quota, in addition to its value.</summary>
     internal const int Overhead = 256;
@@ -269,8 +269,8 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext call, u
 
     private void RaiseWarning(FloodEvent warning)
     {
-        call.Events.Raise(warning, 0);
-        call.LogEvent(warning);
+        shared.Events.Raise(warning, 0);
+        shared.LogEvent(warning);
     }
 
     private KeyQuota QuotaOf(ReadOnlySpan<byte> header) => ReservedTopics.IsKnown(header) ? _reserved : _users;

@@ -8,7 +8,7 @@ namespace FloodActors.Nodes;
 /// Moves queued appends into the log or the key map. Log appends are subject to backpressure; keyed values are not.
 /// </summary>
 internal sealed class AppendProcessor(
-    NodeContext node, AppendQueue queue, RejectedAppendCounters rejectedAppends, StoreWriteScheduler writeScheduler,
+    NodeServices node, AppendQueue queue, RejectedAppendCounters rejectedAppends, StoreWriteScheduler writeScheduler,
     FlowController flow)
 {
     private const int MaxConsecutivePasses = 16;

@@ -14,7 +14,7 @@ namespace FloodActors.Nodes;
 /// two leaving nodes could otherwise hand their messages to each other.
 /// </remarks>
 internal sealed class GracefulLeave(
-    NodeContext node, AppendProcessor appendProcessor, StoreWriteScheduler writeScheduler, Dialer dialer,
+    NodeServices node, AppendProcessor appendProcessor, StoreWriteScheduler writeScheduler, Dialer dialer,
     PendingApiCalls pendingCalls)
 {
     /// <summary>
@@ -179,7 +179,7 @@ internal sealed class GracefulLeave(
             peer.Outbox.EnqueueControl(new LinkRecord(RecordType.SubscriberPositions, null, positions));
         if (unhandled is not null) peer.Outbox.EnqueueControl(unhandled.ToRecord());
         _unhandledReports[link] = (unhandled?.Version, positions, link.Probes.Request());
-        node.State.Call.PendingWork |= PendingWork.ProbeLinks;
+        node.State.Shared.PendingWork |= PendingWork.ProbeLinks;
         return false;
     }
 
@@ -199,7 +199,7 @@ internal sealed class GracefulLeave(
         peer.Gaps.SentLastNumber = last.Number;
         var body = new VersionVectorProgressRecord(ProgressRecordFlags.None, 0, [last]).ToBytes();
         peer.Outbox.EnqueueControl(new LinkRecord(RecordType.LastNumber, null, body));
-        state.Call.PendingWork |= PendingWork.DispatchUnordered;
+        state.Shared.PendingWork |= PendingWork.DispatchUnordered;
     }
 
     /// <summary>Makes the next run report an open gap as a loss, because a leaving node cannot wait for it.</summary>

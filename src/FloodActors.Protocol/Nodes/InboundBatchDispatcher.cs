@@ -9,7 +9,7 @@ namespace FloodActors.Nodes;
 /// Passes record batches received from peers to the node's replication state, and notifies each link when its batch has
 /// been processed.
 /// </summary>
-internal sealed class InboundBatchDispatcher(NodeContext node, FlowController flow)
+internal sealed class InboundBatchDispatcher(NodeServices node, FlowController flow)
 {
     private readonly List<(Link Link, ReceivedBatch Batch)> _unconfirmed = [];
 
@@ -53,13 +53,13 @@ internal sealed class InboundBatchDispatcher(NodeContext node, FlowController fl
         if (_unconfirmed.Count > 0 && node.State.Retention.IsStoreBehind) return;
         foreach (var (link, batch) in _unconfirmed) link.Driver.OnProcessed(batch);
         _unconfirmed.Clear();
-        node.State.Call.PendingWork &= ~PendingWork.AckHeldBatches;
+        node.State.Shared.PendingWork &= ~PendingWork.AckHeldBatches;
     }
 
     private void ConfirmLater(Link link, ReceivedBatch batch)
     {
         _unconfirmed.Add((link, batch));
-        node.State.Call.PendingWork |= PendingWork.AckHeldBatches;
+        node.State.Shared.PendingWork |= PendingWork.AckHeldBatches;
     }
 
     /// <summary>

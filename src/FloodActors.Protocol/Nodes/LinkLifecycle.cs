@@ -10,7 +10,7 @@ namespace FloodActors.Nodes;
 /// at the latest on removal.
 /// </remarks>
 internal sealed class LinkLifecycle(
-    NodeContext node, Dialer dialer, PendingApiCalls pendingCalls, GracefulLeave gracefulLeave)
+    NodeServices node, Dialer dialer, PendingApiCalls pendingCalls, GracefulLeave gracefulLeave)
 {
     private readonly LinkAdmissionPolicy _admission = new(node.Self, node.Settings, node.Links, dialer);
     private readonly LinkRefusalLogFilter _refusalFilter = new();

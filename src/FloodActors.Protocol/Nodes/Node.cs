@@ -26,13 +26,13 @@ namespace FloodActors.Nodes;
 /// Other effects are returned to this class, which passes them on.</para>
 /// <para><b>Direct access.</b> Appends, link events and ticks enter through this class. Other packages also use
 /// <see cref="State"/> directly, for queries and to change offsets and dead letters. They do so in a function that the
-/// driver runs, such as that of <c>Flood.Read</c>, so that no access is concurrent.</para></remarks>
+/// driver runs, such as that of <c>Flood.Invoke</c>, so that no access is concurrent.</para></remarks>
 internal sealed partial class Node
 {
     /// <summary>The longest time for which an idle node skips its periodic work.</summary>
     private const long MaxIdleMs = 5000;
 
-    private readonly NodeContext _context;
+    private readonly NodeServices _context;
     private SeedOverlay? _overlay;
     private long _wakeAt = long.MaxValue;
     private long _idleUntil; // ticks before this time are skipped; any call resets it
@@ -48,7 +48,7 @@ internal sealed partial class Node
         State.KeyReplicator.Received = driver.ReceivedKey;
         State.Subscribers.CountMessage = driver.CountMessage;
         Durability = new DurabilityCoordinator(setup.Settings, State, seen, setup.Stored);
-        _context = new NodeContext(setup.Settings, driver, setup.Address, setup.CreateNodeInfo(), State, Durability);
+        _context = new NodeServices(setup.Settings, driver, setup.Address, setup.CreateNodeInfo(), State, Durability);
         Reassembly.Windows = setup.WindowBudget;
         State.Pending.IsLargeMessageArriving = () => Reassembly.Reserved > 0;
         WriteScheduler = new StoreWriteScheduler(_context, () => Expected.ExpectsLink);
@@ -82,7 +82,7 @@ internal sealed partial class Node
     /// </summary>
     public FloodState State { get; }
 
-    /// <inheritdoc cref="NodeContext.Durability"/>
+    /// <inheritdoc cref="NodeServices.Durability"/>
     public DurabilityCoordinator Durability { get; }
 
     public List<Link> Links => _context.Links.All;
@@ -100,7 +100,7 @@ internal sealed partial class Node
 
     internal FloodSettings Settings => _context.Settings;
 
-    /// <inheritdoc cref="NodeContext.At"/>
+    /// <inheritdoc cref="NodeServices.At"/>
     internal MonotonicAndWallTime At => _context.At;
 
     internal StoreWriteScheduler WriteScheduler { get; }
@@ -123,7 +123,7 @@ internal sealed partial class Node
     public void Start(MonotonicAndWallTime at)
     {
         if (!Begin(at)) return;
-        State.Call.StartedAt = at.Now;
+        State.Shared.StartedAt = at.Now;
         State.OnStarted(at);
         State.ExpireKeys(at);
         foreach (var address in Settings.Peers) Dialer.Connect(address, null, null);
@@ -224,7 +224,7 @@ internal sealed partial class Node
     /// </summary>
     private void ScheduleWake()
     {
-        State.Call.PendingWork &= ~PendingWork.RescheduleTimer;
+        State.Shared.PendingWork &= ~PendingWork.RescheduleTimer;
         var wakeAt = State.Deadlines.WakeAt;
         if (wakeAt == _wakeAt) return;
         _wakeAt = wakeAt;
@@ -253,7 +253,7 @@ internal sealed partial class Node
     }
 
     /// <summary>True if any of the given work is pending.</summary>
-    private bool IsPending(PendingWork work) => (State.Call.PendingWork & work) != 0;
+    private bool IsPending(PendingWork work) => (State.Shared.PendingWork & work) != 0;
 
     /// <summary>
     /// Records the current time at the start of every call into the node. Returns false if the node has stopped.

@@ -3,14 +3,14 @@ namespace FloodActors.Nodes;
 /// <summary>Builds the public snapshots of a node's messages, peers and statistics.</summary>
 internal static class NodeSnapshotBuilder
 {
-    public static FloodData DataOf(NodeContext node)
+    public static FloodData DataOf(NodeServices node)
     {
         return new FloodData(
             [.. node.State.Log.Data.Where(message => !ReservedTopics.Has(message.Header))],
             [.. node.State.Keys.Latest().Where(message => !ReservedTopics.Has(message.Header))]);
     }
 
-    public static IReadOnlyList<PeerInfo> PeersOf(NodeContext node) => node.State.Peers.Select(peer =>
+    public static IReadOnlyList<PeerInfo> PeersOf(NodeServices node) => node.State.Peers.Select(peer =>
     {
         var (state, link) = (node.State, peer.Link);
         return new PeerInfo(
@@ -26,7 +26,7 @@ internal static class NodeSnapshotBuilder
         };
     }).ToArray();
 
-    public static FloodStats StatsOf(NodeContext node, AppendProcessor appendProcessor, ExpectedMembers expected)
+    public static FloodStats StatsOf(NodeServices node, AppendProcessor appendProcessor, ExpectedMembers expected)
     {
         var state = node.State;
         var stats = new FloodStats

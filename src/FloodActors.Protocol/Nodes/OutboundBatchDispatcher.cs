@@ -12,7 +12,7 @@ namespace FloodActors.Nodes;
 /// Sends batches to the links and subscribers that have requested one. Each such request (a "demand") is answered by
 /// exactly one batch.
 /// </summary>
-internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor appendProcessor)
+internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor appendProcessor)
 {
     /// <summary>
     /// While at most this many links are waiting for a batch, all of them are checked whenever the node looks for
@@ -47,7 +47,7 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
     /// acknowledgements.
     /// </summary>
     private bool AreAcksAwaited =>
-        node.State.Call.PendingWork.HasFlag(PendingWork.CompleteFlushes) || appendProcessor.AreHeld || node.IsLeaving;
+        node.State.Shared.PendingWork.HasFlag(PendingWork.CompleteFlushes) || appendProcessor.AreHeld || node.IsLeaving;
 
     public Subscriber Subscribe(
         ISubscriberDriver driver, bool wantsDrops, bool replay, string? topic, string? name, string? pattern = null)
@@ -93,9 +93,9 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
             if (node.IsLeaving) state.ExpediteKeys();
             trigger = OutboundDispatchCause.Any;
         }
-        var mayWait = !state.Call.PendingWork.HasFlag(PendingWork.DispatchUnordered) && MaySkipOtherLinks(trigger);
+        var mayWait = !state.Shared.PendingWork.HasFlag(PendingWork.DispatchUnordered) && MaySkipOtherLinks(trigger);
         if (!mayWait) DispatchToLinks();
-        else if (state.Call.PendingWork.HasFlag(PendingWork.Dispatch)) DispatchToEagerPeers();
+        else if (state.Shared.PendingWork.HasFlag(PendingWork.Dispatch)) DispatchToEagerPeers();
         if (mayWait && by is not null) Dispatch(by);
         foreach (var subscriber in _subscribers) Dispatch(subscriber);
         // Iterate backwards: a subscriber that has caught up is replaced by the last one, which has been visited. A
@@ -123,7 +123,7 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
     {
         if (link.Demand is not { } demand || link.Peer is not { } peer) return;
         var hasRecords = node.State.Pull(peer, demand.Records);
-        var mayProbe = node.State.Call.PendingWork.HasFlag(PendingWork.ProbeLinks);
+        var mayProbe = node.State.Shared.PendingWork.HasFlag(PendingWork.ProbeLinks);
         if (!(mayProbe && TryAddProbe(link, peer, demand.Records)) && !hasRecords) return;
         demand.UpTo = peer.LastBatch;
         demand.Confirm = AreAcksAwaited || (mayProbe && link.Probes.IsOutstanding) || RetainsMuch(peer.Cursor);
@@ -141,14 +141,14 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
 
     private void DispatchToLinks()
     {
-        node.State.Call.PendingWork &= ~(PendingWork.DispatchUnordered | PendingWork.Dispatch);
+        node.State.Shared.PendingWork &= ~(PendingWork.DispatchUnordered | PendingWork.Dispatch);
         Walked += _linksWithDemand.Count;
         foreach (var link in _linksWithDemand)
         {
             Dispatch(link);
             if (link.Demand is null) _linksWithDemand.Remove(link); // HashSet allows removal during enumeration
         }
-        if (node.State.Call.PendingWork.HasFlag(PendingWork.ProbeLinks)) UpdateProbeFlag();
+        if (node.State.Shared.PendingWork.HasFlag(PendingWork.ProbeLinks)) UpdateProbeFlag();
         (_lastFullPassAt, _dispatchedUpTo) = (node.At.Now, node.State.Log.Next);
         if (!_isFullPassScheduled) return;
         (_isFullPassScheduled, _nextFullPass.At) = (false, DeadlineRegistry.Never);
@@ -163,7 +163,7 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
         // Ignore links to external streams, which send no acknowledgements and are therefore never probed.
         if (!node.Links.All.Exists(
             static link => link.Acknowledges && (link.Probes.IsDue || link.Probes.IsOutstanding)))
-            node.State.Call.PendingWork &= ~PendingWork.ProbeLinks;
+            node.State.Shared.PendingWork &= ~PendingWork.ProbeLinks;
     }
 
     /// <summary>
@@ -173,7 +173,7 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
     private void DispatchToEagerPeers()
     {
         var (state, before) = (node.State, -1);
-        state.Call.PendingWork &= ~PendingWork.Dispatch;
+        state.Shared.PendingWork &= ~PendingWork.Dispatch;
         for (var position = Math.Max(_dispatchedUpTo, state.Log.First); position < state.Log.Next; position++)
         {
             // Skip a message with the same publishing node as the previous message, which is the usual case, because it
@@ -193,7 +193,7 @@ internal sealed class OutboundBatchDispatcher(NodeContext node, AppendProcessor 
     private bool MaySkipOtherLinks(OutboundDispatchCause trigger)
     {
         if (trigger == OutboundDispatchCause.Subscriber)
-            return !node.State.Call.PendingWork.HasFlag(PendingWork.Dispatch);
+            return !node.State.Shared.PendingWork.HasFlag(PendingWork.Dispatch);
         var next = _lastFullPassAt + FullPassIntervalMs;
         if (trigger != OutboundDispatchCause.Link || _linksWithDemand.Count <= MaxLinksForFullPass
             || node.At.Now >= next)

@@ -7,7 +7,7 @@ namespace FloodActors.Nodes;
 /// The outstanding <c>WhenConnected</c>, <c>WhenCaughtUp</c> and <c>Flush</c> calls. A call ends with its result, with
 /// <see cref="RemoveCaller"/>, or when the node stops.
 /// </summary>
-internal sealed class PendingApiCalls(NodeContext node, Dialer dialer)
+internal sealed class PendingApiCalls(NodeServices node, Dialer dialer)
 {
     private readonly List<(Func<bool> Holds, ICompletion<bool> Answer)> _conditions = [];
     private readonly List<PendingFlush> _flushes = [];
@@ -126,8 +126,8 @@ internal sealed class PendingApiCalls(NodeContext node, Dialer dialer)
 
     private void UpdateFlushFlag()
     {
-        var call = node.State.Call;
-        call.PendingWork = _flushes.Count > 0
-            ? call.PendingWork | PendingWork.CompleteFlushes : call.PendingWork & ~PendingWork.CompleteFlushes;
+        var shared = node.State.Shared;
+        shared.PendingWork = _flushes.Count > 0
+            ? shared.PendingWork | PendingWork.CompleteFlushes : shared.PendingWork & ~PendingWork.CompleteFlushes;
     }
 }

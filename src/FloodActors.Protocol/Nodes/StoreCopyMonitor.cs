@@ -6,7 +6,7 @@ namespace FloodActors.Nodes;
 /// Follows the copying of peers' stored logs. It logs the progress of a long copy, and tells the initial sync when a
 /// new store has only part of a log, which may lack unfinished jobs.
 /// </summary>
-internal sealed class StoreCopyMonitor(NodeContext node)
+internal sealed class StoreCopyMonitor(NodeServices node)
 {
     internal const long ReportIntervalMs = 10_000;
 

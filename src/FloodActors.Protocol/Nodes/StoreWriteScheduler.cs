@@ -12,7 +12,7 @@ namespace FloodActors.Nodes;
 /// </remarks>
 /// <param name="node">The node.</param>
 /// <param name="hasOtherNodes">Returns whether the node dials or expects other nodes.</param>
-internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherNodes)
+internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOtherNodes)
 {
     /// <summary>The normal interval between writes.</summary>
     internal const long WriteIntervalMs = 200;
@@ -101,7 +101,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
             if (request.HasKey) node.State.ExpediteKeys();
         }
         _waiters.Add(new AppendAwaitingDurability(request.Completion!, appended, message, now + timeoutMs));
-        node.State.Call.PendingWork |= PendingWork.Save;
+        node.State.Shared.PendingWork |= PendingWork.Save;
     }
 
     /// <summary>Starts a write if one is due, and any reads that lagging readers need.</summary>
@@ -145,7 +145,8 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
         if (isWhole) _fullWriteAt = now;
         _writing = node.Durability.WriteBuffer.BuildBatch(node.At, isWhole) with
         {
-            RequiresSync = mustSync, AgeClock = state.StoredLog.Ages.TakeSnapshot(state.Call.UptimeMs, isFinal: false),
+            RequiresSync = mustSync,
+            AgeClock = state.StoredLog.Ages.TakeSnapshot(state.Shared.UptimeMs, isFinal: false),
         };
         node.Driver.Write(_writing);
     }
@@ -169,7 +170,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
             case StoreResponse.Failed failed: OnFailed(failed.Reason); break;
             case StoreResponse.Read read:
                 node.State.StoredLog.IsUnreadable = read.Page is null;
-                node.State.StoredLog.SetPublishTimes(read.Page?.Messages ?? [], node.State.Call.UptimeMs);
+                node.State.StoredLog.SetPublishTimes(read.Page?.Messages ?? [], node.State.Shared.UptimeMs);
                 read.Request.OnPage(read.Request, node.State.StoredLog.Complete(read.Request, read.Page));
                 break;
         }
@@ -193,7 +194,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
         {
             ResumePoints = points,
             SummarySnapshot = node.State.StoredLog.Summary?.TakeSnapshot(node.State.Log.Next, isFinal: true),
-            AgeClock = node.State.StoredLog.Ages.TakeSnapshot(node.State.Call.UptimeMs, isFinal: true),
+            AgeClock = node.State.StoredLog.Ages.TakeSnapshot(node.State.Shared.UptimeMs, isFinal: true),
         };
     }
 
@@ -277,7 +278,7 @@ internal sealed class StoreWriteScheduler(NodeContext node, Func<bool> hasOtherN
             (false, node.Durability.PeerCopies.ResponseCount, long.MaxValue);
         if (_waiters.RemoveAll(TryComplete) > 0) node.Durability.PeerCopies.RemoveCompleted();
         // On a node without a store, the scheduler only completes waiting appends, so it need not run when none remain.
-        if (_waiters.Count == 0 && !node.State.StoredLog.HasStore) node.State.Call.PendingWork &= ~PendingWork.Save;
+        if (_waiters.Count == 0 && !node.State.StoredLog.HasStore) node.State.Shared.PendingWork &= ~PendingWork.Save;
     }
 
     private bool TryComplete(AppendAwaitingDurability waiter)

@@ -15,7 +15,7 @@ namespace FloodActors.Replication;
 /// holds everything that the sender had published or received. A later broadcast can overtake the message.
 /// </remarks>
 internal sealed class AddressedMessageRelay(
-    FloodSettings settings, PeerList peers, FloodLog log, KeyMap keys, SharedNodeContext call)
+    FloodSettings settings, PeerList peers, FloodLog log, KeyMap keys, SharedNodeContext shared)
 {
     /// <summary>
     /// The receivers of the messages for this node, by name. A receiver runs inside the node, so it must only queue the
@@ -32,11 +32,11 @@ internal sealed class AddressedMessageRelay(
         var peer = FindLinked(message.Path[message.Hop + 1]);
         if (peer is null || IsFull(peer))
         {
-            call.Counters.AddressedDropped++;
+            shared.Counters.AddressedDropped++;
             return;
         }
         peer.Outbox.EnsureAddressed().Enqueue((message with { Hop = message.Hop + 1 }).Encode(), log.End, keys.Changes);
-        call.PendingWork |= PendingWork.DispatchUnordered;
+        shared.PendingWork |= PendingWork.DispatchUnordered;
     }
 
     /// <summary>Handles a peer's record, after all records that precede it on the link.</summary>
@@ -44,7 +44,7 @@ internal sealed class AddressedMessageRelay(
     {
         var message = AddressedRecord.Read(bytes);
         if (message.Hop < message.Path.Length - 1) Forward(message);
-        else if (Receivers.GetValueOrDefault(message.Name)?.Invoke(message) != true) call.Counters.AddressedDropped++;
+        else if (Receivers.GetValueOrDefault(message.Name)?.Invoke(message) != true) shared.Counters.AddressedDropped++;
     }
 
     /// <summary>Adds the queued messages that may be sent now to the peer's batch.</summary>
@@ -65,7 +65,7 @@ internal sealed class AddressedMessageRelay(
     }
 
     /// <summary>Counts the messages that were queued for a link that has ended.</summary>
-    public void OnLinkLost(Peer peer) => call.Counters.AddressedDropped += peer.Outbox.Addressed?.Count ?? 0;
+    public void OnLinkLost(Peer peer) => shared.Counters.AddressedDropped += peer.Outbox.Addressed?.Count ?? 0;
 
     /// <summary>True if the message's next link is up, but has no room in its queue.</summary>
     public bool IsNextLinkFull(AddressedRecord message) =>

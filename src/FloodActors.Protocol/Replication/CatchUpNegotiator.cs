@@ -14,7 +14,7 @@ namespace FloodActors.Replication;
 /// <remarks>Between two nodes with stores, the peer's replication checkpoint replaces that position.</remarks>
 internal sealed class CatchUpNegotiator(
     FloodSettings settings, FloodLog log, StoredLog storedLog, TopicRules topics, CatchUpWindow window,
-    GapDetector gaps, SharedNodeContext call)
+    GapDetector gaps, SharedNodeContext shared)
 {
     /// <summary>
     /// Returns a new peer's first position, and the position from which it gets every message. Between the two, it gets
@@ -62,12 +62,13 @@ internal sealed class CatchUpNegotiator(
         if (peer.Gaps.PeerStartMs is not null || CatchUpRequest.Read(bytes) is not { } request) return;
         // The peer measured its uptime after this node had first heard from it, so this estimate is never too late.
         var startedAt = peer.Link!.HeardAt - request.UptimeMs;
-        peer.Gaps.PeerStartMs = startedAt - call.StartedAt;
+        peer.Gaps.PeerStartMs = startedAt - shared.StartedAt;
         if (storedLog.Summary is not null) peer.History.Request = request;
         if (!peer.AwaitsStart) return;
         var (_, from) = FirstPosition(Math.Min(window.PositionSince(startedAt - request.DowntimeMs), peer.WindowStart));
         if (from > window.RestoredEnd)
-            peer.Gaps.UnsentUpToMs = Math.Max(peer.Gaps.UnsentUpToMs, call.UptimeMs - log.AgeBefore(from, call.Now));
+            peer.Gaps.UnsentUpToMs =
+                Math.Max(peer.Gaps.UnsentUpToMs, shared.UptimeMs - log.AgeBefore(from, shared.Now));
         if (peer.AwaitsCatchUpRequest) Rewind(peer, from);
         if (request.Received.Count > 0 && (peer.AwaitsCheckpoint || storedLog.Serves(peer.Cursor.Acked)))
             peer.Outbox.StoreFilter = request;
@@ -103,6 +104,6 @@ internal sealed class CatchUpNegotiator(
         if (from >= peer.Cursor.Acked) return;
         peer.Cursor.Rewind(from);
         if (peer.Outbox.HasDataToOffer) peer.Outbox.DataToOffer = (peer.Outbox.DataToOffer.Next, from);
-        call.PendingWork |= PendingWork.RecomputeRetention;
+        shared.PendingWork |= PendingWork.RecomputeRetention;
     }
 }

@@ -21,7 +21,7 @@ namespace FloodActors.Replication;
 /// <see cref="PendingMessageTracker"/>.
 /// </remarks>
 internal sealed class CausalOrderer(
-    FloodSettings settings, SeenSet seen, FloodLog log, SharedNodeContext call, LogIngest ingest,
+    FloodSettings settings, SeenSet seen, FloodLog log, SharedNodeContext shared, LogIngest ingest,
     PendingMessageTracker pending, GapDetector gaps, ControlRecordHandler controlRecords)
 {
     /// <summary>
@@ -70,7 +70,7 @@ internal sealed class CausalOrderer(
         var before = log.TotalBytes;
         var isProcessed = !mustWait && ProcessEntries(from, batch, at);
         ingest.Commit(at);
-        if (!from.IsStream) pending.OnPushed(log.TotalBytes - before, log.TotalBytes, call.MaxLag, at.Now);
+        if (!from.IsStream) pending.OnPushed(log.TotalBytes - before, log.TotalBytes, shared.MaxLag, at.Now);
         if (!isProcessed) Hold(from, batch);
         Continue(at);
         return isProcessed;
@@ -97,16 +97,16 @@ internal sealed class CausalOrderer(
     public void HoldOutOfOrder(in ReceivedRecord entry, Peer from, long now)
     {
         var held = entry;
-        held.FixPublishTime(call.UptimeMs);
+        held.FixPublishTime(shared.UptimeMs);
         pending.HoldOutOfOrder(held, from, now);
-        call.PendingWork |= PendingWork.DispatchUnordered | PendingWork.MatchPending;
+        shared.PendingWork |= PendingWork.DispatchUnordered | PendingWork.MatchPending;
     }
 
     /// <summary>Processes the held-back batches that were waiting for messages which have now arrived.</summary>
     public void Continue(MonotonicAndWallTime at)
     {
         if (_blockedPeers.Count > 0 && !IsPaused) DrainInboxes(at);
-        call.Counters.GivenUp = seen.ClosedGapIds;
+        shared.Counters.GivenUp = seen.ClosedGapIds;
     }
 
     /// <summary>
@@ -212,7 +212,7 @@ internal sealed class CausalOrderer(
             {
                 if (from.Inbox.Length > 0 && pending.EnsureAnnounced(id, from, at.Now))
                     AwaitForgotten(from, entry, batch.NextId + 1);
-                call.PendingWork |= PendingWork.MatchPending;
+                shared.PendingWork |= PendingWork.MatchPending;
                 return false;
             }
             from.Inbox.Wants.Remove(id);
@@ -230,7 +230,7 @@ internal sealed class CausalOrderer(
         for (var n = first; n < entry.IdCount; n++)
         {
             var id = entry.IdAt(n, out _);
-            if (!seen.Contains(id, call.Now, out _)) pending.EnsureAnnounced(id, from, call.Now);
+            if (!seen.Contains(id, shared.Now, out _)) pending.EnsureAnnounced(id, from, shared.Now);
         }
     }
 
@@ -245,7 +245,7 @@ internal sealed class CausalOrderer(
     }
 
     private bool WaitsForHistory(in ReceivedRecord entry, Peer from) =>
-        gaps.MustWaitForHistory(entry, from) && !seen.Contains(entry.Id, call.Now, out _);
+        gaps.MustWaitForHistory(entry, from) && !seen.Contains(entry.Id, shared.Now, out _);
 
     private bool IsBlocked(Peer peer) => _blockedPeers.Count > 0 && peer.Inbox.Length > 0;
 
@@ -261,7 +261,7 @@ internal sealed class CausalOrderer(
             return;
         }
         if (from.Inbox.Length == 0) _blockedPeers.Add(from);
-        call.PendingWork |= PendingWork.MatchPending;
+        shared.PendingWork |= PendingWork.MatchPending;
         batch.Compact();
         from.Inbox.Add(batch);
         for (var i = batch.Next; i < batch.Count; i++)
@@ -270,23 +270,23 @@ internal sealed class CausalOrderer(
             if ((i - batch.Next) % PrefetchCount == 0) Prefetch(batch, i);
             if (entry.Type == RecordType.Message)
             {
-                if (seen.Contains(entry.Id, call.Now, out _)) continue;
-                entry.FixPublishTime(call.UptimeMs);
-                pending.Hold(entry.Id, from, batch.Entries, i, call.Now);
-                call.PendingWork |= PendingWork.DispatchUnordered; // the message may be forwarded early
-                call.Counters.HeldBack++;
+                if (seen.Contains(entry.Id, shared.Now, out _)) continue;
+                entry.FixPublishTime(shared.UptimeMs);
+                pending.Hold(entry.Id, from, batch.Entries, i, shared.Now);
+                shared.PendingWork |= PendingWork.DispatchUnordered; // the message may be forwarded early
+                shared.Counters.HeldBack++;
                 continue;
             }
             for (var n = i == batch.Next ? batch.NextId : 0; entry.IsAnnouncement && n < entry.IdCount; n++)
             {
                 if (n % PrefetchCount == 0) PrefetchIds(entry, n);
                 var id = entry.IdAt(n, out var size);
-                if (seen.Contains(id, call.Now, out _)) continue;
+                if (seen.Contains(id, shared.Now, out _)) continue;
                 // Pass a size of 0 during the initial sync, so that no transfer time is allowed for: old messages are
                 // not on their way over another link.
                 pending.OnAnnounced(
-                    id, from, call.Now, entry.Type == RecordType.Offer, from.InitialSync.IsDone ? size : 0);
-                if (entry.Type == RecordType.Offer) from.InitialSync.HistoryAt = call.Now;
+                    id, from, shared.Now, entry.Type == RecordType.Offer, from.InitialSync.IsDone ? size : 0);
+                if (entry.Type == RecordType.Offer) from.InitialSync.HistoryAt = shared.Now;
             }
         }
     }
@@ -319,7 +319,7 @@ internal sealed class CausalOrderer(
             if (!isThrough) return moved | next != batch.Next | id != batch.NextId;
             peer.Inbox.RemoveFirst();
             CompletedBatches.Add((peer, batch));
-            call.PendingWork |= PendingWork.AckHeldBatches;
+            shared.PendingWork |= PendingWork.AckHeldBatches;
             moved = true;
         }
         return moved;

@@ -14,8 +14,8 @@ namespace FloodActors.Replication;
 /// this, nodes on overlapping broadcast trees could wait for each other in a cycle.
 /// </summary>
 internal sealed class HeldBackMessageForwarder(
-    FloodSettings settings, SeenSet seen, FloodLog log, SharedNodeContext call, LogIngest ingest, BroadcastTrees routes,
-    PendingMessageTracker pending, CausalOrderer orderer, IPayloadDecoder? decoder)
+    FloodSettings settings, SeenSet seen, FloodLog log, SharedNodeContext shared, LogIngest ingest,
+    BroadcastTrees routes, PendingMessageTracker pending, CausalOrderer orderer, IPayloadDecoder? decoder)
 {
     /// <summary>
     /// Handles a message that a peer forwarded while still holding it back for causal order, before adding it to its
@@ -59,7 +59,7 @@ internal sealed class HeldBackMessageForwarder(
             if (pending.HeldAt(number++) is not { } message || !ShouldForward(message, peer)) continue;
             message.Copy.HaveEarly.Add(peer.Slot);
             next = message.Copy.Message ??= MessageOf(message.Copy);
-            call.Counters.Early++;
+            shared.Counters.Early++;
         }
         peer.Outbox.EarlyNext = number;
         return next is not null;
@@ -89,7 +89,7 @@ internal sealed class HeldBackMessageForwarder(
             Header = entry.Header.IsEmpty ? null : entry.Header.ToArray(),
             Number = entry.Number,
             AgeOnArrival = entry.Age,
-            PublishedAtMs = entry.PublishedAtMs(call.UptimeMs),
+            PublishedAtMs = entry.PublishedAtMs(shared.UptimeMs),
         };
     }
 }

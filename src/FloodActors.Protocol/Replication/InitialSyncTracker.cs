@@ -16,7 +16,7 @@ namespace FloodActors.Replication;
 /// <para>The node has caught up when every linked peer has sent its history and at least one of them had caught up
 /// itself. Nodes that start together have no such peer; they have caught up once no old message has arrived for a
 /// while. The state then holds, even when new peers link, until the node is isolated.</para></remarks>
-internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap keys, SharedNodeContext call)
+internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap keys, SharedNodeContext shared)
 {
     /// <summary>
     /// The sync counts as complete when no old message has arrived for this long. This applies only when no
@@ -65,8 +65,8 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
     [MethodImpl(Compilation.Untiered)]
     public void Check(bool expectsPeers, bool needsCaughtUpPeer = false)
     {
-        call.PendingWork &= ~PendingWork.CheckCaughtUp;
-        var now = call.Now;
+        shared.PendingWork &= ~PendingWork.CheckCaughtUp;
+        var now = shared.Now;
         var (isLinked, areDone, hasOneCaughtUp, since) = (false, true, false, now);
         foreach (var peer in peers.All)
         {
@@ -101,7 +101,7 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
     /// <summary>Starts the initial sync on a new link.</summary>
     public void Begin(Peer peer)
     {
-        peer.InitialSync = new InitialSyncState(call.Now) { KeysLost = keys.Lost };
+        peer.InitialSync = new InitialSyncState(shared.Now) { KeysLost = keys.Lost };
         EnqueueCaughtUp(peer);
     }
 
@@ -122,17 +122,17 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
     {
         var state = peer.InitialSync;
         state.HadPeerCaughtUp |= hadPeerCaughtUp;
-        call.PendingWork |= PendingWork.CheckCaughtUp;
+        shared.PendingWork |= PendingWork.CheckCaughtUp;
         if (state.IsDone) return;
         state.IsDone = true;
         keys.OnPeerDroppedTombstones(peer.Link?.Node?.DroppedTombstoneVersion ?? 0);
-        call.Events.Raise(new PeerCaughtUp(peer.Id), log.End);
+        shared.Events.Raise(new PeerCaughtUp(peer.Id), log.End);
     }
 
     /// <summary>Completes the sync by timeout for peers that do not support the <c>CaughtUp</c> record.</summary>
     public void Tick()
     {
-        var now = call.Now;
+        var now = shared.Now;
         foreach (var peer in peers.All)
         {
             var state = peer.InitialSync;

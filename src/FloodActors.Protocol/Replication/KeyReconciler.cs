@@ -18,7 +18,7 @@ namespace FloodActors.Replication;
 /// in either direction, so the node does not forward the arriving table to peers that have it.
 /// </remarks>
 internal sealed class KeyReconciler(
-    KeyMap keys, Origin self, PeerList peers, InitialSyncTracker initialSync, SharedNodeContext call)
+    KeyMap keys, Origin self, PeerList peers, InitialSyncTracker initialSync, SharedNodeContext shared)
 {
     /// <summary>The longest time for which one peer's table may postpone the requests of other peers.</summary>
     private const long MaxLoadMs = 2000;
@@ -87,7 +87,7 @@ internal sealed class KeyReconciler(
         if (record.IsRequest)
         {
             (state.OwesDigest, state.WasPostponed) = (true, IsLoadingFromOther(peer));
-            if (!state.WasPostponed && keys.Count < record.KeyCount / 2) _load = (peer, call.Now + MaxLoadMs);
+            if (!state.WasPostponed && keys.Count < record.KeyCount / 2) _load = (peer, shared.Now + MaxLoadMs);
         }
         if (record.Buckets.Length == 0 || !state.AwaitsDigest) return [];
         state.AwaitsDigest = false;
@@ -107,12 +107,12 @@ internal sealed class KeyReconciler(
     /// <summary>Asks the peers whose values were refused to send them again, if there is more room now.</summary>
     public void Tick()
     {
-        if (call.Now < _nextRetryAt || !HasRoomForRefusedValues) return;
+        if (shared.Now < _nextRetryAt || !HasRoomForRefusedValues) return;
         foreach (var peer in peers.All)
         {
             if (!HasRoomFor(peer) || !initialSync.TryReportLostKeys(peer)) continue;
             peer.Outbox.Keys!.ReleasesAtRefusal = null;
-            _nextRetryAt = call.Now + RetryIntervalMs;
+            _nextRetryAt = shared.Now + RetryIntervalMs;
         }
     }
 
@@ -129,7 +129,8 @@ internal sealed class KeyReconciler(
     private bool MustAnswer(Peer peer) => peer.Outbox.Keys!.OwesDigest && !IsLoadingFromOther(peer);
 
     private bool IsLoadingFromOther(Peer peer) =>
-        _load.Peer is { Connected: true, InitialSync.IsDone: false } source && source != peer && call.Now < _load.Until;
+        _load.Peer is { Connected: true, InitialSync.IsDone: false } source && source != peer
+        && shared.Now < _load.Until;
 
     // The seed differs for each pair of nodes, so that a collision cannot hide the same difference on every link.
     private ulong NameHash(KeyEntry entry, Peer peer) =>

@@ -19,7 +19,7 @@ internal sealed partial class KeyReplicator
     /// <summary>Merges a keyed value from a peer.</summary>
     public void Receive(Peer from, in ReceivedRecord value, MonotonicAndWallTime at)
     {
-        var counters = _call.Counters;
+        var counters = _shared.Counters;
         var comparison = _keys.Compare(value, at, out var entry);
         switch (comparison)
         {
@@ -72,8 +72,8 @@ internal sealed partial class KeyReplicator
     private void ReportOverruled(FloodMessage winner, int days)
     {
         var overruled = new ValueOverruled(winner.Topic!, winner.Key!, winner.Origin, days);
-        _call.Events.Raise(overruled, _log.Next);
-        if (!_hasLoggedOverruled) _call.LogEvent(overruled);
+        _shared.Events.Raise(overruled, _log.Next);
+        if (!_hasLoggedOverruled) _shared.LogEvent(overruled);
         _hasLoggedOverruled = true;
     }
 
@@ -105,8 +105,8 @@ internal sealed partial class KeyReplicator
     private void RefuseForQuota(Peer from, in ReceivedRecord value)
     {
         var (id, reason) = (KeyMap.IdOf(value), _keys.DescribeQuota(value.Header.Span));
-        if (_call.Counters.KeysFull++ == 0)
-            _call.LogEvent(new MessageRefused(from.Id, id, reason) { Topic = RefusalCategory.KeysFull });
+        if (_shared.Counters.KeysFull++ == 0)
+            _shared.LogEvent(new MessageRefused(from.Id, id, reason) { Topic = RefusalCategory.KeysFull });
         _keys.CountLost();
         Reconciler.OnRefused(from);
         _validation.Refuse(from, id, RefusalCategory.KeysFull, reason);
@@ -122,7 +122,7 @@ internal sealed partial class KeyReplicator
         }
         var isFromPeer = entry.Message.Id == KeyMap.IdOf(received);
         if (isFromPeer) entry.MarkKnown(from.Slot);
-        _call.Counters.KeysTaken++;
+        _shared.Counters.KeysTaken++;
         Propagate(entry, isFromPeer ? from : null);
         Received?.Invoke(entry.Message);
         if (_keys.ReconcileAge(entry, received, now)) Resend(entry, from);
@@ -136,6 +136,6 @@ internal sealed partial class KeyReplicator
         if (peer.DeferredKeys?.Contains(entry) == true
             || !peer.EnsureDirtyKeys().TryMarkDirty(entry, _keys.Changes)) return;
         peer.InitialSync.KeysRequeued++;
-        _call.PendingWork |= PendingWork.DispatchUnordered;
+        _shared.PendingWork |= PendingWork.DispatchUnordered;
     }
 }

@@ -20,15 +20,15 @@ internal sealed partial class KeyReplicator
     private readonly Subscribers _subscribers;
     private readonly ValidationFilter _validation;
     private readonly FloodLog _log;
-    private readonly SharedNodeContext _call;
+    private readonly SharedNodeContext _shared;
     private bool _wasCrowded;
 
     public KeyReplicator(
         KeyMap keys, PeerList peers, Subscribers subscribers, ValidationFilter validation, FloodLog log,
-        SharedNodeContext call, KeyRouter router, KeyReconciler reconciler)
+        SharedNodeContext shared, KeyRouter router, KeyReconciler reconciler)
     {
         (Router, Reconciler) = (router, reconciler);
-        (_keys, _peers, _subscribers, _validation, _log, _call) = (keys, peers, subscribers, validation, log, call);
+        (_keys, _peers, _subscribers, _validation, _log, _shared) = (keys, peers, subscribers, validation, log, shared);
         keys.TombstoneEvicted = OnForgotten;
     }
 
@@ -45,12 +45,12 @@ internal sealed partial class KeyReplicator
     /// <summary>Sets or removes a key. Returns the rejection, or null on success.</summary>
     public FloodRejection? Set(in AppendRequest request, MonotonicAndWallTime at, out MessageId id)
     {
-        _call.Now = at.Now;
+        _shared.Now = at.Now;
         id = default;
         if (_keys.Set(request, at, out var refusal) is not { } entry) return refusal;
         Propagate(entry, null);
         id = entry.Message.Id;
-        _call.Counters.KeysSet++;
+        _shared.Counters.KeysSet++;
         return null;
     }
 
@@ -119,7 +119,7 @@ internal sealed partial class KeyReplicator
 
     /// <summary>True if keyed values, or confirmations of values, are due for the peer.</summary>
     public bool HasValuesFor(Peer peer) =>
-        (peer.DirtyKeys is { Count: > 0 } && !KeyReconciler.IsPaused(peer)) || peer.DeferredKeysDueAt <= _call.Now;
+        (peer.DirtyKeys is { Count: > 0 } && !KeyReconciler.IsPaused(peer)) || peer.DeferredKeysDueAt <= _shared.Now;
 
     /// <summary>True if <see cref="SendControlRecords"/> has anything to send.</summary>
     public bool HasControlRecordsFor(Peer peer) =>
@@ -143,14 +143,14 @@ internal sealed partial class KeyReplicator
         var deferred = builder.Peer.DeferredKeys;
         var left = builder.RemainingBytes - maxBytes;
         while (builder.RemainingBytes >= left
-            && (deferred?.TryTake(_call.Now, out var entry) == true || due?.TryDequeue(out entry) == true))
+            && (deferred?.TryTake(_shared.Now, out var entry) == true || due?.TryDequeue(out entry) == true))
         {
             if (!builder.CheckSendable(entry.Message)) continue;
-            var message = _keys.ToSend(entry, _call.Now);
+            var message = _keys.ToSend(entry, _shared.Now);
             builder.Add(new LinkRecord(CannotReissue(builder.Peer) ? ValueReissues.ToLegacy(message) : message));
             builder.Peer.Cursor.InFlight.Add(entry);
-            _call.Counters.KeysForwarded++;
-            _call.Counters.ForwardedBytes += entry.Message.Encoded.Length;
+            _shared.Counters.KeysForwarded++;
+            _shared.Counters.ForwardedBytes += entry.Message.Encoded.Length;
         }
     }
 
@@ -227,7 +227,7 @@ internal sealed partial class KeyReplicator
         {
             if (!peer.Connected || peer.IsStream) continue;
             if (hasBecomeCrowded) peer.DeferredKeys?.Expedite();
-            if (peer.LacksKey(entry, _call.Now)) _call.Counters.SparedPeers++;
+            if (peer.LacksKey(entry, _shared.Now)) _shared.Counters.SparedPeers++;
             if (ReferenceEquals(peer, source)) Cancel(entry, peer);
             else Enqueue(entry, peer, valueRoute, isUrgent);
         }
@@ -272,13 +272,13 @@ internal sealed partial class KeyReplicator
     /// </summary>
     private void OnForgotten(KeyEntry tombstone)
     {
-        _call.Counters.RemovalsForgotten++;
+        _shared.Counters.RemovalsForgotten++;
         _keys.CountLost();
         foreach (var peer in _peers.All)
         {
             if (peer.IsStream) continue;
             var wasDue = Cancel(tombstone, peer);
-            if (wasDue) _call.Counters.SparedPeers++;
+            if (wasDue) _shared.Counters.SparedPeers++;
             // Count the unsent tombstone as skipped, so that a flush does not report that the peer has everything.
             if (wasDue || (!peer.Connected && !tombstone.IsKnownTo(peer.Slot))) peer.SkipCounts.CountUnsendable();
         }

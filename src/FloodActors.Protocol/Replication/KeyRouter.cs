@@ -17,7 +17,8 @@ namespace FloodActors.Replication;
 /// <remarks><para>The peer announces the values it has in <c>Have</c> records, and is sent the other deferred values
 /// after a timeout. Routes therefore affect only the cost of a value, never whether it arrives.</para>
 /// <para>Only the ids of the newest values are tracked. An evicted id costs at most a duplicate.</para></remarks>
-internal sealed class KeyRouter(BroadcastTrees routes, ValueSourceSelector sources, SharedNodeContext call, ulong salt)
+internal sealed class KeyRouter(
+    BroadcastTrees routes, ValueSourceSelector sources, SharedNodeContext shared, ulong salt)
 {
     /// <summary>
     /// How long a peer has to confirm that it got a keyed value over another link, in addition to network delay. The
@@ -49,7 +50,8 @@ internal sealed class KeyRouter(BroadcastTrees routes, ValueSourceSelector sourc
         (tracked.Entry, tracked.Change, tracked.Hops) = (entry, entry.Change, message.Hops);
         tracked.Log = new LogEntryMetadata
         {
-            FirstSender = from?.Slot ?? LogEntryMetadata.NoPeer, Route = route, ArrivedAtMs = unchecked((uint)call.Now),
+            FirstSender = from?.Slot ?? LogEntryMetadata.NoPeer, Route = route,
+            ArrivedAtMs = unchecked((uint)shared.Now),
         };
         // If the peer announced this value before sending it, no other link delivered it in time.
         var wasAnnounced = from is not null && tracked.Have.Contains(from.Slot);
@@ -92,7 +94,7 @@ internal sealed class KeyRouter(BroadcastTrees routes, ValueSourceSelector sourc
     public long DueAt(KeyEntry entry, Peer peer, in KeyedValueRoutingInfo valueRoute)
     {
         var timeout = TimeoutFor(peer);
-        return call.Now + (valueRoute.Hops == 0 && !valueRoute.IsExpected ? timeout : 2 * timeout)
+        return shared.Now + (valueRoute.Hops == 0 && !valueRoute.IsExpected ? timeout : 2 * timeout)
             + TransitTimeEstimator.MsFor(InFlightBatches.WeightOf(entry.Message), peer.Paths.Out);
     }
 
@@ -120,7 +122,7 @@ internal sealed class KeyRouter(BroadcastTrees routes, ValueSourceSelector sourc
         tracked.Have.Add(from.Slot);
         if (tracked.Entry is not { IsEvicted: false } entry) return null;
         if (entry.Message.Id == id) return entry;
-        from.DeferredKeys?.Renew(entry, tracked.Change, call.Now + TimeoutFor(from));
+        from.DeferredKeys?.Renew(entry, tracked.Change, shared.Now + TimeoutFor(from));
         return null;
     }
 
@@ -129,9 +131,9 @@ internal sealed class KeyRouter(BroadcastTrees routes, ValueSourceSelector sourc
     /// </summary>
     public void ScheduleHave(KeyEntry entry, Peer peer)
     {
-        peer.EnsureDeferredKeys().ScheduleAnnouncement(entry, call.Now + PeerControlOutbox.BatchDelayMs);
+        peer.EnsureDeferredKeys().ScheduleAnnouncement(entry, shared.Now + PeerControlOutbox.BatchDelayMs);
         // Set a timer only for a future deadline. An overdue value is sent as soon as the link is ready for a batch.
-        if (peer.DeferredKeysDueAt > call.Now) routes.SendDeadline.NoLaterThan(peer.DeferredKeysDueAt);
+        if (peer.DeferredKeysDueAt > shared.Now) routes.SendDeadline.NoLaterThan(peer.DeferredKeysDueAt);
     }
 
     /// <summary>
@@ -141,14 +143,14 @@ internal sealed class KeyRouter(BroadcastTrees routes, ValueSourceSelector sourc
     public void AddHaveRecords(OutboundBatchBuilder builder)
     {
         if (builder.Peer.DeferredKeys is not { } deferred) return;
-        var entries = deferred.TakeAnnouncements(builder.IsEmpty ? call.Now : long.MaxValue);
+        var entries = deferred.TakeAnnouncements(builder.IsEmpty ? shared.Now : long.MaxValue);
         foreach (var some in entries.Where(entry => !entry.IsEvicted).Chunk(LinkRecord.MaxIds))
         {
             var ids = new byte[some.Length * MessageId.Size];
             for (var i = 0; i < some.Length; i++) some[i].Message.Id.WriteTo(ids.AsSpan(i * MessageId.Size));
             builder.Add(new LinkRecord(RecordType.Have, null, ids));
         }
-        if (deferred.NextAt > call.Now) routes.SendDeadline.NoLaterThan(deferred.NextAt);
+        if (deferred.NextAt > shared.Now) routes.SendDeadline.NoLaterThan(deferred.NextAt);
     }
 
     /// <summary>Clears a removed peer's bit from all tracked values, so that a new peer can reuse the bit.</summary>

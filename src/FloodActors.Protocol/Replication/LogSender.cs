@@ -15,7 +15,7 @@ namespace FloodActors.Replication;
 /// </summary>
 internal sealed class LogSender(
     FloodRule rule, FloodLog log, StoredLog storedLog, MessageIdAnnouncer announcer,
-    LogRetention retention, SharedNodeContext call)
+    LogRetention retention, SharedNodeContext shared)
 {
     /// <summary>
     /// After this many failed reads, a peer without a store skips the stored messages from before its link. It would
@@ -73,7 +73,7 @@ internal sealed class LogSender(
         if (retention.HasUnstoredTopics || storedLog.State.Unstored > 0) peer.Gaps.OnSkipped();
         var isFiltered = outbox.StoreFilter is not null || cursor.Scanned < storedLog.Summary?.ColdEnd;
         if (outbox.StoreReader is null || (isFiltered && outbox.StoreReader.IdsOnly))
-            outbox.StoreReader = new StoredLogReader(storedLog, call) { IdsOnly = !isFiltered };
+            outbox.StoreReader = new StoredLogReader(storedLog, shared) { IdsOnly = !isFiltered };
         while (cursor.Scanned < log.First)
         {
             if (!HasCapacity(builder)) return false;
@@ -242,7 +242,7 @@ internal sealed class LogSender(
         if (ids.IsEmpty) return;
         var count = ids.Length / LinkRecord.AnnouncementSize;
         builder.AddOrdered(new LinkRecord(RecordType.Offer, null, ids), (long)count * InFlightBatches.EntryOverhead);
-        call.Counters.IdsTold += count;
+        shared.Counters.IdsTold += count;
     }
 
     private bool IsSentAsId(long position, Peer peer) =>

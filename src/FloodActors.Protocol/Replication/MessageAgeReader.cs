@@ -10,7 +10,7 @@ namespace FloodActors.Replication;
 /// Sets the <see cref="ReceivedRecord.Age"/> of the messages that a node with a store receives, and passes its peers'
 /// clock readings to the <see cref="MessageAgeClock"/>.
 /// </summary>
-internal sealed class MessageAgeReader(FloodLog log, MessageAgeClock clock, SharedNodeContext call)
+internal sealed class MessageAgeReader(FloodLog log, MessageAgeClock clock, SharedNodeContext shared)
 {
     public void Apply(Peer from, ReceivedBatch batch, MonotonicAndWallTime at)
     {
@@ -21,7 +21,7 @@ internal sealed class MessageAgeReader(FloodLog log, MessageAgeClock clock, Shar
             if (entry.Type == RecordType.Age && BinaryPrimitives.TryReadUInt32BigEndian(entry.Body.Span, out var age))
                 history.ReceivedAge = new MessageAge(age);
             else if (entry.Type == RecordType.Place && ClockReading.Read(entry.Body.Span) is { } reading)
-                clock.OnPeerClock(reading, call.UptimeMs);
+                clock.OnPeerClock(reading, shared.UptimeMs);
             else if (entry.IsMessage)
                 entry.Age = from.CopiesWholeLog ? history.ReceivedAge : new(EstimateSeconds(entry, from, at), isCold);
         }
@@ -34,8 +34,8 @@ internal sealed class MessageAgeReader(FloodLog log, MessageAgeClock clock, Shar
     /// </summary>
     private long EstimateSeconds(in ReceivedRecord entry, Peer from, MonotonicAndWallTime at)
     {
-        var publishedAtMs = Math.Max(entry.PublishedAtMs(call.UptimeMs), from.Gaps.PeerStartMs ?? call.UptimeMs);
-        var seconds = call.AgeOf(publishedAtMs) / 1000;
+        var publishedAtMs = Math.Max(entry.PublishedAtMs(shared.UptimeMs), from.Gaps.PeerStartMs ?? shared.UptimeMs);
+        var seconds = shared.AgeOf(publishedAtMs) / 1000;
         return seconds > 0 && MessageHeader.AppendedAt(entry.Header.Span) is { } appendedTicks
             ? Math.Min(seconds, (at.WallTicks - appendedTicks) / TimeSpan.TicksPerSecond) : 0;
     }

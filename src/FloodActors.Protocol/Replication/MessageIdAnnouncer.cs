@@ -12,7 +12,7 @@ namespace FloodActors.Replication;
 /// and are dropped if the peer shows meanwhile that it has the message.
 /// </summary>
 internal sealed class MessageIdAnnouncer(
-    Origin self, PeerList peers, FloodLog log, BroadcastTrees routes, SharedNodeContext call)
+    Origin self, PeerList peers, FloodLog log, BroadcastTrees routes, SharedNodeContext shared)
 {
     /// <summary>
     /// A message id that has been queued this long is sent in an <c>Offer</c> record, which makes the peer request the
@@ -77,7 +77,7 @@ internal sealed class MessageIdAnnouncer(
     [MethodImpl(Compilation.Untiered)]
     public void Tick()
     {
-        var now = call.Now;
+        var now = shared.Now;
         if (now < routes.SendDeadline.At) return;
         routes.SendDeadline.At = DeadlineRegistry.Never;
         foreach (var peer in peers.All)
@@ -100,7 +100,8 @@ internal sealed class MessageIdAnnouncer(
     {
         // Start the announcement delay only after the message's estimated transfer time, because a large message may
         // still be on its way to the peer over another link.
-        var since = call.Now + TransitTimeEstimator.MsFor(size + InFlightBatches.EntryOverhead, builder.Peer.Paths.Out);
+        var since = shared.Now
+            + TransitTimeEstimator.MsFor(size + InFlightBatches.EntryOverhead, builder.Peer.Paths.Out);
         builder.Peer.Cursor.PendingAnnouncements.Add(new PendingIdAnnouncement(position, since));
         if (HasTooManyPending(builder.Peer)) AnnounceOldest(builder, LinkRecord.MaxIds);
     }
@@ -129,7 +130,7 @@ internal sealed class MessageIdAnnouncer(
         if (peer.Cursor.PendingAnnouncements.Count == 0) return;
         var first = peer.Cursor.PendingAnnouncements[0].Position;
         var isDue = peer.Outbox.MustAnnounce || first < Math.Max(peer.Cursor.OfferEnd, _urgentBefore)
-            || log.BytesBetween(first, log.DataStart) > call.MaxLag / 2;
+            || log.BytesBetween(first, log.DataStart) > shared.MaxLag / 2;
         if (isDue) Announce(builder);
         else routes.SendDeadline.NoLaterThan(DueFor(peer));
     }
@@ -189,7 +190,7 @@ internal sealed class MessageIdAnnouncer(
     {
         var cursor = builder.Peer.Cursor;
         var offers = cursor.PendingAnnouncements.FindIndex(
-            0, count, id => id.Position >= cursor.OfferEnd && call.Now - id.Since < OfferAfterMs);
+            0, count, id => id.Position >= cursor.OfferEnd && shared.Now - id.Since < OfferAfterMs);
         Announce(builder, 0, offers < 0 ? count : offers, RecordType.Offer);
         if (offers >= 0) Announce(builder, offers, count, RecordType.Ids);
         cursor.PendingAnnouncements.RemoveRange(0, count);
@@ -212,6 +213,6 @@ internal sealed class MessageIdAnnouncer(
         var count = length / LinkRecord.AnnouncementSize;
         builder.AddOrdered(
             new LinkRecord(type, null, ids.AsMemory(0, length)), (long)count * InFlightBatches.EntryOverhead);
-        call.Counters.IdsTold += count;
+        shared.Counters.IdsTold += count;
     }
 }

@@ -16,7 +16,7 @@ namespace FloodActors.Replication;
 /// </summary>
 internal sealed class MessageRequestResponder(
     SeenSet seen, FloodLog log, StoredLog storedLog, BroadcastTrees routes, LogRetention retention,
-    SharedNodeContext call)
+    SharedNodeContext shared)
 {
     /// <summary>
     /// Queues a peer's requests for specific messages. A request also switches the link to eager push for the message's
@@ -33,7 +33,7 @@ internal sealed class MessageRequestResponder(
                 >= (peer.Cursor.InFlight.Limit / InFlightBatches.EntryOverhead) + LinkRecord.MaxIds)
                 return;
             var id = Id.Read(ids);
-            seen.Contains(id, call.Now, out var position);
+            seen.Contains(id, shared.Now, out var position);
             outbox.PendingResponses.Enqueue((id, position));
             if (log.Holds(position) && position >= peer.Cursor.OfferEnd) routes.OnWant(peer, position);
         }
@@ -43,7 +43,7 @@ internal sealed class MessageRequestResponder(
     public void Send(OutboundBatchBuilder builder)
     {
         var outbox = builder.Peer.Outbox;
-        call.Counters.Wants += outbox.Wants.Count;
+        shared.Counters.Wants += outbox.Wants.Count;
         SendIds(outbox.Wants, RecordType.Want, builder);
         RespondFromMemory(builder);
         if (outbox.Lookup is { } lookup) RespondFromStore(lookup, builder);
@@ -60,11 +60,11 @@ internal sealed class MessageRequestResponder(
                 && peer.Accepts(message))
             {
                 builder.AddMessage(message, RecordType.Answer);
-                call.Counters.Answered++;
+                shared.Counters.Answered++;
             }
             else if (storedLog.Serves(peer.Cursor.Acked))
             {
-                (outbox.Lookup ??= new StoredMessageLookup(storedLog, call)).Want(wanted.Id, wanted.Position);
+                (outbox.Lookup ??= new StoredMessageLookup(storedLog, shared)).Want(wanted.Id, wanted.Position);
             }
             else
             {

@@ -11,12 +11,12 @@ namespace FloodActors.Replication;
 
 /// <summary>Builds each peer's next batch from control records, responses, keyed values and log entries.</summary>
 internal sealed class PeerSendScheduler(
-    FloodLog log, StoredLog storedLog, SharedNodeContext call, BroadcastTrees routes, PendingMessageTracker pending,
+    FloodLog log, StoredLog storedLog, SharedNodeContext shared, BroadcastTrees routes, PendingMessageTracker pending,
     HeldBackMessageForwarder early,
     MessageRequestResponder wantResponder,
     KeyReplicator keys, LogSender logSender, MessageGapAnnouncer gaps)
 {
-    private readonly OutboundBatchBuilder _builder = new(log, storedLog, call);
+    private readonly OutboundBatchBuilder _builder = new(log, storedLog, shared);
 
     /// <summary>
     /// Builds the peer's next batch, which uses up the link's request for one. The batch has at most
@@ -57,7 +57,7 @@ internal sealed class PeerSendScheduler(
         return true;
     }
 
-    private bool HasSyncRequests => call.PendingWork.HasFlag(PendingWork.RequestReplicaAcks);
+    private bool HasSyncRequests => shared.PendingWork.HasFlag(PendingWork.RequestReplicaAcks);
 
     /// <summary>
     /// The fast path: true if the peer needs no records and no cursor update. Links are checked on every call into the
@@ -76,7 +76,7 @@ internal sealed class PeerSendScheduler(
     /// True if this node is holding back messages for causal order that it might already forward to the peer.
     /// </summary>
     private bool MayGetEarly(Peer peer) =>
-        call.PendingWork.HasFlag(PendingWork.MatchPending) && peer.Outbox.EarlyNext < pending.NextHeld;
+        shared.PendingWork.HasFlag(PendingWork.MatchPending) && peer.Outbox.EarlyNext < pending.NextHeld;
 
     private void SendEarly(OutboundBatchBuilder builder)
     {
@@ -124,7 +124,7 @@ internal sealed class PeerSendScheduler(
         if (!peer.Outbox.HasControlRecords || peer.Outbox.HasDataToOffer) return;
         var keysSent = peer.KeysSentUpTo(keys.Changes);
         while (peer.Outbox.TryDequeueControl(
-            peer.Cursor.Sent, keysSent, builder.IsEmpty ? call.Now : long.MaxValue, out var record))
+            peer.Cursor.Sent, keysSent, builder.IsEmpty ? shared.Now : long.MaxValue, out var record))
         {
             if (!peer.Capabilities.Supports(record.Type)) continue;
             if (record.Type.IsOrdered())

@@ -19,7 +19,7 @@ namespace FloodActors.Retention;
 /// </remarks>
 internal sealed class CatchUpWindow(
     FloodSettings settings, FloodLog log, StoredLog storedLog, UnreplicatedAppendCounter unreplicated,
-    SharedNodeContext call)
+    SharedNodeContext shared)
 {
     /// <summary>The lowest traffic, in accounted bytes per second, that suspends the window if it lasts.</summary>
     private const long MinSaturationBytes = 8 << 20;
@@ -65,7 +65,7 @@ internal sealed class CatchUpWindow(
     /// The oldest position from which a returning peer can be served. The previous run's window has no metadata, so it
     /// expires as a whole: when its newest message does, or when a later message leaves the window.
     /// </summary>
-    public long Oldest => First <= RestoredEnd && call.Now < _restored.Until
+    public long Oldest => First <= RestoredEnd && shared.Now < _restored.Until
         ? Math.Min(First, Math.Max(_restored.First, Math.Max(storedLog.First, log.Next - _maxCount))) : First;
 
     /// <summary>
@@ -77,7 +77,7 @@ internal sealed class CatchUpWindow(
 
     /// <summary>When the oldest message that only the window retains reaches the age limit.</summary>
     public long NextExpiryAt => Math.Max(_start, First) is var oldest && oldest < log.DataStart
-        ? call.Now + _maxAgeMs - log.MetadataOf(oldest).AgeMs(call.Now) : long.MaxValue;
+        ? shared.Now + _maxAgeMs - log.MetadataOf(oldest).AgeMs(shared.Now) : long.MaxValue;
 
     /// <summary>
     /// Applies the limits, and returns the position before which the window needs no message in memory.
@@ -87,8 +87,8 @@ internal sealed class CatchUpWindow(
     {
         _start = Math.Max(Math.Max(_start, First), log.Next - _maxCount);
         if (_owedToSuccessor < long.MaxValue && !ExpectsPeers()) _owedToSuccessor = long.MaxValue;
-        if (IsSaturated() && call.Now >= _expectsReturnUntil) _start = Math.Max(_start, log.DataStart);
-        while (_start < log.Next && (log.MetadataOf(_start).AgeMs(call.Now) >= _maxAgeMs
+        if (IsSaturated() && shared.Now >= _expectsReturnUntil) _start = Math.Max(_start, log.DataStart);
+        while (_start < log.Next && (log.MetadataOf(_start).AgeMs(shared.Now) >= _maxAgeMs
             || log.BytesBetween(_start, log.DataStart) > settings.MaxLag)) _start++;
         var needsMemory = !_isServedFromStore || storedLog.HasFailed || storedLog.IsUnreadable;
         var (start, waiting) = (needsMemory ? Math.Min(_start, log.DataStart) : log.DataStart, FirstWaiting);
@@ -100,7 +100,7 @@ internal sealed class CatchUpWindow(
     /// <summary>Prevents a suspension of the window for <c>peer-grace</c>, in case a removed peer returns.</summary>
     public void OnRemoved(Peer peer)
     {
-        if (!peer.IsStream) _expectsReturnUntil = call.Now + settings.PeerGraceMs;
+        if (!peer.IsStream) _expectsReturnUntil = shared.Now + settings.PeerGraceMs;
     }
 
     /// <summary>
@@ -110,7 +110,7 @@ internal sealed class CatchUpWindow(
     public void OnLastPeerLeft(long firstUnhandled) => _owedToSuccessor = firstUnhandled;
 
     /// <summary>Adds the previous run's window, given its first position and the age of its newest message.</summary>
-    public void Restore(long first, long ageMs) => _restored = (first, call.Now + _maxAgeMs - ageMs);
+    public void Restore(long first, long ageMs) => _restored = (first, shared.Now + _maxAgeMs - ageMs);
 
     /// <summary>Returns the position from which a new peer must be sent own messages that wait for a link.</summary>
     /// <param name="hasPosition">True if the peer resumes from a position of its own, and so is no successor.</param>
@@ -120,7 +120,7 @@ internal sealed class CatchUpWindow(
         var waiting = FirstWaiting;
         _owedToSuccessor = long.MaxValue;
         if (waiting < log.DataStart)
-            _handover = (waiting < _handover.End ? _handover.From : waiting, log.Next, call.Now);
+            _handover = (waiting < _handover.End ? _handover.From : waiting, log.Next, shared.Now);
         return waiting;
     }
 
@@ -136,12 +136,12 @@ internal sealed class CatchUpWindow(
         while (low < high)
         {
             var middle = low + ((high - low) >> 1);
-            if (log.MetadataOf(middle).AgeMs(call.Now) > call.Now - startedAt) low = middle + 1;
+            if (log.MetadataOf(middle).AgeMs(shared.Now) > shared.Now - startedAt) low = middle + 1;
             else high = middle;
         }
         var position = Math.Max(Math.Min(_start, log.DataStart), low - (log.Next - log.DataStart));
         // Messages that waited for a link reached the other nodes only then. Offer them as those nodes will.
-        return _handover.End > 0 && startedAt <= _handover.At && call.Now - _handover.At < _maxAgeMs
+        return _handover.End > 0 && startedAt <= _handover.At && shared.Now - _handover.At < _maxAgeMs
             ? Math.Min(position, Math.Max(_handover.From, First)) : position;
     }
 
@@ -156,11 +156,11 @@ internal sealed class CatchUpWindow(
     private bool IsSaturated()
     {
         var bytesPerSecond = Math.Max(MinSaturationBytes, settings.MaxLag / 4);
-        if (call.Now - _second.At >= 1000)
+        if (shared.Now - _second.At >= 1000)
         {
-            if (log.TotalBytes - _second.Bytes <= bytesPerSecond || call.Now - _second.At >= 2000)
+            if (log.TotalBytes - _second.Bytes <= bytesPerSecond || shared.Now - _second.At >= 2000)
                 _calmBytes = log.TotalBytes;
-            _second = (call.Now, log.TotalBytes);
+            _second = (shared.Now, log.TotalBytes);
         }
         return (log.TotalBytes - _calmBytes) / 2 > Math.Max(MinSaturationBytes, settings.MaxLag);
     }

@@ -47,8 +47,8 @@ internal sealed partial class LogRetention
     [MethodImpl(Compilation.Untiered)]
     private void UpdateLimits()
     {
-        if (_budget is null || (log.TotalBytes < _nextReport.Bytes && call.Now < _nextReport.At)) return;
-        _nextReport = (log.TotalBytes + ReportIntervalBytes, call.Now + ReportIntervalMs);
+        if (_budget is null || (log.TotalBytes < _nextReport.Bytes && shared.Now < _nextReport.At)) return;
+        _nextReport = (log.TotalBytes + ReportIntervalBytes, shared.Now + ReportIntervalMs);
         var isLagFixed = settings.IsExplicit(nameof(settings.MaxLag));
         var waitingBytes = log.BytesBetween(Math.Min(Window.FirstWaiting, ReservedFrom), log.DataStart);
         var lagBytes = isLagFixed ? log.RetainedBytes : Math.Max(LagBytes, waitingBytes);
@@ -60,7 +60,7 @@ internal sealed partial class LogRetention
         var available = allowed.NeededBytes - seen.AllocatedBytes;
         if (available < 0 && !settings.IsExplicit(nameof(settings.SeenMaxCount)) && seen.StopGrowing() is { } count)
         {
-            call.LogWarning(
+            shared.LogWarning(
                 $"Memory is short, so this node remembers {count} message ids instead of flood.seen.max-count = "
                 + $"{settings.SeenMaxCount}. Raise the memory limit of the process to avoid this.");
         }
@@ -71,9 +71,9 @@ internal sealed partial class LogRetention
                 _capacityBytes = Lower(settings.CapacityBytes, available / 3);
             // The log and the subscribers' overflow queues can each hold max-lag.
             if (!isLagFixed)
-                call.MaxLag = Lower(settings.MaxLag, (available - Math.Min(log.DataBytes, _capacityBytes)) / 2);
+                shared.MaxLag = Lower(settings.MaxLag, (available - Math.Min(log.DataBytes, _capacityBytes)) / 2);
         }
-        var share = isLagFixed ? call.MaxLag : Math.Min(call.MaxLag, lagBytes + allowed.WindowBytes);
+        var share = isLagFixed ? shared.MaxLag : Math.Min(shared.MaxLag, lagBytes + allowed.WindowBytes);
         _windowBytes = Math.Clamp(lagBytes + windowBytes + _budget.MeasureHeadroom(), 0, share);
         if (_windowBytes < share) LimitReservation();
         WarnIfLimited(_budget, isHeapFull: _windowBytes < share);
@@ -85,7 +85,7 @@ internal sealed partial class LogRetention
         var maxBytes = Lower(settings.MaxLag, _windowBytes);
         if (ReservedFrom == long.MaxValue || log.RetainedBytes <= maxBytes) return;
         _unreservedBefore = log.OldestWithin(maxBytes);
-        call.PendingWork |= PendingWork.RecomputeRetention;
+        shared.PendingWork |= PendingWork.RecomputeRetention;
     }
 
     private long Lower(long limit, long to) =>
@@ -100,7 +100,7 @@ internal sealed partial class LogRetention
         var cause = isHeapFull
             ? "The heap of this process is close to its memory limit"
             : $"The floods of this process share {budget.TotalBytes >> 20} MiB of its memory limit";
-        call.LogWarning(
+        shared.LogWarning(
             $"{cause}, so this node keeps "
             + "fewer messages than flood.max-lag and flood.capacity-bytes allow. Returning peers and slow subscribers "
             + "may miss messages, with a notice. Raise the memory limit to avoid this.");
@@ -113,5 +113,5 @@ internal sealed partial class LogRetention
     /// </summary>
     private long FirstWithinBudget() => log.RetainedBytes <= _windowBytes || _windowBytes >= settings.MaxLag
         ? log.First
-        : Math.Min(log.OldestWithin(_windowBytes), Math.Max(Window.FirstWaiting, log.OldestWithin(call.MaxLag)));
+        : Math.Min(log.OldestWithin(_windowBytes), Math.Max(Window.FirstWaiting, log.OldestWithin(shared.MaxLag)));
 }

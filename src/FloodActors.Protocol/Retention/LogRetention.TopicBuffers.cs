@@ -14,19 +14,19 @@ internal sealed partial class LogRetention
         buffers.LimitSharedBuffer(_capacityBytes);
         while (buffers.EvictExcess() is { } left)
         {
-            call.Counters.Dropped++;
-            subscribers.OnDropped(left, buffers.HasOwnBuffer(left), call.MaxLag);
+            shared.Counters.Dropped++;
+            subscribers.OnDropped(left, buffers.HasOwnBuffer(left), shared.MaxLag);
             // A message evicted from its topic's buffer is lost only if it has also left the shared in-memory log,
             // which may still retain it for slow readers.
             if (left.Position < log.First) _evicted.Add(left);
         }
         if (_evicted.Count == 0) return;
-        seen.Advance(call.Now);
+        seen.Advance(shared.Now);
         foreach (var message in _evicted)
         {
             unreplicated.OnEvicted(message.Position);
             seen.OnRemovedFromLog(message.Id);
-            buffers.RefreshIds(seen, call.Now);
+            buffers.RefreshIds(seen, shared.Now);
         }
         RecordEvictions(buffers);
     }

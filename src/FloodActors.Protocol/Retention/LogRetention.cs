@@ -17,7 +17,7 @@ namespace FloodActors.Retention;
 internal sealed partial class LogRetention(
     FloodSettings settings, FloodRule rule, SeenSet seen, FloodLog log, StoredLog storedLog,
     PeerList peers,
-    Subscribers subscribers, UnreplicatedAppendCounter unreplicated, SharedNodeContext call)
+    Subscribers subscribers, UnreplicatedAppendCounter unreplicated, SharedNodeContext shared)
 {
     /// <summary>The number of messages between two searches for messages to pack. A search visits every peer.</summary>
     private const int PackInterval = 32;
@@ -48,7 +48,7 @@ internal sealed partial class LogRetention(
         if (log.First < end) EvictBefore(end);
         log.RemoveMetadataBefore(Window.First);
         if (log.DataStart >= Math.Max(_lastPackedAt, end) + PackInterval) PackWindow();
-        log.TrimSpares(Math.Min(call.MaxLag, _windowBytes));
+        log.TrimSpares(Math.Min(shared.MaxLag, _windowBytes));
     }
 
     /// <summary>Packs the messages beyond <c>capacity</c> that every active reader has passed.</summary>
@@ -70,7 +70,7 @@ internal sealed partial class LogRetention(
         var target = AllReadersPassed(end) ? end : Math.Min(end, SkipAndFindNeeded());
         if (log.First < target)
         {
-            seen.Advance(call.Now);
+            seen.Advance(shared.Now);
             if (_hasStore) EvictToStore(target);
             else if (log.TopicBuffers is not null) RescanAnnouncements(target);
             unreplicated.OnEvicted(target, sentUpTo: 0);
@@ -80,7 +80,7 @@ internal sealed partial class LogRetention(
             var position = log.First;
             log.RemoveFirst();
             if (log.Find(position) is null) seen.OnRemovedFromLog(log.MetadataOf(position).Id);
-            log.TopicBuffers?.RefreshIds(seen, call.Now);
+            log.TopicBuffers?.RefreshIds(seen, shared.Now);
         }
     }
 
@@ -89,7 +89,7 @@ internal sealed partial class LogRetention(
     /// cursors only advance. Reusing it keeps the cost per message independent of the number of peers.
     /// </summary>
     private bool AllReadersPassed(long end) =>
-        end <= _passed && !call.PendingWork.HasFlag(PendingWork.RecomputeRetention);
+        end <= _passed && !shared.PendingWork.HasFlag(PendingWork.RecomputeRetention);
 
     /// <summary>
     /// Makes every peer and subscriber that is more than <c>max-lag</c> behind skip ahead. Returns the oldest log
@@ -97,7 +97,7 @@ internal sealed partial class LogRetention(
     /// </summary>
     private long SkipAndFindNeeded()
     {
-        var retentionBytes = call.MaxLag;
+        var retentionBytes = shared.MaxLag;
         if (settings.OnLag == LagPolicy.Wait)
         {
             Backpressure.ShrinkRetention();
@@ -184,13 +184,13 @@ internal sealed partial class LogRetention(
         var before = log.DataStart;
         if (log.TopicBuffers is { } buffers) TrimTopicBuffers(buffers);
         log.LimitData(settings.Capacity, _capacityBytes);
-        if (log.TopicBuffers is null) call.Counters.Dropped += log.DataStart - before;
+        if (log.TopicBuffers is null) shared.Counters.Dropped += log.DataStart - before;
     }
 
     /// <summary>The backpressure state for <c>on-lag = wait</c>.</summary>
     public AppendBackpressure Backpressure { get; } = new(settings, log, storedLog, peers, subscribers);
 
-    public CatchUpWindow Window { get; } = new(settings, log, storedLog, unreplicated, call);
+    public CatchUpWindow Window { get; } = new(settings, log, storedLog, unreplicated, shared);
 
     /// <summary>The bytes beyond <c>capacity</c> that the slowest peer, subscriber or store still needs.</summary>
     public long LagBytes
@@ -255,7 +255,7 @@ internal sealed partial class LogRetention(
     public void Skip(Peer peer, long count, long before = long.MaxValue)
     {
         if (count > 0) peer.Gaps.OnSkipped();
-        if (!peer.SkipCounts.Skip(count, log.Next, before)) call.Counters.Skipped += count;
+        if (!peer.SkipCounts.Skip(count, log.Next, before)) shared.Counters.Skipped += count;
     }
 
     /// <summary>
@@ -265,7 +265,7 @@ internal sealed partial class LogRetention(
     {
         var skipCounts = peer.SkipCounts;
         if (skipCounts.ToReport == 0) return;
-        call.Events.Raise(
+        shared.Events.Raise(
             new PeerLagged(peer.Id, skipCounts.ToReport) { History = skipCounts.HistoryToReport }, log.Next);
         skipCounts.MarkReported();
     }
@@ -293,7 +293,7 @@ internal sealed partial class LogRetention(
         _passed = Math.Min(_needed, log.Next);
         // Cache the result only if no reader can later need an older message than it needs now. That can happen with a
         // store that recovers from a failure, or with a subscriber that is notified of evicted messages.
-        if (!_hasStore && !subscribers.WantDrops) call.PendingWork &= ~PendingWork.RecomputeRetention;
+        if (!_hasStore && !subscribers.WantDrops) shared.PendingWork &= ~PendingWork.RecomputeRetention;
         return _needed;
     }
 
@@ -308,7 +308,7 @@ internal sealed partial class LogRetention(
         if (sent >= log.First) return sent;
         // Messages of unstored topics exist only in memory, so retain those appended since the link came up. Stop at
         // half of max-lag, so that this does not make any reader skip.
-        return _topics.HasUnstoredTopics && log.RetainedBytes <= call.MaxLag / 2
+        return _topics.HasUnstoredTopics && log.RetainedBytes <= shared.MaxLag / 2
             ? Math.Max(log.First, peer.Cursor.OfferEnd) : peer.Outbox.StoreReader?.End ?? long.MaxValue;
     }
 
@@ -353,8 +353,8 @@ internal sealed partial class LogRetention(
     {
         if (peer.IsStream || floor > storedLog.Stored) return false;
         if (log.Next - peer.Cursor.Acked > peer.CatchUpDepth) return false;
-        if (peer.LogId == 0 && peer.Cursor.Acked >= log.First) peer.BehindSince = call.Now;
-        if (peer.LogId == 0 && call.Now - peer.BehindSince > settings.SeenMaxAge.TotalMilliseconds / 2) return false;
+        if (peer.LogId == 0 && peer.Cursor.Acked >= log.First) peer.BehindSince = shared.Now;
+        if (peer.LogId == 0 && shared.Now - peer.BehindSince > settings.SeenMaxAge.TotalMilliseconds / 2) return false;
         return true;
     }
 }

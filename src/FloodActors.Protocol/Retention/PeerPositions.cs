@@ -35,7 +35,7 @@ internal readonly record struct PeerPosition(ulong Incarnation, long Position, l
 /// Base64. Earlier releases take it for a peer that never returns.
 /// </remarks>
 internal sealed class PeerPositions(
-    FloodSettings settings, FloodLog log, PeerList peers, CatchUpWindow window, SharedNodeContext call)
+    FloodSettings settings, FloodLog log, PeerList peers, CatchUpWindow window, SharedNodeContext shared)
 {
     private const long SubscriberPositionsMarker = -1;
 
@@ -159,7 +159,7 @@ internal sealed class PeerPositions(
         var budget = MaxRemovedPositionBytes;
         foreach (var (id, run) in _removed.Where(entry => !entry.Value.HasCheckpoint).Reverse())
         {
-            var size = call.Phase == ShutdownPhase.Leaving ? 0 : run.SubscriberPositions?.Length ?? 0;
+            var size = shared.Phase == ShutdownPhase.Leaving ? 0 : run.SubscriberPositions?.Length ?? 0;
             var fits = size == 0 || (size <= budget && run.Position >= window.Oldest);
             if (fits) budget -= size;
             else _hasOmittedPositions = true;
@@ -173,7 +173,7 @@ internal sealed class PeerPositions(
     /// <summary>Returns a sum that changes with the snapshot's content, and is 0 if there is nothing to save.</summary>
     private long Fingerprint()
     {
-        var sum = _removedChanges + (_hasOmittedPositions && call.Phase == ShutdownPhase.Leaving ? 1 : 0);
+        var sum = _removedChanges + (_hasOmittedPositions && shared.Phase == ShutdownPhase.Leaving ? 1 : 0);
         foreach (var peer in peers.All)
             if (IsSaved(peer)) sum += (long)peer.Incarnation + peer.Cursor.Acked + peer.SkipCounts.Lost;
         return sum == 0 ? 0 : sum + log.Next;

@@ -55,7 +55,7 @@ internal sealed partial class BroadcastTrees
     /// </summary>
     public void Tick()
     {
-        var now = call.Now;
+        var now = shared.Now;
         foreach (var peer in peers.All)
         {
             if (peer.Connected && now >= peer.Rtt.NextProbeAt) peer.Rtt.Probe(peer.Link?.Probes, now);
@@ -107,7 +107,7 @@ internal sealed partial class BroadcastTrees
         InvalidateEagerPeers();
         // Receive the peer's own messages directly from it, unless it was asked to send only ids because another path
         // is faster.
-        if (!peer.Routes.Pruned.Contains(route)) _origins[route].ReplaceOldest(peer, call.Now);
+        if (!peer.Routes.Pruned.Contains(route)) _origins[route].ReplaceOldest(peer, shared.Now);
         return route;
     }
 }

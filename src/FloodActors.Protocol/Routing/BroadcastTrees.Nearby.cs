@@ -23,7 +23,7 @@ internal sealed partial class BroadcastTrees
     /// </summary>
     private void TryNearbyParent(Peer from, int route)
     {
-        var (origin, now) = (_origins[route], call.Now);
+        var (origin, now) = (_origins[route], shared.Now);
         if (_redundancy == FloodSettings.EveryRoute) return;
         if (!_searches.TryGetValue(route, out var search)) _searches.Add(route, search = new NearbyParentSearch());
         if (now < search.NextAttemptAt) return;
@@ -63,7 +63,7 @@ internal sealed partial class BroadcastTrees
         // Keep the first sender as this node's parent in the broadcast tree if the second copy came much later. Also
         // keep it if the second sender was already asked to send only ids, because that peer will not send the next
         // message.
-        if (metadata.AgeMs(call.Now) > toleranceMs) return false;
+        if (metadata.AgeMs(shared.Now) > toleranceMs) return false;
         if (from.Routes.PrunesSent.Contains(metadata.Route) && (!isValue || from.Rtt.IsFar)) return false;
         var origin = _origins[metadata.Route];
         return from.Rtt.IsMuchCloserThan(carrier.Rtt)

@@ -52,7 +52,7 @@ internal sealed partial class BroadcastTrees
             if (IsBetterParent(from, hops, carrier, first, metadata, isValue))
             {
                 Graft(from, metadata.Route);
-                origin.ReplaceOldest(from, call.Now);
+                origin.ReplaceOldest(from, shared.Now);
                 surplus = carrier;
             }
             // Send the prune immediately to a replaced peer, or to a distant peer with an equally short path. Otherwise
@@ -61,7 +61,7 @@ internal sealed partial class BroadcastTrees
         }
         else if (IsDirect(from, metadata))
         {
-            surplus = origin.ReplaceOldest(from, call.Now);
+            surplus = origin.ReplaceOldest(from, shared.Now);
         }
         if (surplus is null) return;
         if (isValue)
@@ -106,7 +106,7 @@ internal sealed partial class BroadcastTrees
         var routes = from.Routes;
         if (routes.PrunesDue.Count > 0 && !routes.PrunesSent.Contains(route) && routes.PrunesDue.Remove(route))
             routes.Pruned.Remove(route);
-        if (!routes.Pruned.Contains(route)) _origins[route].TryAdd(from, call.Now);
+        if (!routes.Pruned.Contains(route)) _origins[route].TryAdd(from, shared.Now);
         _origins[route].HasNearbyRelay = hops <= 2 && !from.Rtt.IsFar;
         if (from.Rtt.IsFar) TryNearbyParent(from, route);
     }
@@ -121,7 +121,7 @@ internal sealed partial class BroadcastTrees
         // Ask the peer to push full messages again, in case it was told to send only ids after the message was
         // requested.
         Graft(from, route);
-        _origins[route].ReplaceOldest(from, call.Now);
+        _origins[route].ReplaceOldest(from, shared.Now);
     }
 
     private bool IsRedundant(int route, int carrier, ref byte copies, Peer from)
@@ -136,21 +136,21 @@ internal sealed partial class BroadcastTrees
         // left before it saw that request. All other peers would then be asked the same, and none would push the
         // messages.
         var first = peers.At(carrier);
-        if (!first.Routes.Pruned.Contains(route)) origin.TryAdd(first, call.Now);
-        else if (!from.Routes.Pruned.Contains(route)) origin.TryAdd(from, call.Now);
+        if (!first.Routes.Pruned.Contains(route)) origin.TryAdd(first, shared.Now);
+        else if (!from.Routes.Pruned.Contains(route)) origin.TryAdd(from, shared.Now);
         if (copies <= _redundancy)
         {
-            origin.TryAdd(from, call.Now);
+            origin.TryAdd(from, shared.Now);
             return false;
         }
-        return !origin.Contains(from, call.Now);
+        return !origin.Contains(from, shared.Now);
     }
 
     private bool IsRedundant(int route, Peer from) =>
         _redundancy != FloodSettings.EveryRoute && !from.IsStream
-            && _origins[route].HasOnlyOthers(from, call.Now);
+            && _origins[route].HasOnlyOthers(from, shared.Now);
 
     private bool IsDirect(Peer from, in LogEntryMetadata metadata) =>
         _origins[metadata.Route].Origin == from.Incarnation && !from.Routes.Pruned.Contains(metadata.Route)
-            && metadata.AgeMs(call.Now) <= DirectRouteToleranceMs;
+            && metadata.AgeMs(shared.Now) <= DirectRouteToleranceMs;
 }

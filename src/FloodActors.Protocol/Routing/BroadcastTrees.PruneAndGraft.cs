@@ -14,7 +14,7 @@ internal sealed partial class BroadcastTrees
     public void OnWant(Peer peer, long position)
     {
         if (!peer.Routes.Lazy.Remove(log.MetadataOf(position).Route)) return;
-        call.Counters.Grafts++;
+        shared.Counters.Grafts++;
         InvalidateEagerPeers();
     }
 
@@ -29,7 +29,7 @@ internal sealed partial class BroadcastTrees
         {
             if (!_index.TryGetValue(BinaryPrimitives.ReadUInt64BigEndian(origins), out var route)) continue;
             if (lazy) from.Routes.Lazy.Add(route);
-            else if (from.Routes.Lazy.Remove(route)) call.Counters.Grafts++;
+            else if (from.Routes.Lazy.Remove(route)) shared.Counters.Grafts++;
         }
     }
 
@@ -56,10 +56,10 @@ internal sealed partial class BroadcastTrees
         var routes = peer.Routes;
         routes.Pruned.Add(route);
         if (routes.GraftsDue.Remove(route)) routes.PrunesSent.Add(route);
-        var by = call.Now + withinMs;
+        var by = shared.Now + withinMs;
         routes.PrunesBy = routes.PrunesDue.Count == 0 ? by : Math.Min(routes.PrunesBy, by);
         SendDeadline.NoLaterThan(by);
-        if (routes.PrunesDue.Add(route)) call.Counters.Prunes++;
+        if (routes.PrunesDue.Add(route)) shared.Counters.Prunes++;
     }
 
     /// <summary>

@@ -19,7 +19,7 @@ namespace FloodActors.Routing;
 /// process is starting or busy, that copy may have taken several hops. The direct route is therefore preferred if it is
 /// only slightly slower, and is retried with backoff.</para></remarks>
 internal sealed partial class BroadcastTrees(
-    FloodSettings settings, Origin self, ulong salt, PeerList peers, FloodLog log, SharedNodeContext call)
+    FloodSettings settings, Origin self, ulong salt, PeerList peers, FloodLog log, SharedNodeContext shared)
 {
     /// <summary>
     /// The maximum number of origins with routes, as limited by <see cref="LogEntryMetadata.Route"/>. The least

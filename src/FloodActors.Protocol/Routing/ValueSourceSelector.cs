@@ -17,7 +17,7 @@ namespace FloodActors.Routing;
 /// has the value. See <c>KeyRouter</c>.</para>
 /// </remarks>
 internal sealed class ValueSourceSelector(
-    FloodSettings settings, BroadcastTrees routes, PeerList peers, SharedNodeContext call)
+    FloodSettings settings, BroadcastTrees routes, PeerList peers, SharedNodeContext shared)
 {
     private const int EntrySize = LinkRecord.ValueRouteSize;
 
@@ -43,7 +43,7 @@ internal sealed class ValueSourceSelector(
         if (!CanPrune(from)) return false;
         var state = from.Routes.EnsureValues();
         if (state.Sources.Contains(route)) return true;
-        if (state.Pruned.Contains(route) && call.Now - state.PrunedAt < PruneTransitMs) return true;
+        if (state.Pruned.Contains(route) && shared.Now - state.PrunedAt < PruneTransitMs) return true;
         Add(from, route, isPreferred: true);
         return false;
     }
@@ -113,7 +113,7 @@ internal sealed class ValueSourceSelector(
         if (surplus?.Routes.Values is not { } state) return;
         state.Sources.Remove(route);
         state.Pruned.Add(route);
-        state.PrunedAt = call.Now;
+        state.PrunedAt = shared.Now;
         OnChanged(state, route);
     }
 
@@ -136,6 +136,6 @@ internal sealed class ValueSourceSelector(
     private void OnChanged(PeerValueRoutes state, int route)
     {
         state.Changed.Add(route);
-        call.PendingWork |= PendingWork.DispatchUnordered;
+        shared.PendingWork |= PendingWork.DispatchUnordered;
     }
 }

@@ -6,7 +6,7 @@ namespace FloodActors.Scheduling;
 /// The registry of a node's timers. Every component with timed work registers here, so the node is woken on time and
 /// can stay idle until then.
 /// </summary>
-internal sealed class DeadlineRegistry(SharedNodeContext call)
+internal sealed class DeadlineRegistry(SharedNodeContext shared)
 {
     /// <summary>The deadline value that makes a component run on every periodic timer tick.</summary>
     public const long EachTick = 0;
@@ -47,7 +47,7 @@ internal sealed class DeadlineRegistry(SharedNodeContext call)
     /// <summary>Registers a precise deadline. The component sets its time, and the node is woken for it.</summary>
     public Deadline AddPrecise()
     {
-        var deadline = new Deadline(() => call.PendingWork |= PendingWork.RescheduleTimer);
+        var deadline = new Deadline(() => shared.PendingWork |= PendingWork.RescheduleTimer);
         _precise.Add(deadline);
         return deadline;
     }

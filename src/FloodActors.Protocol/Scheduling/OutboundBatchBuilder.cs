@@ -10,7 +10,7 @@ namespace FloodActors.Scheduling;
 /// Collects one batch of records for one peer, up to the bytes that its link has asked for but with at least one record
 /// if any is available. Batches are built one at a time, so a single instance is reused.
 /// </summary>
-internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, SharedNodeContext call)
+internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, SharedNodeContext shared)
 {
     private List<LinkRecord> _into = null!;
     private int _start;
@@ -66,10 +66,10 @@ internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, Sh
     {
         if (Peer.LacksHeaderExtensions) message = WithoutLargeBaggage(message);
         if (Peer.CopiesWholeLog) AddAgeOf(message);
-        Add(new LinkRecord(message, type) { AgeMs = call.AgeOf(message.PublishedAtMs) });
-        call.Counters.Forwarded++;
+        Add(new LinkRecord(message, type) { AgeMs = shared.AgeOf(message.PublishedAtMs) });
+        shared.Counters.Forwarded++;
         Peer.CountSent();
-        call.Counters.ForwardedBytes += message.Encoded.Length;
+        shared.Counters.ForwardedBytes += message.Encoded.Length;
     }
 
     /// <summary>
@@ -101,18 +101,18 @@ internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, Sh
     {
         var length = MessageHeader.BaseLength(message.Header);
         if (length == 0 || length == message.Header!.Length) return message;
-        call.BaggageShortened++;
+        shared.BaggageShortened++;
         return message.WithHeader(message.Header[..length]);
     }
 
     private void ReportUnsendable(FloodMessage message)
     {
         var isWrongKind = !Peer.AcceptsKind(message);
-        if (isWrongKind) call.Counters.UnsuitableForPeer++;
-        else call.Counters.TooLargeForPeer++;
+        if (isWrongKind) shared.Counters.UnsuitableForPeer++;
+        else shared.Counters.TooLargeForPeer++;
         Peer.SkipCounts.CountUnsendable();
         Peer.Gaps.OnSkipped();
-        if (!Peer.AcceptsSize(0, message.Header)) call.LargeHeadersRefusedBy ??= Peer.Id;
+        if (!Peer.AcceptsSize(0, message.Header)) shared.LargeHeadersRefusedBy ??= Peer.Id;
         var reason = isWrongKind switch
         {
             true when message.HasTopic =>
@@ -123,7 +123,7 @@ internal sealed class OutboundBatchBuilder(FloodLog log, StoredLog storedLog, Sh
             _ => $"its topic name and headers exceed the {MessageHeader.MaxTopicAndHeadersBytes} bytes that the peer's "
                 + "release accepts: upgrade the peer",
         };
-        call.Events.Raise(
+        shared.Events.Raise(
             new MessageNotSent(Peer.Id, message.Id, reason)
             {
                 Topic = isWrongKind ? RefusalCategory.WrongKind : RefusalCategory.TooLarge,

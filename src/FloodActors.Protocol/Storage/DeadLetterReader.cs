@@ -5,7 +5,7 @@ namespace FloodActors.Storage;
 
 /// <summary>Reads a subscription's dead letters from the store for redelivery.</summary>
 internal sealed class DeadLetterReader(
-    StoredLog storedLog, SharedNodeContext call, (string Name, string? Topic) subscriber,
+    StoredLog storedLog, SharedNodeContext shared, (string Name, string? Topic) subscriber,
     params DeadLetterCause[] causes)
 {
     private readonly Queue<DeadLetterEntry> _found = new();
@@ -39,7 +39,7 @@ internal sealed class DeadLetterReader(
 
     private void RequestPage()
     {
-        if (IsDone || _isReadPending || call.Now < _notBefore) return;
+        if (IsDone || _isReadPending || shared.Now < _notBefore) return;
         _isReadPending = true;
         storedLog.RequestRead(new PendingRangeRead(_next, long.MaxValue, OnPage)
         {
@@ -52,12 +52,12 @@ internal sealed class DeadLetterReader(
         _isReadPending = false;
         if (page is null)
         {
-            _notBefore = call.Now + StoredLogReader.RetryMs;
+            _notBefore = shared.Now + StoredLogReader.RetryMs;
             return;
         }
         (_next, _notBefore) = (page.Next, 0);
         foreach (var deadLetter in page.DeadLetters!.Messages) _found.Enqueue(deadLetter);
-        foreach (var defect in page.DeadLetters.Defects) call.LogWarning(defect);
+        foreach (var defect in page.DeadLetters.Defects) shared.LogWarning(defect);
         IsDone = page.DeadLetters.Messages.Count == 0;
     }
 }

@@ -188,7 +188,7 @@ internal sealed record PendingRangeRead(long From, long Before, Action<PendingRa
 /// <summary>
 /// Reads the stored log page by page for a peer or subscriber that needs messages which are no longer in memory.
 /// </summary>
-internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext call)
+internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext shared)
 {
     /// <summary>The delay before a failed read is retried.</summary>
     internal const long RetryMs = 1000;
@@ -227,7 +227,7 @@ internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext cal
     {
         if (_page is { } page && position >= _from && position < page.Next) return page;
         _page = null;
-        if (_pending is not null || call.Now < _notBefore) return null;
+        if (_pending is not null || shared.Now < _notBefore) return null;
         _before = before;
         storedLog.RequestRead(_pending = new PendingRangeRead(position, before, OnPage)
         {
@@ -240,6 +240,6 @@ internal sealed class StoredLogReader(StoredLog storedLog, SharedNodeContext cal
     {
         (_pending, _page, _from) = (null, page, request.From);
         Failures = page is null ? Failures + 1 : 0;
-        if (page is null) _notBefore = call.Now + RetryMs;
+        if (page is null) _notBefore = shared.Now + RetryMs;
     }
 }

@@ -10,7 +10,7 @@ namespace FloodActors.Storage;
 /// request only ids that were announced to it.
 /// </para>
 /// </summary>
-internal sealed class StoredMessageLookup(StoredLog storedLog, SharedNodeContext call)
+internal sealed class StoredMessageLookup(StoredLog storedLog, SharedNodeContext shared)
 {
     private readonly Queue<FloodMessage> _found = new();
     private HashSet<MessageId> _wanted = [];
@@ -58,7 +58,7 @@ internal sealed class StoredMessageLookup(StoredLog storedLog, SharedNodeContext
     {
         // Read the next page only after the messages found so far have been sent, so that at most one page per peer is
         // in memory.
-        if (_isInFlight || _found.Count > 0 || call.Now < _notBefore) return;
+        if (_isInFlight || _found.Count > 0 || shared.Now < _notBefore) return;
         if (_search is null)
         {
             if (_wanted.Count == 0) return;
@@ -76,7 +76,7 @@ internal sealed class StoredMessageLookup(StoredLog storedLog, SharedNodeContext
         _isInFlight = false;
         if (page is null)
         {
-            _notBefore = call.Now + StoredLogReader.RetryMs;
+            _notBefore = shared.Now + StoredLogReader.RetryMs;
             return;
         }
         foreach (var message in page.Messages)

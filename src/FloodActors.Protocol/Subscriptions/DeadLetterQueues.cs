@@ -9,11 +9,11 @@ namespace FloodActors.Subscriptions;
 /// message is dead-lettered in the same write that commits the offset past it.
 /// </summary>
 /// <param name="storedLog">Reads the dead-lettered messages.</param>
-/// <param name="call">The current time and the logger.</param>
+/// <param name="shared">The current time and the logger.</param>
 /// <param name="raise">Raises an event. The flag says whether to log it.</param>
 /// <param name="redeliver">Redelivers a subscription's dead letters that have the given causes.</param>
 internal sealed class DeadLetterQueues(
-    StoredLog storedLog, SharedNodeContext call, Action<FloodEvent, bool> raise,
+    StoredLog storedLog, SharedNodeContext shared, Action<FloodEvent, bool> raise,
     Action<(string Name, string? Topic), DeadLetterCause[]> redeliver)
 {
     /// <summary>
@@ -111,7 +111,7 @@ internal sealed class DeadLetterQueues(
         if (!_all.TryGetValue(subscriber, out var aside)
             || !aside.Any(one => one.Key.IsLogMessage && causes.Contains(one.Value))) return null;
         if (HasUnsaved(subscriber)) _repeatAfterWrite[subscriber] = causes;
-        return new DeadLetterReader(storedLog, call, subscriber, causes);
+        return new DeadLetterReader(storedLog, shared, subscriber, causes);
     }
 
     /// <summary>The topics and keys of a subscription's dead-lettered values with these causes.</summary>
@@ -212,10 +212,10 @@ internal sealed class DeadLetterQueues(
     {
         foreach (var (subscriber, (at, wait)) in _redeliveries.Count > 0 ? _redeliveries.ToArray() : [])
         {
-            if (call.Now < at) continue;
+            if (shared.Now < at) continue;
             if (_all.TryGetValue(subscriber, out var aside) && aside.ContainsValue(DeadLetterCause.Doubted))
             {
-                _redeliveries[subscriber] = (call.Now + wait, Math.Min(2 * wait, MaxRedeliveryDelayMs));
+                _redeliveries[subscriber] = (shared.Now + wait, Math.Min(2 * wait, MaxRedeliveryDelayMs));
                 redeliver(subscriber, SuspectedCauses);
             }
             else
@@ -223,7 +223,7 @@ internal sealed class DeadLetterQueues(
                 _redeliveries.Remove(subscriber);
             }
         }
-        if (_isPolling || call.Now < _pollAt || (_all.Count == 0 && !_hasStoreAdded)) return;
+        if (_isPolling || shared.Now < _pollAt || (_all.Count == 0 && !_hasStoreAdded)) return;
         (_isPolling, _wasSaved) = (true, false);
         storedLog.RequestRead(
             new PendingRangeRead(
@@ -244,7 +244,7 @@ internal sealed class DeadLetterQueues(
     {
         // Discard the result and poll again if a write finished meanwhile. The result may lack the written entries,
         // which have already left the unsaved list.
-        (_isPolling, _pollAt) = (false, _wasSaved ? call.Now : call.Now + PollIntervalMs);
+        (_isPolling, _pollAt) = (false, _wasSaved ? shared.Now : shared.Now + PollIntervalMs);
         if (_wasSaved) return;
         if (page?.DeadLetters is not { Metadata: { } notes } stored) return;
         Restore(stored);
@@ -267,7 +267,7 @@ internal sealed class DeadLetterQueues(
             || subscriber is not { WasWarnedOfUnreadable: false, Unfinished: { } handler })
             return false;
         subscriber.WasWarnedOfUnreadable = true;
-        call.LogWarning(
+        shared.LogWarning(
             $"The subscriber '{subscriber.Key.Name}' of the topic '{topic}' moved {Describe(message)} to its "
             + $"dead-letter queue (see 'flood dead-letters'): {update.Reason.TrimEnd('.')}. Further occurrences are "
             + $"published as events and not logged. Handler: {handler.DisplayName}");
@@ -283,7 +283,7 @@ internal sealed class DeadLetterQueues(
         var count = ++subscriber.UnreadableSkipped;
         if (Math.Log10(count) % 1 != 0) return;
         var (name, topic) = subscriber.Key;
-        call.LogWarning(
+        shared.LogWarning(
             $"The dead-letter queue of the subscriber '{name}'{(topic is null ? "" : $" of the topic '{topic}'")} is "
             + $"full, so further undecodable messages are reported to the subscriber and skipped ({count} so far). "
             + $"Retry or discard some of its {MaxPerSubscription} dead letters (see 'flood dead-letters')");
@@ -297,7 +297,7 @@ internal sealed class DeadLetterQueues(
             _all.Add(subscriber, aside = []);
         }
         if (cause == DeadLetterCause.Doubted)
-            _redeliveries.TryAdd(subscriber, (call.Now + MinRedeliveryDelayMs, 2 * MinRedeliveryDelayMs));
+            _redeliveries.TryAdd(subscriber, (shared.Now + MinRedeliveryDelayMs, 2 * MinRedeliveryDelayMs));
         if (cause != DeadLetterCause.None) aside[which] = cause;
         else if (aside.Remove(which) && aside.Count == 0) _all.Remove(subscriber);
     }

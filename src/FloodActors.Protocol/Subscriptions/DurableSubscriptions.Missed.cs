@@ -93,7 +93,7 @@ internal sealed partial class DurableSubscriptions
         if (count == 0) return;
         subscriber.Skipped += count;
         subscriber.ReportedGaps = (subscriber.ReportedGaps.Count + count, subscriber.ReportedGaps.End);
-        _call.Counters.SubscriberSkipped += count;
+        _shared.Counters.SubscriberSkipped += count;
         Raise(new SubscriberMissed(subscriber.Name!, subscriber.Key.Topic, count));
     }
 }

@@ -32,7 +32,7 @@ internal sealed partial class DurableSubscriptions
     private readonly StoredLog _storedLog;
     private readonly FloodLog _log;
     private readonly KeyMap _keys;
-    private readonly SharedNodeContext _call;
+    private readonly SharedNodeContext _shared;
     private readonly int _maxCount;
     private readonly Action<Subscriber> _onReady;
     private readonly Dictionary<(string Name, string? Topic), SubscriptionOffset> _offsets = [];
@@ -49,17 +49,17 @@ internal sealed partial class DurableSubscriptions
     /// <param name="storedLog">The stored log.</param>
     /// <param name="log">The in-memory log.</param>
     /// <param name="keys">The latest keyed values.</param>
-    /// <param name="call">The current time and the events.</param>
+    /// <param name="shared">The current time and the events.</param>
     /// <param name="maxCount">The maximum number of subscriptions.</param>
     /// <param name="redeliver">Redelivers an active subscriber's dead letters that have the given causes.</param>
     /// <param name="onReady">Called when polling finds that a subscriber has finished its batch.</param>
     public DurableSubscriptions(
-        StoredLog storedLog, FloodLog log, KeyMap keys, SharedNodeContext call, int maxCount,
+        StoredLog storedLog, FloodLog log, KeyMap keys, SharedNodeContext shared, int maxCount,
         Action<Subscriber, DeadLetterCause[]> redeliver, Action<Subscriber> onReady)
     {
         _onReady = onReady;
-        (_storedLog, _log, _keys, _call, _maxCount) = (storedLog, log, keys, call, maxCount);
-        DeadLetters = new DeadLetterQueues(storedLog, call, Raise, (key, causes) =>
+        (_storedLog, _log, _keys, _shared, _maxCount) = (storedLog, log, keys, shared, maxCount);
+        DeadLetters = new DeadLetterQueues(storedLog, shared, Raise, (key, causes) =>
         {
             if (_active.TryGetValue(key, out var subscriber)) redeliver(subscriber, causes);
         });
@@ -200,7 +200,7 @@ internal sealed partial class DurableSubscriptions
     public void OnDelivered(Subscriber subscriber, SubscriberBatchDemand batch)
     {
         _busy.Add(subscriber);
-        subscriber.Begin(batch, _keys.Changes, _call.Now);
+        subscriber.Begin(batch, _keys.Changes, _shared.Now);
     }
 
     /// <summary>Records that a subscriber has handled a batch.</summary>
@@ -259,7 +259,7 @@ internal sealed partial class DurableSubscriptions
     {
         foreach (var subscriber in _busy)
         {
-            if (!subscriber.ShouldReportStall(_call.Now)) continue;
+            if (!subscriber.ShouldReportStall(_shared.Now)) continue;
             Raise(new SubscriberStuck(subscriber.Name!, subscriber.Key.Topic)
             {
                 Message = subscriber.CurrentBatch!.Current, Reason = subscriber.CurrentBatch.LastError,
@@ -296,8 +296,8 @@ internal sealed partial class DurableSubscriptions
 
     private void Raise(FloodEvent @event, bool isForLog = true)
     {
-        _call.Events.Raise(@event, _log.Next);
-        if (isForLog) _call.LogEvent(@event);
+        _shared.Events.Raise(@event, _log.Next);
+        if (isForLog) _shared.LogEvent(@event);
     }
 
     /// <summary>
@@ -327,8 +327,8 @@ internal sealed partial class DurableSubscriptions
 
     private void RecordBusyOffsets()
     {
-        if (_call.Now < _nextBusyPollAt) return;
-        _nextBusyPollAt = _call.Now + (_busy.Count / BusyPollsPerMs);
+        if (_shared.Now < _nextBusyPollAt) return;
+        _nextBusyPollAt = _shared.Now + (_busy.Count / BusyPollsPerMs);
         // A subscriber that has finished is removed from the set, which HashSet allows during enumeration.
         foreach (var subscriber in _busy)
         {

@@ -6,7 +6,7 @@ namespace FloodActors.Subscriptions;
 /// Warns once about each subscriber with the default start that spends a long time on history, which is the messages
 /// from before the node's start. New messages wait behind the history, although the node is ready.
 /// </summary>
-internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeContext call)
+internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeContext shared)
 {
     public const long DelayMs = 10_000;
 
@@ -26,8 +26,8 @@ internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeC
         if (!subscriber.Description.HasDefaultStart || subscriber.WasWarnedOfHistory) return;
         // A subscriber that resumes is handling the messages of its downtime, which StartPosition.Live would lose.
         if (subscriber.Claim is { HasReturned: true }) return;
-        if (!_replays.TryGetValue(subscriber, out var replay)) _replays[subscriber] = replay = new Replay(call.Now);
-        (replay.End, replay.BusyAt) = (end, call.Now);
+        if (!_replays.TryGetValue(subscriber, out var replay)) _replays[subscriber] = replay = new Replay(shared.Now);
+        (replay.End, replay.BusyAt) = (end, shared.Now);
     }
 
     public void Tick()
@@ -36,10 +36,10 @@ internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeC
         {
             if (subscriber is { HasEnded: false, Unfinished: { } handler } && handler.FinishedCount < replay.End)
             {
-                replay.BusyAt = call.Now;
-                if (call.Now - replay.Since >= DelayMs) Warn(subscriber, handler);
+                replay.BusyAt = shared.Now;
+                if (shared.Now - replay.Since >= DelayMs) Warn(subscriber, handler);
             }
-            if (subscriber.WasWarnedOfHistory || call.Now - replay.BusyAt >= LullMs) _replays.Remove(subscriber);
+            if (subscriber.WasWarnedOfHistory || shared.Now - replay.BusyAt >= LullMs) _replays.Remove(subscriber);
         }
     }
 
@@ -47,7 +47,7 @@ internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeC
     {
         subscriber.WasWarnedOfHistory = true;
         var backlog = subscribers.CountDue(subscriber) - handler.FinishedCount;
-        call.LogWarning(
+        shared.LogWarning(
             $"The subscriber '{handler.DisplayName}' of {RestartPositions.Describe(subscriber.Description.Subject)} is "
             + $"still working through history from before this node started, after {DelayMs / 1000} s. New messages "
             + $"wait behind its backlog of about {backlog} messages. Subscribe with StartPosition.Live to skip the "

@@ -57,7 +57,7 @@ internal sealed partial class Subscribers
     public bool HasMoreFor(Subscriber subscriber) => subscriber.Topic is not null
         ? subscriber.AwakeIndex >= 0 // a topic subscriber without a backlog is asleep
         : subscriber.Next < _log.Next || subscriber.Redelivery is not null || subscriber.DirtyKeys is { Count: > 0 }
-            || (subscriber.Name is null && subscriber.NextEvent < _call.Events.Next) || HasDrops(subscriber);
+            || (subscriber.Name is null && subscriber.NextEvent < _shared.Events.Next) || HasDrops(subscriber);
 
     private bool HasDrops(Subscriber subscriber) =>
         subscriber.WantsDrops && (subscriber.NextDrop < _log.DataStart || subscriber.Drops?.Count > 0);
@@ -80,8 +80,8 @@ internal sealed partial class Subscribers
     public bool Pull(Subscriber subscriber, List<SubscriberDeliveryItem> into)
     {
         if (subscriber.RequestedCount <= 0 || subscriber.Redelivery?.IsReading == true) return false;
-        if (subscriber.Name is not null && _call.Phase >= ShutdownPhase.DurableDeliveryEnded) return false;
-        var events = _call.Events;
+        if (subscriber.Name is not null && _shared.Phase >= ShutdownPhase.DurableDeliveryEnded) return false;
+        var events = _shared.Events;
         if (subscriber is { Topic: null, Name: null, DirtyKeys: null, ReplayEnd: null, Skipped: 0 }
             && subscriber.Next == _log.Next && subscriber.NextEvent == events.Next && !HasDrops(subscriber))
             return false;
@@ -93,7 +93,7 @@ internal sealed partial class Subscribers
         {
             var lost = events.First - subscriber.NextEvent;
             subscriber.Skipped += lost;
-            _call.Counters.EventsLost += lost;
+            _shared.Counters.EventsLost += lost;
             subscriber.NextEvent = events.First;
         }
         var isUncertain = subscriber.UncertainLoss == subscriber.Skipped + subscriber.MissedByNode;
@@ -170,7 +170,7 @@ internal sealed partial class Subscribers
             subscriber.KeysNext = !subscriber.KeysNext;
             if (subscriber.KeysNext && NextKey(subscriber, out notice)) return true;
         }
-        var events = _call.Events;
+        var events = _shared.Events;
         if (subscriber.Name is null && subscriber.NextEvent < events.Next
             && events.PositionOf(subscriber.NextEvent) <= subscriber.Next)
             notice = new SubscriberDeliveryItem(null, events[subscriber.NextEvent++], false);
@@ -207,7 +207,7 @@ internal sealed partial class Subscribers
     private bool NextFromStore(Subscriber subscriber, out SubscriberDeliveryItem notice)
     {
         notice = default;
-        subscriber.StoreReader ??= new StoredLogReader(_storedLog, _call)
+        subscriber.StoreReader ??= new StoredLogReader(_storedLog, _shared)
         {
             Topic = subscriber.Topic?.ExactName, Subscription = subscriber.Name is null ? null : subscriber.Key,
         };

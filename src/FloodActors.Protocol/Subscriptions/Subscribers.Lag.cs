@@ -42,7 +42,7 @@ internal sealed partial class Subscribers
     private void Skip(Subscriber subscriber, long count)
     {
         subscriber.Skipped += count;
-        _call.Counters.SubscriberSkipped += count;
+        _shared.Counters.SubscriberSkipped += count;
     }
 
     private long CountFor(Subscriber subscriber, long from, long to)
@@ -71,10 +71,10 @@ internal sealed partial class Subscribers
             .Enqueue(message.WithOwnPayload(), message.Position);
         subscriber.OverflowBytes += message.AccountedSize;
         OverflowBytes += message.AccountedSize;
-        while (subscriber.BacklogBytes > _call.MaxLag && subscriber.OverflowBytes > 0) SkipOldestOverflow(subscriber);
-        if (OverflowBytes <= _call.MaxLag) return;
+        while (subscriber.BacklogBytes > _shared.MaxLag && subscriber.OverflowBytes > 0) SkipOldestOverflow(subscriber);
+        if (OverflowBytes <= _shared.MaxLag) return;
         // Cut the queues to equal shares. A quarter of the limit is left free, so that this scan is rare.
-        var share = _call.MaxLag / 4 * 3 / _awake.Count(static one => one.OverflowBytes > 0);
+        var share = _shared.MaxLag / 4 * 3 / _awake.Count(static one => one.OverflowBytes > 0);
         foreach (var holder in _awake)
             while (holder.OverflowBytes > share) SkipOldestOverflow(holder);
     }

@@ -26,7 +26,7 @@ internal sealed partial class Subscribers
     {
         if (!Positions.OnRememberedByPeer()) return;
         foreach (var subscriber in IdentifiedSubscribers) ResumeRunning(subscriber);
-        _call.PendingWork |= PendingWork.Dispatch;
+        _shared.PendingWork |= PendingWork.Dispatch;
     }
 
     /// <summary>Applies the positions that a peer has kept, also to subscribers that have started.</summary>
@@ -39,7 +39,7 @@ internal sealed partial class Subscribers
             ResumeRunning(subscriber);
             ReportInheritedLoss(subscriber);
         }
-        _call.PendingWork |= PendingWork.Dispatch | PendingWork.RecomputeRetention;
+        _shared.PendingWork |= PendingWork.Dispatch | PendingWork.RecomputeRetention;
     }
 
     /// <summary>

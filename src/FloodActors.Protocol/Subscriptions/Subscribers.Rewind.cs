@@ -30,7 +30,7 @@ internal sealed partial class Subscribers
     /// The current end of the log, the key changes and the events, from which a subscription can later start. Any
     /// thread may read it, because each of its counters only increases.
     /// </summary>
-    public SubscriptionStartPoint Now => new(_log.Next, _keys.Changes, _call.Events.Next, _missedSinceStart);
+    public SubscriptionStartPoint Now => new(_log.Next, _keys.Changes, _shared.Events.Next, _missedSinceStart);
 
     /// <summary>
     /// Moves a subscriber that has just been added back to an earlier point. Messages that are no longer retained are

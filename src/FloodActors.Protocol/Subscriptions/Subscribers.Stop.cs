@@ -9,9 +9,9 @@ internal sealed partial class Subscribers
     /// <summary>Advances the node's stop to a phase, unless the stop has already reached it.</summary>
     public void AdvanceNodePhase(ShutdownPhase phase)
     {
-        if (phase <= _call.Phase) return;
-        if (_call.Phase == ShutdownPhase.Running) Positions.OnShutdownBegun();
-        _call.Phase = phase;
+        if (phase <= _shared.Phase) return;
+        if (_shared.Phase == ShutdownPhase.Running) Positions.OnShutdownBegun();
+        _shared.Phase = phase;
         if (phase >= ShutdownPhase.DurableDeliveryEnded) Durable.End();
     }
 
@@ -36,7 +36,7 @@ internal sealed partial class Subscribers
     private void OnStopped(Subscriber subscriber)
     {
         if (subscriber.Description.Identity is null) return;
-        if (_call.Phase == ShutdownPhase.Running) Positions.OnUnsubscribed(subscriber.Claim!);
+        if (_shared.Phase == ShutdownPhase.Running) Positions.OnUnsubscribed(subscriber.Claim!);
         else Positions.OnStopped(ProgressOf(subscriber));
     }
 

@@ -20,7 +20,7 @@ internal sealed partial class Subscribers
     private readonly FloodLog _log;
     private readonly StoredLog _storedLog;
     private readonly KeyMap _keys;
-    private readonly SharedNodeContext _call;
+    private readonly SharedNodeContext _shared;
     private readonly List<Subscriber> _allTopicSubscribers = []; // subscribers to all topics
     private readonly SubscribedTopicTable _topics;
     private KeyEntry[]? _byChange; // all keys by change number, cached until the next change
@@ -29,15 +29,15 @@ internal sealed partial class Subscribers
     /// <param name="log">The in-memory log.</param>
     /// <param name="storedLog">The stored log.</param>
     /// <param name="keys">The latest keyed values.</param>
-    /// <param name="call">The current time, counters and events.</param>
+    /// <param name="shared">The current time, counters and events.</param>
     /// <param name="maxNames">The maximum number of durable subscriptions.</param>
-    public Subscribers(FloodLog log, StoredLog storedLog, KeyMap keys, SharedNodeContext call, int maxNames)
+    public Subscribers(FloodLog log, StoredLog storedLog, KeyMap keys, SharedNodeContext shared, int maxNames)
     {
-        (_log, _storedLog, _keys, _call) = (log, storedLog, keys, call);
-        Durable = new DurableSubscriptions(storedLog, log, keys, call, maxNames, Redeliver, MarkReady);
+        (_log, _storedLog, _keys, _shared) = (log, storedLog, keys, shared);
+        Durable = new DurableSubscriptions(storedLog, log, keys, shared, maxNames, Redeliver, MarkReady);
         _topics = new SubscribedTopicTable(log);
-        Positions = new RestartPositions(log, storedLog, keys, call, _topics);
-        HistoryWarning = new HistoryBacklogWarning(this, call);
+        Positions = new RestartPositions(log, storedLog, keys, shared, _topics);
+        HistoryWarning = new HistoryBacklogWarning(this, shared);
     }
 
     public int Count { get; private set; }
@@ -136,9 +136,9 @@ internal sealed partial class Subscribers
         // With per-topic buffers, eviction notifications come from the subscriber's Drops queue, so the NextDrop
         // position is not used.
         subscriber.NextDrop = _log.TopicBuffers is null ? _log.DataStart : long.MaxValue;
-        subscriber.NextEvent = _call.Events.Next;
+        subscriber.NextEvent = _shared.Events.Next;
         Count++;
-        _call.PendingWork |= PendingWork.RecomputeRetention;
+        _shared.PendingWork |= PendingWork.RecomputeRetention;
         if (subscriber.Topic is null) _allTopicSubscribers.Add(subscriber);
         else subscriber.Topic.Subscribers.Add(subscriber);
         if (subscriber.Name is not null) return BeginAtOffset(subscriber, replay);
@@ -272,12 +272,12 @@ internal sealed partial class Subscribers
     {
         Wake(subscriber, _log.Next);
         if ((subscriber.DirtyKeys ??= new DirtyKeyQueue()).Add(entry, _keys.Changes))
-            _call.Counters.SparedSubscribers++;
+            _shared.Counters.SparedSubscribers++;
     }
 
     private void DequeueKey(Subscriber subscriber, KeyEntry tombstone)
     {
-        if (subscriber.DirtyKeys?.Remove(tombstone, isConflated: true) == true) _call.Counters.SparedSubscribers++;
+        if (subscriber.DirtyKeys?.Remove(tombstone, isConflated: true) == true) _shared.Counters.SparedSubscribers++;
         // A dead-lettered earlier value of the key will not be redelivered either.
         if (subscriber.Name is null || !Durable.DeadLetters.Has(subscriber.Key, tombstone.Message)) return;
         Durable.DeadLetters.Drop(subscriber.Key, DeadLetterKey.Of(tombstone.Message));

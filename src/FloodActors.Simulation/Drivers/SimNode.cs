@@ -53,7 +53,7 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
         };
         Node = new Node(setup, this, world.Mutation.Rule, seen);
         Node.State.Events.Observer = e => World.Oracle.Reporting.OnEvent(this, e);
-        Node.State.Call.SurplusObserver = id => World.Oracle.Delivery.OnSurplusHistory(this, id);
+        Node.State.Shared.SurplusObserver = id => World.Oracle.Delivery.OnSurplusHistory(this, id);
         IsOldRelease = setup.Capabilities != ProtocolCapabilities.Own;
         Node.State.Keys.ExpiresValues = !IsOldRelease;
         Node.State.Keys.Expired = tombstone => World.Oracle.Expiry.OnExpired(this, tombstone);

@@ -64,7 +64,7 @@ internal sealed class DirectMessageRouter
     /// <summary>Starts receiving messages.</summary>
     public async Task StartAsync()
     {
-        await _flood.Read(node => node.State.Addressed.Receivers[DirectMessage.Topic] = _received.Writer.TryWrite)
+        await _flood.Invoke(node => node.State.Addressed.Receivers[DirectMessage.Topic] = _received.Writer.TryWrite)
             .ConfigureAwait(false);
         BackgroundWork.AfterEnd(_flood, () => _received.Writer.Complete());
         BackgroundWork.AfterEnd(_flood, () => _outgoing.Writer.Complete());
@@ -184,7 +184,7 @@ internal sealed class DirectMessageRouter
             }
             // Wait after a full batch, so that the links can take records before a burst overflows their queues.
             if (remainingBytes > 0) _flood.Tell((node, now) => SendBatch(node, batch, now));
-            else await _flood.Read(node => SendBatch(node, batch, node.At)).ConfigureAwait(false);
+            else await _flood.Invoke(node => SendBatch(node, batch, node.At)).ConfigureAwait(false);
         }
     }
 
@@ -219,7 +219,7 @@ internal sealed class DirectMessageRouter
             }
             if (due.Count == 0) continue;
             // Wait for the node, so that copies do not pile up in the mailbox of a blocked one.
-            Task probe = _flood.Read(_ => true);
+            Task probe = _flood.Invoke(_ => true);
             await probe.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             foreach (var (transmission, recipients) in due)
             {

@@ -12,7 +12,7 @@ namespace FloodActors;
 public sealed partial class FloodActor
 {
     /// <summary>Prepares the validator and the codec, and opens the store.</summary>
-    private NodeCreationParameters PrepareNode(FloodSharedState shared)
+    private NodeCreationParameters PrepareNode(FloodFacadeState shared)
     {
         var system = (ExtendedActorSystem)Context.System;
         var address = Self.Path.ToStringWithAddress(system.Provider.DefaultAddress);
@@ -56,7 +56,7 @@ public sealed partial class FloodActor
     }
 
     /// <summary>Gives the facade the parts of the node that it reads, and returns the node's diagnostics.</summary>
-    private NodeDiagnostics ShareNode(FloodSharedState shared)
+    private NodeDiagnostics ShareNode(FloodFacadeState shared)
     {
         var validator = shared.Validator;
         (shared.Subscribers, shared.Sinks) = (_node.State.Subscribers, _sinks);
@@ -69,7 +69,7 @@ public sealed partial class FloodActor
             };
     }
 
-    private sealed class FloodActorProducer(FloodSharedState shared) : IIndirectActorProducer
+    private sealed class FloodActorProducer(FloodFacadeState shared) : IIndirectActorProducer
     {
         public Type ActorType => typeof(FloodActor);
 

@@ -30,7 +30,7 @@ namespace FloodActors;
 /// </remarks>
 public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
 {
-    private readonly FloodSharedState _shared;
+    private readonly FloodFacadeState _shared;
     private readonly Node _node;
     private readonly NodeDiagnostics _diagnostics;
     private readonly EscapingLogger _log = EscapingLogger.For(Context);
@@ -41,7 +41,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
     private readonly StoreWorker? _storeWorker;
     private ICancelable? _validatorWatchdog;
 
-    internal FloodActor(FloodSharedState shared)
+    internal FloodActor(FloodFacadeState shared)
     {
         _shared = shared;
         _node = new Node(PrepareNode(shared), driver: this);
@@ -59,9 +59,9 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
     /// </summary>
     /// <exception cref="FloodConfigurationException">A setting is invalid.</exception>
     public static Props Props(FloodSettings settings, FloodCallbacks? callbacks = null) =>
-        Props(FloodSharedState.Create(settings, callbacks));
+        Props(FloodFacadeState.Create(settings, callbacks));
 
-    internal static Props Props(FloodSharedState shared) =>
+    internal static Props Props(FloodFacadeState shared) =>
         Akka.Actor.Props.CreateBy(new FloodActorProducer(shared)).OfNode();
 
     private MonotonicAndWallTime Now
@@ -204,7 +204,7 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         if (FloodDiagnostics.WantsGauges) _diagnostics.Publish();
         _diagnostics.LogWarnings();
         _node.Tick(Now);
-        _diagnostics.Topics.Sample(_node.State.Call.UptimeMs);
+        _diagnostics.Topics.Sample(_node.State.Shared.UptimeMs);
     }
 
     private void OnTerminated(IActorRef actor)

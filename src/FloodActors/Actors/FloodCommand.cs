@@ -29,7 +29,7 @@ internal abstract record FloodCommand : INoSerializationVerificationNeeded, IDea
     /// </summary>
     public sealed record ConnectStreamPeer(StreamPeer Peer) : FloodCommand;
 
-    /// <summary>Starts a graceful leave. The result is stored in <see cref="FloodSharedState.LeaveResult"/>.</summary>
+    /// <summary>Starts a graceful leave. The result is stored in <see cref="FloodFacadeState.LeaveResult"/>.</summary>
     public sealed record Leave : FloodCommand;
 
     public sealed record AddSubscription(SubscriberDeliverySink Sink, ICompletion<SubscribeResult> Completion)
@@ -44,7 +44,7 @@ internal abstract record FloodCommand : INoSerializationVerificationNeeded, IDea
     public sealed record Read<T>(Func<Node, T> Query, ICompletion<T> Completion)
         : Call((node, _) => Completion.Complete(Query(node)));
 
-    /// <summary>Requests the actor's <see cref="FloodSharedState"/>.</summary>
+    /// <summary>Requests the actor's <see cref="FloodFacadeState"/>.</summary>
     public sealed record GetSharedState : FloodCommand;
 }
 

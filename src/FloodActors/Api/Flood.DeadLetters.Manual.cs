@@ -30,7 +30,7 @@ public sealed partial class Flood
         CheckName(name);
         ArgumentNullException.ThrowIfNull(failed);
         _ = RequiredStore;
-        return Read(node =>
+        return Invoke(node =>
         {
             node.State.Subscribers.Durable.DeadLetters.Apply(
                 (name, topic), new DeadLetterUpdate(
@@ -70,7 +70,7 @@ public sealed partial class Flood
     public Task RemoveSetAsideAsync(string name, long position, string? topic = null)
     {
         CheckName(name);
-        return Read(node =>
+        return Invoke(node =>
         {
             node.State.Subscribers.Durable.DeadLetters.Drop((name, topic), new DeadLetterKey(position, ""));
             return true;
@@ -91,7 +91,7 @@ public sealed partial class Flood
     public Task<IReadOnlyDictionary<long, bool>> SetAsidePositionsAsync(string name, string? topic = null)
     {
         CheckName(name);
-        return Read<IReadOnlyDictionary<long, bool>>(
+        return Invoke<IReadOnlyDictionary<long, bool>>(
             node => node.State.Subscribers.Durable.DeadLetters.Of((name, topic))
             .Where(entry => entry.Key.IsLogMessage)
             .ToDictionary(entry => entry.Key.Position, entry => entry.Value == DeadLetterCause.Asked));

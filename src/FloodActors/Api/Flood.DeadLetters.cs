@@ -80,7 +80,7 @@ public sealed partial class Flood
 
     /// <summary>Returns a subscription's dead-letter changes and discards that are not in the store yet.</summary>
     private Task<(DeadLetterEntry[] Unsaved, HashSet<MessageId?> Discarded)> UnsavedDeadLettersAsync(
-        string name, string? topic) => Read(node =>
+        string name, string? topic) => Invoke(node =>
         {
             var queues = node.State.Subscribers.Durable.DeadLetters;
             var discards = queues.Commands
@@ -99,7 +99,7 @@ public sealed partial class Flood
     private Task<bool> SubmitDeadLetterCommand(string name, string? topic, MessageId? message, DeadLetterCause cause)
     {
         CheckName(name);
-        return Read(node =>
+        return Invoke(node =>
         {
             var deadLetter = node.State.Subscribers.Durable.DeadLetters;
             if (deadLetter.CountOf((name, topic)) == 0) return false;

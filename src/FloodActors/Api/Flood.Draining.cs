@@ -73,7 +73,7 @@ public sealed partial class Flood
         Tell((node, _) => node.EndDurableDelivery());
         try
         {
-            while (await Read(node => node.State.Subscribers.Durable.AreBusy).WaitAsync(deadline.Token)
+            while (await Invoke(node => node.State.Subscribers.Durable.AreBusy).WaitAsync(deadline.Token)
                 .ConfigureAwait(false))
                 await Task.Delay(BusyPollInterval, deadline.Token).ConfigureAwait(false);
         }

@@ -85,7 +85,7 @@ public sealed partial class Flood
     /// Returns true if a durable name on this node belongs to a consumer group. Earlier releases did not mark a group's
     /// offset, so a checkpoint that this node has written counts too.
     /// </summary>
-    internal Task<bool> IsGroupAsync(string name, string? topic) => Read(node =>
+    internal Task<bool> IsGroupAsync(string name, string? topic) => Invoke(node =>
     {
         var (durable, hash) = (node.State.Subscribers.Durable, ConsumerGroupKeyFormat.Hash(topic, name));
         return durable.IsGroup(name, topic) || (topic is not null && durable.Find(name, topic) is null
@@ -117,7 +117,7 @@ public sealed partial class Flood
         }
         if (isRunning) return false;
         if (!await administration.DeleteAsync().ConfigureAwait(false)) return null;
-        await Read(node => node.State.Subscribers.Durable.Forget(name, topic)).ConfigureAwait(false);
+        await Invoke(node => node.State.Subscribers.Durable.Forget(name, topic)).ConfigureAwait(false);
         return true;
     }
 }

@@ -9,7 +9,7 @@ public sealed partial class Flood
     /// <summary>Lists this node's durable subscriptions, both active and inactive.</summary>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public async Task<IReadOnlyList<NamedSubscriber>> SubscribersAsync() =>
-        [.. (await Read(NamedSubscriber.AllOf).ConfigureAwait(false)).Select(_shared.GroupLags.Correct)];
+        [.. (await Invoke(NamedSubscriber.AllOf).ConfigureAwait(false)).Select(_shared.GroupLags.Correct)];
 
     /// <summary>
     /// Commits a durable subscription's offset, so that it resumes at the given position after a restart. All earlier
@@ -29,7 +29,7 @@ public sealed partial class Flood
     public async Task SetPlaceAsync(string name, long position, string? topic = null)
     {
         CheckName(name);
-        var rejectionReason = await Read(node => node.State.Subscribers.Durable.SetOffset(name, topic, position))
+        var rejectionReason = await Invoke(node => node.State.Subscribers.Durable.SetOffset(name, topic, position))
             .ConfigureAwait(false);
         if (rejectionReason is not null) throw new InvalidOperationException(rejectionReason);
     }
@@ -49,7 +49,7 @@ public sealed partial class Flood
         {
             if (await ForgetGroupAsync(name, topic).ConfigureAwait(false) is { } isDeleted) return isDeleted;
         }
-        return await Read(node => node.State.Subscribers.Durable.Forget(name, topic)).ConfigureAwait(false);
+        return await Invoke(node => node.State.Subscribers.Durable.Forget(name, topic)).ConfigureAwait(false);
     }
 
     internal static string CheckName(string name)

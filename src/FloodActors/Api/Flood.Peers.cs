@@ -108,7 +108,7 @@ public sealed partial class Flood
     /// <summary>
     /// Lists the peers that are connected, or that disconnected no longer ago than the setting <c>flood.peer-grace</c>.
     /// </summary>
-    public Task<IReadOnlyList<PeerInfo>> PeersAsync() => Read(node => node.Peers());
+    public Task<IReadOnlyList<PeerInfo>> PeersAsync() => Invoke(node => node.Peers());
 
     /// <summary>Completes when this node is connected to at least <paramref name="count"/> peers.</summary>
     /// <param name="count">The number of connected peers to wait for.</param>

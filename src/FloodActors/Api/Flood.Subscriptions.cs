@@ -15,7 +15,7 @@ public sealed partial class Flood
     /// <summary>Fires when the node's host begins to stop.</summary>
     internal CancellationToken HostStopping { get; set; }
 
-    /// <inheritdoc cref="FloodSharedState.LinkObserver"/>
+    /// <inheritdoc cref="FloodFacadeState.LinkObserver"/>
     internal void ObserveLinks(Action observer) => _shared.LinkObserver += observer;
 
     /// <summary>Subscribes callbacks to all subsequent events.</summary>
@@ -91,7 +91,7 @@ public sealed partial class Flood
             cancellation);
 
     /// <summary>Returns the log position from which a replay has every message.</summary>
-    internal Task<long> ReplayStartAsync() => Read(node => node.State.Log.DataStart);
+    internal Task<long> ReplayStartAsync() => Invoke(node => node.State.Log.DataStart);
 
     /// <summary>
     /// Calls <see cref="FloodSubscription.DrainAsync"/> on every subscription that has a handler function. A host calls

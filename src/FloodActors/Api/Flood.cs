@@ -26,7 +26,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
 
     internal const string DefaultPath = "/system/flood";
 
-    private readonly FloodSharedState _shared;
+    private readonly FloodFacadeState _shared;
     private readonly Task _terminated;
 
     /// <param name="name">The flood's name.</param>
@@ -36,7 +36,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// The actor system if the extension started the actor; otherwise null. Used to wait until the actor's name can be
     /// reused.
     /// </param>
-    internal Flood(string name, IActorRef actor, FloodSharedState shared, ExtendedActorSystem? system = null)
+    internal Flood(string name, IActorRef actor, FloodFacadeState shared, ExtendedActorSystem? system = null)
     {
         Name = name;
         Actor = actor;
@@ -117,7 +117,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
             throw new ArgumentException(
                 $"{floodActor} is in another process: use the facade there, or dial it with ConnectAsync.",
                 nameof(floodActor));
-        var shared = await floodActor.Ask<FloodSharedState>(new FloodCommand.GetSharedState(), TimeSpan.FromSeconds(10))
+        var shared = await floodActor.Ask<FloodFacadeState>(new FloodCommand.GetSharedState(), TimeSpan.FromSeconds(10))
             .ConfigureAwait(false);
         return new Flood(floodActor.Path.Name, floodActor, shared);
     }
@@ -166,10 +166,10 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// Returns a snapshot of the recent messages in memory, at most <c>flood.capacity</c>. Each is keyed by the local
     /// time at which it was received.
     /// </summary>
-    public Task<FloodData> DataAsync() => Read(node => node.Data());
+    public Task<FloodData> DataAsync() => Invoke(node => node.Data());
 
     /// <summary>Returns a snapshot of this node's statistics.</summary>
-    public Task<FloodStats> StatsAsync() => Read(node => node.Stats());
+    public Task<FloodStats> StatsAsync() => Invoke(node => node.Stats());
 
     /// <summary>
     /// Waits until every currently connected peer has acknowledged the messages now in the log, or can no longer do so.
@@ -257,7 +257,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
         }
     }
 
-    internal Task<T> Read<T>(Func<Node, T> query) => Ask<T>(answer => new FloodCommand.Read<T>(query, answer));
+    internal Task<T> Invoke<T>(Func<Node, T> query) => Ask<T>(answer => new FloodCommand.Read<T>(query, answer));
 
     /// <summary>Calls the node on its actor's thread, and waits until the node completes the call.</summary>
     private Task<T> Call<T>(

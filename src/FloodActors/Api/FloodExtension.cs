@@ -97,7 +97,7 @@ public sealed class FloodExtension : IExtension
         if (IsolationSetup.IsIn(_system)) settings = IsolationSetup.Isolate(_system, name, settings);
         var actorName = name == Flood.DefaultName ? "flood" : $"flood-{name}";
         settings = DeprecatedSettings.RaiseMaxPeersIfNeeded(_system, name, settings);
-        var shared = FloodSharedState.Create(settings, callbacks);
+        var shared = FloodFacadeState.Create(settings, callbacks);
         AddressChecks.CheckPeers(settings, _system, actorName);
         FloodHardening.ThrowIfGuardsAreIneffective(_system);
         TlsChecks.ThrowIfIneffective(_system, name);

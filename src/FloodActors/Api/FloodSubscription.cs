@@ -107,12 +107,12 @@ public sealed class FloodSubscription : IAsyncDisposable
     {
         try
         {
-            await _flood.Read(node => node.Outbound.ReportWhenDrained(_sink.State!)).ConfigureAwait(false);
+            await _flood.Invoke(node => node.Outbound.ReportWhenDrained(_sink.State!)).ConfigureAwait(false);
             Task drained = Task.WhenAny(_sink.Replayed, _flood.Completion);
             await drained.WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             if (_sink.Replayed.IsCompleted) return 0;
             _ = _sink.Close();
-            return await _flood.Read(node => node.State.Subscribers.CountDue(_sink.State!)).ConfigureAwait(false);
+            return await _flood.Invoke(node => node.State.Subscribers.CountDue(_sink.State!)).ConfigureAwait(false);
         }
         // The node has ended, so only the messages that it had passed to the subscription can be counted.
         catch (ObjectDisposedException)

@@ -16,6 +16,6 @@ public sealed partial class FloodTopic<T>
     public Task<bool> ExpireAsync(string key, MessageId value)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return Flood.Read(node => node.Expire(Name, key, value, node.At));
+        return Flood.Invoke(node => node.Expire(Name, key, value, node.At));
     }
 }

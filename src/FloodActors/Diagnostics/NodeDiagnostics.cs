@@ -176,7 +176,7 @@ internal sealed class NodeDiagnostics(
     /// <summary>Warns the first time that headers, or baggage, are too large for an earlier release.</summary>
     private void LogFirstHeaderLimit()
     {
-        if (!_loggedLargeHeaders && node.State.Call.LargeHeadersRefusedBy is { } peer)
+        if (!_loggedLargeHeaders && node.State.Shared.LargeHeadersRefusedBy is { } peer)
         {
             _loggedLargeHeaders = true;
             log.Warning(
@@ -184,7 +184,7 @@ internal sealed class NodeDiagnostics(
                     + "Upgrade that node. Further occurrences are published as events and not logged",
                 peer, MessageHeader.MaxTopicAndHeadersBytes);
         }
-        if (_loggedShortenedBaggage || node.State.Call.BaggageShortened == 0) return;
+        if (_loggedShortenedBaggage || node.State.Shared.BaggageShortened == 0) return;
         _loggedShortenedBaggage = true;
         log.Warning(
             "A node of an earlier release was sent a message without the longest members of its trace baggage. "
@@ -202,7 +202,7 @@ internal sealed class NodeDiagnostics(
     }
 
     public IEnumerable<Measurement<long>> BaggageDropped() =>
-        [new(Volatile.Read(ref _baggageDropped) + node.State.Call.BaggageShortened, _tags)];
+        [new(Volatile.Read(ref _baggageDropped) + node.State.Shared.BaggageShortened, _tags)];
 
     // The counters are read without a lock. That is safe because only the node's actor writes them, and each write is
     // atomic.

@@ -21,7 +21,7 @@ internal static class PeerlessClusterNodeWarning
         await Task.WhenAny(Task.Delay(2 * flood.Settings.PeerTimeout), flood.Completion).ConfigureAwait(false);
         try
         {
-            if (await flood.Read(node => node.Expected.HasPeerSource || node.State.Peers.Count > 0)
+            if (await flood.Invoke(node => node.Expected.HasPeerSource || node.State.Peers.Count > 0)
                 .ConfigureAwait(false))
                 return;
         }

@@ -33,7 +33,7 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
 
     /// <summary>Returns the current values of all groups, without parsing them.</summary>
     public static Task<FloodMessage[]> ReadAllAsync(Flood flood) =>
-        flood.Read(node => node.State.Keys.Latest(GroupMessageDto.Topic));
+        flood.Invoke(node => node.State.Keys.Latest(GroupMessageDto.Topic));
 
     /// <summary>Parses and validates the value of a key.</summary>
     /// <exception cref="InvalidDataException">The value is malformed.</exception>

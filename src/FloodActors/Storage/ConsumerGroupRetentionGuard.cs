@@ -59,9 +59,9 @@ internal sealed class ConsumerGroupRetentionGuard
         await _updating.WaitAsync().ConfigureAwait(false);
         try
         {
-            var syncedEnd = await _flood.Read(node => node.Expected.StoreCopy.SyncedLogEnd).ConfigureAwait(false);
+            var syncedEnd = await _flood.Invoke(node => node.Expected.StoreCopy.SyncedLogEnd).ConfigureAwait(false);
             await UpdateAsync().ConfigureAwait(false);
-            await _flood.Read(node => ReleaseCopies(node.State, syncedEnd)).ConfigureAwait(false);
+            await _flood.Invoke(node => ReleaseCopies(node.State, syncedEnd)).ConfigureAwait(false);
         }
         finally
         {
@@ -93,13 +93,13 @@ internal sealed class ConsumerGroupRetentionGuard
 
     private async Task UpdateAsync()
     {
-        var (changes, values, logEnd) = await _flood.Read(node => (
+        var (changes, values, logEnd) = await _flood.Invoke(node => (
             node.State.Keys.Changes,
             node.State.Keys.Changes == _keyChanges ? null : node.State.Keys.Latest(ConsumerGroupKeyFormat.Topic),
             node.State.Log.Next)).ConfigureAwait(false);
         if (values is not null)
             (_groups, _keys, _keyChanges) = (Load(values), [.. values.Select(value => value.Key!)], changes);
-        var offsets = await _flood.Read(node => RemoveObsolete(node.State.Subscribers.Durable)).ConfigureAwait(false);
+        var offsets = await _flood.Invoke(node => RemoveObsolete(node.State.Subscribers.Durable)).ConfigureAwait(false);
         var guarded = _groups.Where(group => !_members.ContainsKey(group.Key)).ToList();
         foreach (var (key, progress) in guarded)
         {
@@ -114,7 +114,7 @@ internal sealed class ConsumerGroupRetentionGuard
         {
             var position = progress.Scanner!.Oldest;
             if (offsets.TryGetValue(key, out var offset) && position == offset) continue;
-            var refusal = await _flood.Read(node => node.State.Subscribers.Durable.SetOffset(
+            var refusal = await _flood.Invoke(node => node.State.Subscribers.Durable.SetOffset(
                 ConsumerGroupKeyFormat.OffsetPrefix + key.Group, key.Topic, position)).ConfigureAwait(false);
             if (refusal is not null) Warn(refusal);
         }
@@ -178,7 +178,7 @@ internal sealed class ConsumerGroupRetentionGuard
 
     private async Task SynchronizeDeadLettersAsync()
     {
-        var groups = await _flood.Read(node => node.State.Subscribers.Durable.DeadLetters.Names
+        var groups = await _flood.Invoke(node => node.State.Subscribers.Durable.DeadLetters.Names
             .Select(queue => (queue.Topic, Group: GroupToSynchronize(node.State.Subscribers.Durable, queue)))
             .Where(one => one.Group is not null).Distinct().ToList()).ConfigureAwait(false);
         foreach (var (topic, group) in groups)

@@ -6,14 +6,14 @@ namespace FloodActors.Storage;
 internal sealed class RunningNodeLogReader(Flood flood, IMessageStore? store) : LogReader
 {
     public override async ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation) =>
-        await flood.Read(node => (
+        await flood.Invoke(node => (
             node.State.StoredLog.HasStore
                 ? Math.Min(node.State.StoredLog.First, node.State.Log.DataStart) : node.State.Log.DataFirst,
             node.State.Log.Next)).WaitAsync(cancellation).ConfigureAwait(false);
 
     protected override async ValueTask<LogRangePage> ReadAsync(LogRangeQuery query, CancellationToken cancellation)
     {
-        var (page, stored) = await flood.Read(node => ReadFromMemory(node, query)).WaitAsync(cancellation)
+        var (page, stored) = await flood.Invoke(node => ReadFromMemory(node, query)).WaitAsync(cancellation)
             .ConfigureAwait(false);
         if (page is not null)
             return page with { Messages = [.. page.Messages.Where(message => IsWanted(message, query))] };

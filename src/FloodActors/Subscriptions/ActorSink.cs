@@ -65,7 +65,7 @@ internal sealed class ActorSink(IActorRef subscriber, Func<FloodMessage, object>
         if (Name is null && SubscriberMailbox.ForwardsToChildren(_actor))
         {
             _forwarded = new ForwardedBacklog(_mailbox, ReportLossesAsync);
-            node.Tell(new FloodCommand.Call((owner, _) => _maxLag = owner.State.Call.MaxLag), ActorRefs.NoSender);
+            node.Tell(new FloodCommand.Call((owner, _) => _maxLag = owner.State.Shared.MaxLag), ActorRefs.NoSender);
         }
         base.OnStarted(node, counters, log);
         CheckForHiddenBacklog(_mailbox);

@@ -50,7 +50,7 @@ public sealed partial class FloodMap<T>
         var flood = Topic.Flood;
         try
         {
-            var change = await flood.Read(node => node.State.Keys.EntryOf(Topic.Name, key)?.Change ?? 0)
+            var change = await flood.Invoke(node => node.State.Keys.EntryOf(Topic.Name, key)?.Change ?? 0)
                 .WaitAsync(cancellation).ConfigureAwait(false);
             await Task.WhenAny(write.WhenApplied(change), flood.Completion).WaitAsync(cancellation)
                 .ConfigureAwait(false);

@@ -41,7 +41,7 @@ public sealed partial class FloodTopic<T>
     public async Task<TopicMessage<T>?> LatestAsync(string key)
     {
         ArgumentNullException.ThrowIfNull(key);
-        var message = await Flood.Read(node => node.State.Keys.LatestOf(Name, key)).ConfigureAwait(false);
+        var message = await Flood.Invoke(node => node.State.Keys.LatestOf(Name, key)).ConfigureAwait(false);
         return message is null || _reader.IsSibling(message) ? null : Read(message);
     }
 
@@ -60,7 +60,7 @@ public sealed partial class FloodTopic<T>
     {
         ArgumentNullException.ThrowIfNull(onUndecodable);
         var values = new List<TopicMessage<T>>();
-        foreach (var message in await Flood.Read(node => node.State.Keys.Latest(Name)).ConfigureAwait(false))
+        foreach (var message in await Flood.Invoke(node => node.State.Keys.Latest(Name)).ConfigureAwait(false))
         {
             if (_reader.IsSibling(message)) continue;
             if (_reader.TryRead(message, out var read, out var undecodable)) values.Add(read);

@@ -19,6 +19,6 @@ public sealed partial class FloodTopic<T>
     public Task<MessageId?> RenewAsync(string key, MessageId value)
     {
         ArgumentNullException.ThrowIfNull(key);
-        return Flood.Read(node => node.Renew(Name, key, value, node.At));
+        return Flood.Invoke(node => node.Renew(Name, key, value, node.At));
     }
 }

@@ -60,7 +60,7 @@ internal sealed class ReplicatedMapUpdater<T>(
         await _loaded.Task.ConfigureAwait(false);
         try
         {
-            var evictions = await flood.Read(node => node.State.Counters.RemovalsForgotten).ConfigureAwait(false);
+            var evictions = await flood.Invoke(node => node.State.Counters.RemovalsForgotten).ConfigureAwait(false);
             if (Mirror.NeedsSnapshot(evictions)) await LoadSnapshotAsync().ConfigureAwait(false);
         }
         catch (ObjectDisposedException)
@@ -71,7 +71,7 @@ internal sealed class ReplicatedMapUpdater<T>(
 
     private async Task LoadSnapshotAsync()
     {
-        var snapshot = await flood.Read(node => node.State.SnapshotKeys(topic)).ConfigureAwait(false);
+        var snapshot = await flood.Invoke(node => node.State.SnapshotKeys(topic)).ConfigureAwait(false);
         Mirror.Load(snapshot);
         if (!_loaded.Task.IsCompleted) HandledMessages += Values.Count;
         Writes.OnSnapshot(snapshot.Change);

@@ -88,7 +88,7 @@ internal static partial class Mutations
     {
         public override void Stepped(SimNode node)
         {
-            if (node.Warnings.Count == 0) node.Node.State.Call.LogWarning("A subscriber may have missed messages");
+            if (node.Warnings.Count == 0) node.Node.State.Shared.LogWarning("A subscriber may have missed messages");
         }
     }
 

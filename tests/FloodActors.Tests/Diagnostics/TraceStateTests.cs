@@ -40,7 +40,7 @@ public sealed class TraceStateTests
 
         await node.Flood.Topic<int>("t").AppendAsync(1, "key").OrThrow();
 
-        var header = await node.Flood.Read(one => one.State.Keys.Latest("t").Single().Header);
+        var header = await node.Flood.Invoke(one => one.State.Keys.Latest("t").Single().Header);
         Assert.Equal($"tenant={tenant}", MessageHeader.BaggageOf(header));
         Assert.Equal(members[..1], MembersIn(header));
     }

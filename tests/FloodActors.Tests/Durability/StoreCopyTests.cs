@@ -167,7 +167,7 @@ public sealed class StoreCopyTests
         _node.Advance(2 * s_second);
 
         Assert.Equal(new PeerLagged("later", 300) { History = 300 }, Assert.Single(events.OfType<PeerLagged>()));
-        Assert.Equal(0, _node.Node.State.Call.Counters.Skipped); // the count that causes a warning
+        Assert.Equal(0, _node.Node.State.Shared.Counters.Skipped); // the count that causes a warning
     }
 
     [Theory, InlineData(false), InlineData(true)]

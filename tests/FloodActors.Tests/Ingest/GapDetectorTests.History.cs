@@ -106,7 +106,7 @@ public sealed partial class GapDetectorTests
     public void Run_ends_with_the_link_that_supplied_it_only_if_the_node_is_leaving(bool isLeaving, long[] delivered)
     {
         var (first, second) = StartWithRunAt(10);
-        if (isLeaving) _state.Call.Phase = FloodActors.Log.ShutdownPhase.Leaving;
+        if (isLeaving) _state.Shared.Phase = FloodActors.Log.ShutdownPhase.Leaving;
         _state.Disconnect(first, keep: true, _now);
         Process(second, Numbered("ahead", origin: 7, 13));
 

@@ -111,7 +111,7 @@ public sealed partial class GapDetectorTests
         for (var origin = 10UL; origin < 10 + origins; origin++) Receive(lossy, origin, 1);
         _state.Now = _now += (long)TimeSpan.FromDays(60).TotalMilliseconds;
 
-        _state.Gaps.OnProgress(lossy, new(default, 0, [new VersionVectorEntry(10, 1, _state.Call.AgeOf(0))]));
+        _state.Gaps.OnProgress(lossy, new(default, 0, [new VersionVectorEntry(10, 1, _state.Shared.AgeOf(0))]));
         Wait(GapDetector.MaxSettleMs);
 
         Assert.Equal(hasEvicted ? 0 : 1, _missed.Sum());

@@ -19,7 +19,7 @@ public sealed class PendingWorkFlagTests
         node.Advance(TimeSpan.FromMinutes(1));
         node.Append("one");
         peer.Receive(RecordType.Message, "two");
-        Assert.Equal(PendingWork.None, node.Node.State.Call.PendingWork & ~PendingWork.RecomputeRetention);
+        Assert.Equal(PendingWork.None, node.Node.State.Shared.PendingWork & ~PendingWork.RecomputeRetention);
     }
 
     [Fact]
@@ -31,9 +31,9 @@ public sealed class PendingWorkFlagTests
         node.Append("one");
         var answer = new FailOnAbortResultRecorder<FlushResult>();
         node.Node.Flush(answer, node.Time);
-        Assert.True(node.Node.State.Call.PendingWork.HasFlag(PendingWork.CompleteFlushes));
+        Assert.True(node.Node.State.Shared.PendingWork.HasFlag(PendingWork.CompleteFlushes));
         node.Node.Forget(answer);
-        Assert.False(node.Node.State.Call.PendingWork.HasFlag(PendingWork.CompleteFlushes));
+        Assert.False(node.Node.State.Shared.PendingWork.HasFlag(PendingWork.CompleteFlushes));
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class MemoryLimitTests
 
         Append(node, 1);
 
-        Assert.Equal(isKept, node.State.Call.MaxLag == 32 * MiB);
+        Assert.Equal(isKept, node.State.Shared.MaxLag == 32 * MiB);
     }
 
     [Fact]

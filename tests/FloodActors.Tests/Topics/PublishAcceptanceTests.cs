@@ -85,7 +85,7 @@ public sealed class PublishAcceptanceTests : IAsyncLifetime
     public async Task Call_sees_an_accepted_message_even_if_it_overtakes_the_notification_of_the_node()
     {
         var flood = Flood.Get(_local.System);
-        var shared = await Akka.Actor.Futures.Ask<FloodSharedState>(flood.Actor, new FloodCommand.GetSharedState());
+        var shared = await Akka.Actor.Futures.Ask<FloodFacadeState>(flood.Actor, new FloodCommand.GetSharedState());
         // This stands for a thread that must notify the node, and is descheduled before it does.
         Assert.True(shared.Queue.TryAccept(new(PayloadKind.Text, "1"u8.ToArray(), new(1, 1), null), out var mustWake));
         Assert.True(mustWake);

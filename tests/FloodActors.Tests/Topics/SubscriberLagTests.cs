@@ -50,14 +50,14 @@ public sealed class SubscriberLagTests
     {
         await using var node = TestNode.Start("node");
         var driver = new BusyDriver();
-        await node.Flood.Read(state => Enumerable.Range(0, 100)
+        await node.Flood.Invoke(state => Enumerable.Range(0, 100)
             .Select(i => state.Subscribe(driver, wantsDrops: false, replay: false, $"lagging.{i}")).ToList());
         for (var i = 0; i < 100; i++) await PublishAsync(node, $"lagging.{i}", 1);
-        var before = await node.Flood.Read(_ => driver.Polls);
+        var before = await node.Flood.Invoke(_ => driver.Polls);
 
         for (var i = 0; i < 200; i++) await PublishAsync(node, "other", 1);
         Assert.InRange(before, 100, int.MaxValue);
-        Assert.Equal(before, await node.Flood.Read(_ => driver.Polls));
+        Assert.Equal(before, await node.Flood.Invoke(_ => driver.Polls));
     }
 
     private static Task<MessageId[]> PublishAsync(TestNode node, string topic, int count, int first = 0) =>

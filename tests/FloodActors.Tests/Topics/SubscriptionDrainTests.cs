@@ -23,7 +23,7 @@ public sealed class SubscriptionDrainTests : IAsyncLifetime
 
         await drain.WaitAsync(Eventually.DefaultTimeout);
         Assert.Equal(Enumerable.Range(0, 60), _started);
-        Assert.Equal(0, await _node.Flood.Read(node => node.State.Subscribers.Awake.Count));
+        Assert.Equal(0, await _node.Flood.Invoke(node => node.State.Subscribers.Awake.Count));
         Assert.Empty(_node.Flood.HandlerSubscriptions);
         Assert.Equal(0, await subscription.DrainAsync(CancellationToken.None));
     }

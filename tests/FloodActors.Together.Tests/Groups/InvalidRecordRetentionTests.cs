@@ -60,7 +60,7 @@ public sealed class InvalidRecordRetentionTests : InFolder
     {
         await ConsumerGroupRetentionGuard.Of(node.Flood).UpdateOffsetsAsync();
         var message = await node.Flood.ReadAsync(new() { Topic = topic }).SingleAsync();
-        var offset = await node.Flood.Read(one => one.State.Subscribers.Durable.Offsets.Single().Position);
+        var offset = await node.Flood.Invoke(one => one.State.Subscribers.Durable.Offsets.Single().Position);
         return offset <= message.Position;
     }
 }

@@ -151,7 +151,7 @@ public sealed class EphemeralKeyTests : InFolder
 
         await Eventually.HoldsAsync(async () => await CountSubscriptions() == before, "the observers have ended");
 
-        Task<int> CountSubscriptions() => node.Flood.Read(owner => owner.State.Subscribers.Count);
+        Task<int> CountSubscriptions() => node.Flood.Invoke(owner => owner.State.Subscribers.Count);
     }
 
     [Fact]

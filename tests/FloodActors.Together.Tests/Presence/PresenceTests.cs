@@ -35,7 +35,7 @@ public sealed class PresenceTests : InFolder
         await using var node = new TogetherNode("one", Folder).Start();
         await using var member = await node.Orders.ConsumeAsync("billing", _ => Task.CompletedTask);
 
-        var ofAllTopics = await node.Flood.Read(
+        var ofAllTopics = await node.Flood.Invoke(
             state => state.State.Subscribers.Needs.Count(need => need.Subscriber.Topic is null));
 
         Assert.Equal(0, ofAllTopics);

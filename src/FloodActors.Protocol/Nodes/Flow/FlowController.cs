@@ -65,7 +65,7 @@ internal sealed class FlowController
 
     private const long BlockingCheckIntervalMs = 200;
 
-    private readonly NodeContext _node;
+    private readonly NodeServices _node;
     private readonly FloodState _state;
     private Dictionary<ILogReader, ReaderProgress> _readers = [];
     private Dictionary<ILogReader, ReaderProgress> _previousReaders = [];
@@ -82,7 +82,7 @@ internal sealed class FlowController
     private long _bulkUntil;
     private long _nextPauseLogAt;
 
-    public FlowController(NodeContext node)
+    public FlowController(NodeServices node)
     {
         (_node, _state) = (node, node.State);
         Requests = new PauseRequests(_state);
@@ -97,7 +97,7 @@ internal sealed class FlowController
     /// <summary>True if no reader, here or on another node, slows a publisher.</summary>
     public bool IsIdle => !_isAnyBehind && Requests.IsIdle && Overload.IsIdle && _bulkUntil <= Now;
 
-    private FlowThresholds Limits => new(_state.Call.MaxLag);
+    private FlowThresholds Limits => new(_state.Shared.MaxLag);
 
     private long Now => _node.At.Now;
 

@@ -41,9 +41,9 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
 
     public long PausedUntil => _limiter.PausedUntil;
 
-    private FlowThresholds Limits => new(state.Call.MaxLag);
+    private FlowThresholds Limits => new(state.Shared.MaxLag);
 
-    private long Now => state.Call.Now;
+    private long Now => state.Shared.Now;
 
     public void OnAppended(int count, long bytes)
     {

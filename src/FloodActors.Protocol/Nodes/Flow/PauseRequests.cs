@@ -39,7 +39,7 @@ internal sealed class PauseRequests(FloodState state)
     public Peer? Requester => _received.Keys.FirstOrDefault();
 
     /// <summary>Replaces a peer's request. A request with 0 hops is a withdrawal.</summary>
-    public void OnRequest(Peer from, int hops, long leaseMs) => _received[from] = new(hops, state.Call.Now + leaseMs);
+    public void OnRequest(Peer from, int hops, long leaseMs) => _received[from] = new(hops, state.Shared.Now + leaseMs);
 
     /// <summary>Asks a peer to pause if necessary, after its batch has extended the log from a position.</summary>
     [MethodImpl(Compilation.Untiered)]
@@ -57,8 +57,8 @@ internal sealed class PauseRequests(FloodState state)
         }
         var hops = 1;
         for (; position < log.Next; position++) hops = Math.Clamp(log[position].Hops, hops, _reach);
-        if (hops <= sent.Hops && state.Call.Now < sent.RenewAt) return;
-        (sent.Hops, sent.RenewAt) = (hops, state.Call.Now + RenewalMs);
+        if (hops <= sent.Hops && state.Shared.Now < sent.RenewAt) return;
+        (sent.Hops, sent.RenewAt) = (hops, state.Shared.Now + RenewalMs);
         Request(from, hops);
     }
 
@@ -72,7 +72,7 @@ internal sealed class PauseRequests(FloodState state)
         if (IsIdle) return false;
         foreach (var (peer, (hops, expiresAt)) in _received)
         {
-            if (hops == 0 || state.Call.Now >= expiresAt || !peer.Connected) _received.Remove(peer);
+            if (hops == 0 || state.Shared.Now >= expiresAt || !peer.Connected) _received.Remove(peer);
             else _reach = Math.Max(_reach, hops - 1);
         }
         var hasWithdrawn = false;

@@ -30,7 +30,8 @@ internal sealed class StarvationReports(FloodState state)
 
     /// <summary>Replaces a peer's report. The entries are copied, because their batch may be reused.</summary>
     public void OnReport(Peer from, ReadOnlySpan<byte> entries) => _received[from] = new ReceivedReport(
-        entries[..Math.Min(entries.Length, MaxEntries * EntrySize)].ToArray(), state.Call.Now + StarvedNodes.MemoryMs);
+        entries[..Math.Min(entries.Length, MaxEntries * EntrySize)].ToArray(),
+        state.Shared.Now + StarvedNodes.MemoryMs);
 
     /// <summary>Makes a peer a recipient of the report, after its batch has extended the log from a position.</summary>
     [MethodImpl(Compilation.Untiered)]
@@ -53,7 +54,7 @@ internal sealed class StarvationReports(FloodState state)
         Peer? reporter = null;
         foreach (var (peer, (entries, expiresAt)) in _received)
         {
-            if (entries.Length == 0 || state.Call.Now >= expiresAt || !peer.Connected)
+            if (entries.Length == 0 || state.Shared.Now >= expiresAt || !peer.Connected)
             {
                 _received.Remove(peer);
                 continue;
@@ -81,10 +82,10 @@ internal sealed class StarvationReports(FloodState state)
         foreach (var (peer, sent) in _sent)
         {
             if (_reach.Count == 0 || !peer.Connected) _sent.Remove(peer);
-            else if (state.Call.Now < sent.RenewAt && sent.IsAnyAtRisk == _isAnyAtRisk) continue;
+            else if (state.Shared.Now < sent.RenewAt && sent.IsAnyAtRisk == _isAnyAtRisk) continue;
             if (!peer.Connected) continue;
             peer.Outbox.EnqueueControl(new LinkRecord(RecordType.Starved, null, Encode(sent.Hops)));
-            (sent.RenewAt, sent.IsAnyAtRisk, hasQueued) = (state.Call.Now + RenewalMs, _isAnyAtRisk, true);
+            (sent.RenewAt, sent.IsAnyAtRisk, hasQueued) = (state.Shared.Now + RenewalMs, _isAnyAtRisk, true);
         }
         return hasQueued;
     }

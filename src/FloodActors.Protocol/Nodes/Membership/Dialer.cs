@@ -7,7 +7,7 @@ namespace FloodActors.Nodes;
 /// Keeps an outbound link to each address that a <see cref="PeerSource"/> wants, redialling with backoff and reporting
 /// unreachable peers. No other class adds or removes a dialled address.
 /// </summary>
-internal sealed class Dialer(NodeContext node)
+internal sealed class Dialer(NodeServices node)
 {
     /// <summary>
     /// How long an address that has never answered may be unreachable without a warning. This allows for nodes that are
@@ -101,7 +101,7 @@ internal sealed class Dialer(NodeContext node)
         if (LinkTo(target) is { } link)
         {
             target.LastConnectRequest = (link, link.Probes.Request());
-            node.State.Call.PendingWork |= PendingWork.ProbeLinks;
+            node.State.Shared.PendingWork |= PendingWork.ProbeLinks;
         }
         else if (target.Current is null) Dial(target);
         if (answer is not null) target.Callers.Add(answer);

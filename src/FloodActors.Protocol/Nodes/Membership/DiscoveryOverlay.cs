@@ -11,7 +11,7 @@ internal sealed class DiscoveryOverlay
 {
     private const long CheckIntervalMs = 1000;
 
-    private readonly NodeContext _node;
+    private readonly NodeServices _node;
     private readonly Dialer _dialer;
     private readonly MemberDirectory _members;
     private readonly Action _requestLookup;
@@ -22,7 +22,7 @@ internal sealed class DiscoveryOverlay
     /// <param name="dialer">The node's dialler.</param>
     /// <param name="peers">Chooses the neighbours.</param>
     /// <param name="requestLookup">Starts a lookup before the next periodic one.</param>
-    public DiscoveryOverlay(NodeContext node, Dialer dialer, DiscoveredPeerSelector peers, Action requestLookup)
+    public DiscoveryOverlay(NodeServices node, Dialer dialer, DiscoveredPeerSelector peers, Action requestLookup)
     {
         (_node, _dialer, Peers, _requestLookup) = (node, dialer, peers, requestLookup);
         _members = dialer.Expected.OpenDirectory(new HashSet<string>());

@@ -15,7 +15,7 @@ namespace FloodActors.Nodes;
 /// </remarks>
 /// <param name="node">The node.</param>
 /// <param name="targets">The addresses that the node dials.</param>
-internal sealed class ExpectedMembers(NodeContext node, List<DialledAddress> targets)
+internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> targets)
 {
     /// <summary>
     /// How long a restarted member with <c>stay-ready</c> waits for a peer. The wait outlasts a cached DNS answer, so

@@ -36,7 +36,7 @@ internal sealed class MemberDirectory
 
     private static readonly TopicCodecAndKey Subject = TopicCodecAndKey.Of(Topic, "text");
 
-    private readonly NodeContext _node;
+    private readonly NodeServices _node;
     private readonly IReadOnlySet<string> _seeds;
     private readonly Dictionary<string, (KeyEntry Entry, long SeenAt, ulong Incarnation)> _members = [];
     private readonly Dictionary<string, KeyEntry> _freed = [];
@@ -46,7 +46,7 @@ internal sealed class MemberDirectory
 
     /// <param name="node">The node.</param>
     /// <param name="seeds">The current addresses of the seeds, without this node's.</param>
-    public MemberDirectory(NodeContext node, IReadOnlySet<string> seeds)
+    public MemberDirectory(NodeServices node, IReadOnlySet<string> seeds)
     {
         (_node, _seeds, _ownKey) = (node, seeds, KeyOf(node.Address.Text));
         foreach (var pattern in node.Settings.MemberHosts.Where(HostPatterns.IsMalformedAddress))

@@ -6,7 +6,7 @@ namespace FloodActors.Nodes;
 /// Maps each alias of a seed to the address that the seed advertises, because Akka accepts no other address. An alias
 /// is an address that reaches the seed without being advertised, such as <c>localhost</c> for 127.0.0.1.
 /// </summary>
-internal sealed class SeedAliases(NodeContext node, List<DialledAddress> targets)
+internal sealed class SeedAliases(NodeServices node, List<DialledAddress> targets)
 {
     private readonly Dictionary<string, string> _advertised = [];
 
@@ -16,7 +16,7 @@ internal sealed class SeedAliases(NodeContext node, List<DialledAddress> targets
     private IEnumerable<DialledAddress> Tried => targets.Where(target => target.Answer.Outcome != DialOutcome.Unknown);
 
     /// <summary>Returns the address with which an alias has answered, or null if the node must not use it.</summary>
-    public static string? UsableAddress(NodeContext node, DialledAddress alias)
+    public static string? UsableAddress(NodeServices node, DialledAddress alias)
     {
         if (!alias.IsWantedBy(PeerSource.Seeds) || alias.Answer.Advertised is not { } advertised
             || advertised.System != alias.Address.System) return null;
@@ -60,6 +60,6 @@ internal sealed class SeedAliases(NodeContext node, List<DialledAddress> targets
         return [.. seeds.Select(Resolve), .. _advertised.Keys.Where(alias => failing.Contains(Resolve(alias)))];
     }
 
-    private static bool IsAddressOf(NodeContext node, string seed, FloodAddress address) =>
+    private static bool IsAddressOf(NodeServices node, string seed, FloodAddress address) =>
         FloodAddress.TryResolve(seed, node.Address, out var resolved, out _) && resolved.Equals(address);
 }

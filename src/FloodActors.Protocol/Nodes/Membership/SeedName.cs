@@ -9,7 +9,7 @@ namespace FloodActors.Nodes;
 /// A single host usually advertises its name, whereas the replicas behind a service name advertise their IP addresses.
 /// The node starts with the likelier form. The answers in <see cref="SeedAliases"/> then show which form applies.
 /// </remarks>
-internal sealed class SeedName(NodeContext node, Dialer dialer, SeedAliases aliases, FloodAddress seed)
+internal sealed class SeedName(NodeServices node, Dialer dialer, SeedAliases aliases, FloodAddress seed)
 {
     private const long JoiningIntervalMs = 1000;
     private const long IntervalMs = 5000;

@@ -31,7 +31,7 @@ internal sealed class SeedOverlay
     /// <summary>The defaults of clustering and discovery. All members must use the same values.</summary>
     private static readonly OverlayTopologySettings Shape = new(CompleteUpTo: 12, Cycles: 3, TimeSpan.FromSeconds(3));
 
-    private readonly NodeContext _node;
+    private readonly NodeServices _node;
     private readonly Dialer _dialer;
     private readonly NeighbourSelector _neighbours;
     private readonly SeedAliases _aliases;
@@ -48,7 +48,7 @@ internal sealed class SeedOverlay
     private bool _hasLoggedOwnAlias;
 
     /// <summary>Joins the overlay. Called when the node starts.</summary>
-    public SeedOverlay(NodeContext node, Dialer dialer)
+    public SeedOverlay(NodeServices node, Dialer dialer)
     {
         (_node, _dialer, _aliases) = (node, dialer, new SeedAliases(node, dialer.Targets));
         // Either neighbour dials at once, because a seed that has just returned knows no address.

@@ -7,7 +7,7 @@ namespace FloodActors.Nodes;
 /// A node never dials a seed that has its own address, so nodes that share that address would each start a flood. A
 /// lookup cannot tell them from a single seed behind NAT or with a stale record; only a connection shows who answers.
 /// </remarks>
-internal sealed class SharedAddressDetector(NodeContext node, MemberDirectory members)
+internal sealed class SharedAddressDetector(NodeServices node, MemberDirectory members)
 {
     private const long ProbeIntervalMs = 15_000;
     private const int MaxProbes = 16;

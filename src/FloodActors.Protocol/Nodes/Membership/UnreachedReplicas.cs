@@ -8,7 +8,7 @@ namespace FloodActors.Nodes;
 /// replica or a network policy also refuses, so the node warns for as long as the address is listed. Any other failure
 /// may hide the only copy of the data. The node then keeps waiting, and logs the way out.
 /// </remarks>
-internal sealed class UnreachedReplicas(NodeContext node, List<DialledAddress> targets)
+internal sealed class UnreachedReplicas(NodeServices node, List<DialledAddress> targets)
 {
     /// <summary>
     /// How long an address must have refused connections when a lookup returns. Kubernetes caches an answer for this

@@ -65,7 +65,7 @@ internal sealed partial class RestartPositions
         }
         var (bytes, count) = SubscriberPositionCodec.EncodeForPeers(positions, wallTicks);
         if (count < positions.Count)
-            call.LogWarning(
+            shared.LogWarning(
                 $"Peers cannot keep the positions of {positions.Count - count} of {positions.Count} subscribers, so "
                 + "the node forgets them, beginning with those that have been absent longest. Such a subscriber can "
                 + "repeat messages, or miss some without a notice. Use StartPosition.Live for subscribers that need "
@@ -82,14 +82,14 @@ internal sealed partial class RestartPositions
         if (storedLog.HasStore) return false;
         if (SubscriberPositionCodec.Decode(bytes) is not var (positions, wallTicks))
         {
-            call.LogWarning("A peer returned damaged subscriber positions, so subscribers may have missed messages");
+            shared.LogWarning("A peer returned damaged subscriber positions, so subscribers may have missed messages");
             return false;
         }
         if (wallTicks <= _previousWallTicks) return false;
         _previousWallTicks = wallTicks;
-        if (call.Phase == ShutdownPhase.Leaving)
+        if (shared.Phase == ShutdownPhase.Leaving)
         {
-            if (call.Counters.Delivered > 0) return false;
+            if (shared.Counters.Delivered > 0) return false;
             UnusedPositions = bytes;
         }
         _hasRunBefore = true;

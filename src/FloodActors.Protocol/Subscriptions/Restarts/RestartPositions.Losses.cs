@@ -16,7 +16,7 @@ internal sealed partial class RestartPositions
         else if (_hasWarnedOfStream) return;
         if (previous.Point.Position >= position && !previous.HasLoss && !_hasInheritedLoss) return;
         _hasWarnedOfStream = true;
-        call.LogWarning(
+        shared.LogWarning(
             $"The stream '{id}' may have missed messages while this node restarted. Streams do not resume; use "
             + "SubscribeAsync or MessagesAsync to receive every message");
     }
@@ -50,7 +50,7 @@ internal sealed partial class RestartPositions
     public void WarnOfUncertainLoss(string subject)
     {
         if (!_subjectsWithUncertainLoss.Add(subject)) return;
-        call.LogWarning(
+        shared.LogWarning(
             $"A subscriber of {Describe(subject)} does not resume at a position of its own. Unless it is new, it may "
             + "have missed messages in the last restart. Handler classes and durable subscriptions always resume. If "
             + "the subscriber needs only new messages, use StartPosition.Live with a topic's SubscribeAsync or "
@@ -77,7 +77,7 @@ internal sealed partial class RestartPositions
     {
         if (AbsentPositions.Where(absent => absent.AbsentRuns >= MaxAbsentRuns).ToList() is not [var first, ..] all)
             return;
-        call.LogWarning(
+        shared.LogWarning(
             $"The node forgets the positions of subscribers that were absent in its last {MaxAbsentRuns + 1} runs: "
             + $"'{first.Identity}' of {Describe(first.Subject)}{(all.Count > 1 ? $" and {all.Count - 1} more" : "")}. "
             + "If they return, they get no notice of the messages that they have missed. Ignore this if you have "

@@ -14,7 +14,7 @@ internal sealed partial class RestartPositions
     /// <summary>The messages that stopped subscribers have not handled, or null if there are none.</summary>
     public UnhandledMessages? Unhandled { get; private set; }
 
-    private bool IsStopping => call.Phase >= ShutdownPhase.Stopping;
+    private bool IsStopping => shared.Phase >= ShutdownPhase.Stopping;
 
     /// <summary>
     /// The positions of earlier runs whose subscribers have not returned. A new subscriber of the topic replaces only
@@ -64,7 +64,7 @@ internal sealed partial class RestartPositions
         if (!IsStopping) return;
         var stopped = new SubscriberPosition("", SubscriberIdentity.Stream, new ResumePoint(position, keys.Changes));
         // A stream that ends during the leave was counted when the leave began.
-        Record(stopped with { AbsentCount = call.Phase == ShutdownPhase.Leaving ? 0 : 1 }, _stopped);
+        Record(stopped with { AbsentCount = shared.Phase == ShutdownPhase.Leaving ? 0 : 1 }, _stopped);
     }
 
     /// <summary>Records the position of a subscriber that ends during the shutdown.</summary>

@@ -14,7 +14,7 @@ namespace FloodActors.Subscriptions;
 /// the shutdown, the run records where each subscriber stops, and passes on those positions and the unclaimed ones.
 /// </remarks>
 internal sealed partial class RestartPositions(
-    FloodLog log, StoredLog storedLog, KeyMap keys, SharedNodeContext call, SubscribedTopicTable topics)
+    FloodLog log, StoredLog storedLog, KeyMap keys, SharedNodeContext shared, SubscribedTopicTable topics)
 {
     /// <summary>
     /// The startup lasts at least this long after the node or its host has started, or a subscriber has resumed,
@@ -55,19 +55,19 @@ internal sealed partial class RestartPositions(
         ? Math.Max(log.First, RunStart.Position) : long.MaxValue;
 
     /// <summary>True while new subscribers resume. A startup that the shutdown interrupts never ends.</summary>
-    public bool IsStarting => _openStartups > 0 || call.UptimeMs < _startupEndMs;
+    public bool IsStarting => _openStartups > 0 || shared.UptimeMs < _startupEndMs;
 
     public void BeginStartup()
     {
         _isHosted = true;
         _openStartups++;
-        call.PendingWork |= PendingWork.RecomputeRetention;
+        shared.PendingWork |= PendingWork.RecomputeRetention;
     }
 
     public void EndStartup()
     {
         if (!IsStopping) _openStartups--;
-        _unextendedEndMs = Math.Max(_unextendedEndMs, call.UptimeMs);
+        _unextendedEndMs = Math.Max(_unextendedEndMs, shared.UptimeMs);
     }
 
     /// <summary>
@@ -87,7 +87,7 @@ internal sealed partial class RestartPositions(
             // The last claim of a position cannot be part of a trickle, because no further client can take it.
             var limit = claim.IsCertain || claim.Previous!.AbsentCount == 0 || _openStartups > 0
                 ? long.MaxValue : _unextendedEndMs + MaxUncertainExtensionMs;
-            _startupEndMs = Math.Max(_startupEndMs, Math.Min(limit, call.UptimeMs + StartupGraceMs));
+            _startupEndMs = Math.Max(_startupEndMs, Math.Min(limit, shared.UptimeMs + StartupGraceMs));
         }
         return (claim, description.IsRegistered || ShouldResume(claim) ? ResumePointOf(claim) : null);
     }

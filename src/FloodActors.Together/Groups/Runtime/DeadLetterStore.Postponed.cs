@@ -75,7 +75,7 @@ internal sealed partial class DeadLetterStore : IPostponedMessageStore
             if (message is null) return;
             var state = JsonSerializer.Serialize(
                 StateOf(item, attempt), GroupMessageJsonContext.Default.PostponedDto);
-            isSaved = await flood.Read(node => node.State.Subscribers.Durable.DeadLetters.TryCopyPostponed(
+            isSaved = await flood.Invoke(node => node.State.Subscribers.Durable.DeadLetters.TryCopyPostponed(
                 (definition.Name, definition.Topic), message, state)).ConfigureAwait(false);
             if (isSaved && !hasCopy) OnPostponedSaved(message);
         }

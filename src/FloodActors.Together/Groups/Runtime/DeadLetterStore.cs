@@ -115,7 +115,7 @@ internal sealed partial class DeadLetterStore(
             await Task.Delay(PollInterval, ended).ConfigureAwait(false);
             if (!_copyPositions.IsEmpty) Post(FindRequestsAsync);
             if (!_postponed.IsEmpty)
-                LogStart = await flood.Read(node => node.State.StoredLog.First).ConfigureAwait(false);
+                LogStart = await flood.Invoke(node => node.State.StoredLog.First).ConfigureAwait(false);
             await DrainAsync().WaitAsync(ended).ConfigureAwait(false);
         }
     }

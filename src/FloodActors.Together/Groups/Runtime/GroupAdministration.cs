@@ -117,7 +117,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         if (!await flood.IsGroupAsync(group, topic).ConfigureAwait(false))
             ids = ids.Intersect((await LoadAsync().ConfigureAwait(false)).DeadLetterIds);
         await DiscardAsync([.. ids]).ConfigureAwait(false);
-        await flood.Read(node =>
+        await flood.Invoke(node =>
         {
             foreach (var row in rows) node.State.Subscribers.Durable.DeadLetters.Drop((name, topic), row);
             return true;

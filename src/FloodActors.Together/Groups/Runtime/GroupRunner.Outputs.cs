@@ -280,7 +280,7 @@ internal sealed partial class GroupRunner : IGroupDriver
     }
 
     /// <summary>Saves the position from which the store keeps the log. Returns the reason for a refusal.</summary>
-    private Task<string?> SetOffsetAsync(long position) => _flood.Read(node =>
+    private Task<string?> SetOffsetAsync(long position) => _flood.Invoke(node =>
     {
         var (durable, name, topic) = (node.State.Subscribers.Durable, _definition.Name, _definition.Topic);
         // The offset may have passed postponed messages. Moving it back would report their part of the log as lost.

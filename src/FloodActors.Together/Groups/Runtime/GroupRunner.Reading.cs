@@ -76,15 +76,15 @@ internal sealed partial class GroupRunner
     private async Task SubscribeAsync()
     {
         _subscriptions.Add(_tail = new LogTail(_definition.Topic, _readSignal.Set) { Group = _definition });
-        _tailStart = await _flood.Read(_tail.Start).ConfigureAwait(false);
+        _tailStart = await _flood.Invoke(_tail.Start).ConfigureAwait(false);
         var values = _flood.StateOf<GroupValueRouter>();
-        _inbox = await _flood.Read(node => values.Subscribe(node, _definition)).ConfigureAwait(false);
+        _inbox = await _flood.Invoke(node => values.Subscribe(node, _definition)).ConfigureAwait(false);
         _subscriptions.Add(_inbox);
         PassValues();
         if (_definition.Topic is not { } topic) return;
         var notices = _flood.Topic(NoticeTopic, new MetadataOnlyCodec("json"));
         _subscriptions.Add(await notices.Listen(_ => { }, OnEvent).ConfigureAwait(false));
-        foreach (var value in await _flood.Read(node => node.State.Keys.Latest(topic)).ConfigureAwait(false))
+        foreach (var value in await _flood.Invoke(node => node.State.Keys.Latest(topic)).ConfigureAwait(false))
             OnKeyedValue(value);
     }
 
@@ -104,11 +104,11 @@ internal sealed partial class GroupRunner
             {
                 if (_tailStart is not null) await ReadLogAsync().ConfigureAwait(false);
                 var isCaughtUp = _joined.Task.IsCompleted
-                    || await _flood.Read(node => node.State.CatchUp.HasCaughtUp).ConfigureAwait(false);
+                    || await _flood.Invoke(node => node.State.CatchUp.HasCaughtUp).ConfigureAwait(false);
                 var hadOverflowed = _tail.HasOverflowed;
                 if (hadOverflowed)
                 {
-                    _tailStart = await _flood.Read(_tail.Start).ConfigureAwait(false);
+                    _tailStart = await _flood.Invoke(_tail.Start).ConfigureAwait(false);
                     await ReadLogAsync().ConfigureAwait(false);
                 }
                 var mustPoll = hadOverflowed || IsSyncing() || Environment.TickCount64 - polledAt >= IdlePollMs;
@@ -223,7 +223,7 @@ internal sealed partial class GroupRunner
         }
         return new PeerSyncSnapshot(isCaughtUp, [.. isSynced[true]], [.. isSynced[false]])
         {
-            IsNewcomer = !isCaughtUp && await _flood.Read(
+            IsNewcomer = !isCaughtUp && await _flood.Invoke(
                 node => node.Expected.IsNewcomer || node.Expected.StoreCopy.IsIncomplete).ConfigureAwait(false),
         };
     }

@@ -119,7 +119,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
         var counts = flood.StateOf<LagCache>();
         var (next, lag) = counts.TryGetValue(Id, out var known) && known.Version == _version
             ? (known.Next, known.Lag) : (0, 0);
-        var logEnd = await flood.Read(node => node.State.Log.Next).WaitAsync(cancellation).ConfigureAwait(false);
+        var logEnd = await flood.Invoke(node => node.State.Log.Next).WaitAsync(cancellation).ConfigureAwait(false);
         var scanner = new UnfinishedMessageScanner(topic, name, next)
         {
             IsDone = IsDoneOrReplicated, StartFrom = StartFrom,

@@ -67,9 +67,9 @@ public sealed class FaultFreeDelayRegressionTests
         var peers = new PeerList();
         peers.Add(asked);
         peers.Add(other);
-        var call = new SharedNodeContext(eventBuffer: 16) { Now = 5000 };
+        var shared = new SharedNodeContext(eventBuffer: 16) { Now = 5000 };
         var routes = new BroadcastTrees(
-            new FloodSettings(), new Origin(1, "", ""), salt: 1, peers, new FloodLog(), call);
+            new FloodSettings(), new Origin(1, "", ""), salt: 1, peers, new FloodLog(), shared);
         var author = new Origin(3, "c", "");
         asked.Routes.Pruned.Add(routes.Of(author.Incarnation));
         byte copies = 0;

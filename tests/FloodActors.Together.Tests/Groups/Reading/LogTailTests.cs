@@ -12,7 +12,7 @@ public sealed class LogTailTests : InFolder
         await using var node = new TogetherNode("one", Folder).Start();
         var signals = 0;
         await using var tail = new LogTail("orders", () => signals++);
-        await node.Flood.Read(tail.Start);
+        await node.Flood.Invoke(tail.Start);
         var other = node.Flood.Topic<int>("other");
 
         var ids = await Task.WhenAll(Enumerable.Range(0, 500).Select(number => other.PublishAsync(number)));
@@ -27,10 +27,10 @@ public sealed class LogTailTests : InFolder
     {
         await using var node = new TogetherNode("one", Folder).Start();
         await using var earlier = new LogTail("other", () => { });
-        await node.Flood.Read(earlier.Start);
+        await node.Flood.Invoke(earlier.Start);
         await node.Orders.PublishAsync(new Order(0, "Ann"));
         await using var tail = new LogTail("orders", () => { });
-        await node.Flood.Read(tail.Start);
+        await node.Flood.Invoke(tail.Start);
         var random = new Random(1);
         List<ulong> orders = [], others = [], queued = [], reported = [];
 
@@ -57,7 +57,7 @@ public sealed class LogTailTests : InFolder
         var handled = new ConcurrentQueue<int>();
         await using var node = new TogetherNode("one", Folder).Start();
         await using var witness = new LogTail("orders", () => { });
-        await node.Flood.Read(witness.Start);
+        await node.Flood.Invoke(witness.Start);
         await using var consumer = await node.Orders.ConsumeAsync(
             "billing",
             order => Task.Run(() => handled.Enqueue(order.Value.Number)),

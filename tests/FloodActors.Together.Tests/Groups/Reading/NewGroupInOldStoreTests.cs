@@ -20,7 +20,7 @@ public sealed class NewGroupInOldStoreTests : InFolder
         for (var i = 0; i < 300; i++) await node.Flood.Topic<string>("other").PublishAsync(new string('x', 10_000));
         await node.Flood.AppendAsync("stored", Saved.OnDisk);
         await Eventually.HoldsAsync(
-            () => node.Flood.Read(one => one.State.StoredLog.State is { First: > 0, HasMoreToDelete: false }),
+            () => node.Flood.Invoke(one => one.State.StoredLog.State is { First: > 0, HasMoreToDelete: false }),
             "retention has finished");
 
         await using var consumer = await node.Orders.ConsumeAsync("billing", _ => Task.CompletedTask);

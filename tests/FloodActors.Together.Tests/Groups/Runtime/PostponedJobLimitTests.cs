@@ -24,7 +24,7 @@ public sealed class PostponedJobLimitTests : PostponedJobTestBase
 
         await WhenOffsetHasPassedAsync(node);
 
-        Task<int> CountValuesAsync() => node.Flood.Read(state => state.State.Keys.Latest(ConsumerGroupKeyFormat.Topic)
+        Task<int> CountValuesAsync() => node.Flood.Invoke(state => state.State.Keys.Latest(ConsumerGroupKeyFormat.Topic)
             .Count(value => ConsumerGroupKeyFormat.IsDeadLetter(value.Key!)
                 || ConsumerGroupKeyFormat.PostponedIn(value.Key!) is not null));
     }

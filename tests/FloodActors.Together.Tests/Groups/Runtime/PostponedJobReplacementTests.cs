@@ -17,7 +17,7 @@ public sealed class PostponedJobReplacementTests : PostponedJobTestBase
             {
                 await Eventually.HoldsAsync(
                     async () => await one.Flood.ReadAsync(new() { Topic = "orders" }).ToListAsync() is [var job]
-                        && await one.Flood.Read(state =>
+                        && await one.Flood.Invoke(state =>
                             state.State.Subscribers.Durable.Offsets.Any(offset => offset.Position > job.Position)),
                     "the group's offset has passed the job");
             }

@@ -19,7 +19,7 @@ public abstract class PostponedJobTestBase : InFolder
 
     private protected static Task WhenOffsetHasPassedAsync(TogetherNode node) => Eventually.HoldsAsync(
         async () => await node.Flood.ReadAsync(new() { Topic = "orders" }).ToListAsync() is [.., var last]
-            && await node.Flood.Read(state =>
+            && await node.Flood.Invoke(state =>
                 state.State.Subscribers.Durable.Offsets.Any(offset => offset.Position > last.Position)),
         "the group's offset has passed the jobs");
 

@@ -9,7 +9,7 @@ namespace FloodActors.Nodes;
 /// The state shared by a node's components: identity, settings, current time, replication state, links and the driver.
 /// A component knows this context and the components below it; only <see cref="Node"/> knows all of them.
 /// </summary>
-internal sealed class NodeContext(
+internal sealed class NodeServices(
     FloodSettings settings, INodeDriver driver, FloodAddress address, NodeHandshakeInfo self, FloodState state,
     DurabilityCoordinator durability)
 {
@@ -41,7 +41,7 @@ internal sealed class NodeContext(
     public MonotonicAndWallTime At { get; private set; }
 
     /// <summary>True once a graceful leave has started.</summary>
-    public bool IsLeaving => state.Call.Phase == ShutdownPhase.Leaving;
+    public bool IsLeaving => state.Shared.Phase == ShutdownPhase.Leaving;
 
     /// <summary>The error with which every append is currently rejected, or null while appends are accepted.</summary>
     public FloodRejection? AppendRejection { get; set; }

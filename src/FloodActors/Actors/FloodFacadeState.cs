@@ -14,7 +14,7 @@ namespace FloodActors.Actors;
 /// <param name="RejectedAppends">Counts appends that were rejected on the caller's thread.</param>
 /// <param name="Codec">Encodes and decodes payloads.</param>
 /// <param name="Callbacks">Callbacks that are subscribed before the node starts.</param>
-internal sealed record FloodSharedState(
+internal sealed record FloodFacadeState(
     FloodSettings Settings, AppendQueue Queue, RejectedAppendCounters RejectedAppends, PayloadCodec Codec,
     FloodCallbacks? Callbacks) : INoSerializationVerificationNeeded, ICompletion<FlushResult>
 {
@@ -117,10 +117,10 @@ internal sealed record FloodSharedState(
     /// <summary>
     /// Returns only the type name, because Akka logs an actor's arguments when the actor cannot be created.
     /// </summary>
-    public override string ToString() => nameof(FloodSharedState);
+    public override string ToString() => nameof(FloodFacadeState);
 
     /// <exception cref="FloodConfigurationException">A setting is wrong.</exception>
-    public static FloodSharedState Create(FloodSettings settings, FloodCallbacks? callbacks)
+    public static FloodFacadeState Create(FloodSettings settings, FloodCallbacks? callbacks)
     {
         settings.Validate();
         try
@@ -129,7 +129,7 @@ internal sealed record FloodSharedState(
             {
                 ClassifyCaller = settings.OnLag == LagPolicy.Wait ? AppendCallerClassifier.ClassifyCaller : null,
             };
-            return new FloodSharedState(
+            return new FloodFacadeState(
                 settings, queue, new RejectedAppendCounters(), new PayloadCodec(
                     PayloadOptions.Of(settings)), callbacks);
         }
