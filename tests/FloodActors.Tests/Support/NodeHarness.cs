@@ -78,6 +78,9 @@ internal sealed class NodeHarness : ScriptedNodeDriver
         FloodAddress.TryParse($"akka.tcp://{name}@host:1/user/flood", "/user/flood", out var address)
             ? address : throw new ArgumentException(name);
 
+    public override ILinkDriver Dial(Link link, LinkSetup setup, string address) =>
+        throw new NotSupportedException("The node only accepts links.");
+
     protected override ILinkDriver AddLink(Link link, LinkSetup setup)
     {
         _peers.Add(new FakeRemotePeer(this, link));

@@ -49,7 +49,7 @@ internal abstract class ScriptedNodeDriver(long now, ulong random) : INodeDriver
 
     ulong INodeDriver.Random() => random++;
 
-    ILinkDriver INodeDriver.Dial(Link link, LinkSetup setup, string address) => AddLink(link, setup);
+    public virtual ILinkDriver Dial(Link link, LinkSetup setup, string address) => AddLink(link, setup);
 
     ILinkDriver INodeDriver.Accept(Link link, LinkSetup setup, IHandshakeInitiator dialler) => AddLink(link, setup);
 
