@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Deduplication;
@@ -35,7 +34,6 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
     }
 
     /// <inheritdoc/>
-    [MethodImpl(Compilation.Untiered)]
     public override void OnAppended(FloodMessage message)
     {
         if (message.Header is not { } header

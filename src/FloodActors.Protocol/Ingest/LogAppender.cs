@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FloodActors.Deduplication;
 using FloodActors.Log;
@@ -89,7 +88,6 @@ internal sealed class LogAppender(
     public static bool IsInitialSyncResponse(in ReceivedRecord entry, Peer from) =>
         entry.Type == RecordType.Answer && !from.InitialSync.IsDone;
 
-    [MethodImpl(Compilation.Untiered)]
     private void AddRun(in AcceptedMessageRange run, ReadOnlySpan<int> indexes, MonotonicAndWallTime at)
     {
         byte[] slab = [];
@@ -138,7 +136,6 @@ internal sealed class LogAppender(
         run.Carrier.CountReceived(indexes.Length);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Add(
         in MessageId id, PayloadKind kind, ReadOnlyMemory<byte> body, Origin author, bool bringsOrigin, Peer? carrier,
         in LogEntryMetadata metadata, int hops, MonotonicAndWallTime at, byte[]? header, long number,
@@ -165,7 +162,6 @@ internal sealed class LogAppender(
     /// <summary>
     /// Stops waiting for a message that was just added to the log, if a peer had announced it or a copy was held back.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void CompletePending(in MessageId id, long position)
     {
         if (pending.OnIngested(id, shared.Now) is { } waited) ApplyPendingState(waited, position);

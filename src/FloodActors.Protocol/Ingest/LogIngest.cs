@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Deduplication;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -58,7 +57,6 @@ internal sealed class LogIngest(
     /// Accepts or refuses a received message. Returns false if only this copy was refused, so that a copy from another
     /// peer can still be accepted.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Ingest(in IngestItem item, long now)
     {
         ref var entry = ref item.Entry;

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FloodActors.Deduplication;
 using FloodActors.Links;
@@ -143,7 +142,6 @@ internal sealed partial class PendingMessageTracker(
     /// <param name="now">Milliseconds of the monotonic clock.</param>
     /// <param name="isOffer">Whether to request the message immediately.</param>
     /// <param name="size">The upper bound of the message's size, if it may already be in flight.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void OnAnnounced(in MessageId id, Peer peer, long now, bool isOffer, int size = 0)
     {
         ref var announced = ref FindOrAdd(id).Announced;

@@ -269,7 +269,6 @@ internal sealed class LinkSender
             new Frame(_link.PeerSession, _window.Next, acks, Push(size), 0, size) { Records = records }, position);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private (Frame Frame, long Position) EncodedFrame()
     {
         _writer.WritesProgress = _link.Capabilities.Has(LinkFeatures.Progress);

@@ -26,7 +26,6 @@ internal sealed class PackedMessageQueue
     public long SpareBytes { get; private set; }
 
     /// <summary>Adds a copy of a message, without its id and position.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public Location Enqueue(FloodMessage message)
     {
         var payload = message.Encoded.Span;

@@ -6,8 +6,8 @@ namespace FloodActors;
 internal static class Compilation
 {
     /// <summary>
-    /// Optimizes a method once, at its first call, and never again as part of a caller. This is for methods that run
-    /// for every frame or tick, and that compile to more than about 600 bytes, including what they inline.
+    /// Optimizes a method once, at its first call. This is for methods that run for every frame or tick, and that
+    /// compile to more than about 600 bytes, including what they inline.
     /// </summary>
     /// <remarks>
     /// <para>
@@ -17,9 +17,10 @@ internal static class Compilation
     /// code had been compiled.
     /// </para>
     /// <para>
-    /// Of the code that runs for every message, mark only large methods with few virtual calls. Codecs and handler
-    /// calls need the profile. Each marked method also adds to the start-up time, because ReadyToRun skips it.
+    /// Do not use this for code that runs for every message, because that code needs the profile. Each marked method
+    /// also adds to the start-up time, because ReadyToRun skips it. The sections <c>cold</c> and <c>ready-to-run</c> of
+    /// <c>bench/all.sh</c> measure the gain and the cost.
     /// </para>
     /// </remarks>
-    public const MethodImplOptions Untiered = MethodImplOptions.AggressiveOptimization | MethodImplOptions.NoInlining;
+    public const MethodImplOptions Untiered = MethodImplOptions.AggressiveOptimization;
 }

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Replication;
 using FloodActors.Wire;
 
@@ -44,7 +43,6 @@ internal sealed class AppendProcessor(
     /// <summary>
     /// Processes queued appends until backpressure stops them. Returns true if any log append was processed.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Process()
     {
         if (_startupEndsAt is null) Start();

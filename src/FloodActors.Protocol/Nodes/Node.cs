@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Core;
 using FloodActors.Deduplication;
 using FloodActors.Durability;
@@ -200,7 +199,6 @@ internal sealed partial class Node
     /// Runs the follow-up work at the end of a call into the node: sends batches to the links and subscribers that are
     /// ready for one, trims the log, processes unblocked appends, and schedules store writes and timers.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void RunPendingWork(OutboundDispatchCause trigger = OutboundDispatchCause.Any, Link? by = null)
     {
         if (IsPending(PendingWork.AckHeldBatches)) Inbound.ConfirmCompleted();

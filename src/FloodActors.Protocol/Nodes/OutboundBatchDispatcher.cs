@@ -118,7 +118,6 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
         _linksWithDemand.Add(link);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public void Dispatch(Link link)
     {
         if (link.Demand is not { } demand || link.Peer is not { } peer) return;
@@ -213,7 +212,6 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
     }
 
     /// <summary>Sends a subscriber its next batch, if there is one. Returns false if the subscriber is busy.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool Dispatch(Subscriber subscriber)
     {
         var (version, subscribers) = (VersionFor(subscriber), node.State.Subscribers);

@@ -184,7 +184,6 @@ internal sealed class CausalOrderer(
             seen.Prefetch(entry.IdAt(n, out _));
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private bool ProcessIds(Peer from, ReceivedBatch batch, in ReceivedRecord entry, MonotonicAndWallTime at)
     {
         for (; batch.NextId < entry.IdCount; batch.NextId++)
@@ -252,7 +251,6 @@ internal sealed class CausalOrderer(
     /// <summary>
     /// Puts the unprocessed records of a batch into the peer's hold-back queue, where they wait for earlier messages.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void Hold(Peer from, ReceivedBatch batch)
     {
         if (!batch.HasOrderedRecords)
@@ -291,7 +289,6 @@ internal sealed class CausalOrderer(
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void DrainInboxes(MonotonicAndWallTime at)
     {
         // Each round consumes a record from some peer's hold-back queue, so the loop terminates.
@@ -307,7 +304,6 @@ internal sealed class CausalOrderer(
         pending.RequestOverdue(_blockedPeers, at.Now);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private bool DrainInbox(Peer peer, MonotonicAndWallTime at)
     {
         var moved = false;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Deduplication;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -36,7 +35,6 @@ internal sealed partial class LogRetention(
     /// Drops messages that are beyond capacity and no longer needed, and more if readers lag too far. Call this after
     /// appending, after receiving, and whenever a reader advances.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Trim()
     {
         UpdateLimits();
@@ -52,7 +50,6 @@ internal sealed partial class LogRetention(
     }
 
     /// <summary>Packs the messages beyond <c>capacity</c> that every active reader has passed.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private void PackWindow()
     {
         _lastPackedAt = log.DataStart;

@@ -163,8 +163,6 @@ public sealed partial class FloodTopic<T>
 
     private HandlerInvoker InvokerOf(Func<MessageContext<T>, Task> handler, object source, TimeSpan? timeout)
     {
-        // Create the JSON reader now, so that a backlog does not build up behind the first message's reflection.
-        _ = (Codec as JsonCodec<T>)?.Reader;
         return new HandlerInvoker(Flood, HandleAsync, source) { Timeout = timeout, IsCancellable = true };
 
         Task HandleAsync(FloodMessage message, int attempt, CancellationToken token) => handler(

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 
@@ -86,7 +85,6 @@ internal sealed class TimerHeap(Func<TimeSpan> clock, TimeSpan resolution, ILogg
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Enqueue(Entry entry)
     {
         // An actor with a receive timeout cancels one timer for each message, long before that timer is due.

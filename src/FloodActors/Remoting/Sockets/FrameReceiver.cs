@@ -71,7 +71,6 @@ internal sealed class FrameReceiver(Stream stream, FrameReader frames, Action<Re
     }
 
     /// <summary>Starts the next read. After this call, another thread may be processing the result.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private void Read()
     {
         var read = stream.ReadAsync(frames.ReadBuffer).ConfigureAwait(false).GetAwaiter();

@@ -46,7 +46,6 @@ internal sealed class EpollNetworkStream : NetworkStream
         socket.Blocking = true;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var reading = _reading.Begin(buffer);

@@ -44,7 +44,6 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public void Execute()
     {
         int result;
@@ -86,7 +85,6 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
     protected abstract bool Try(out int result);
 
     /// <returns>False if the operation is now pending. Another thread may already have resumed it.</returns>
-    [MethodImpl(Compilation.Untiered)]
     private bool TryOrWait(out int result)
     {
         do

@@ -124,7 +124,7 @@ internal sealed class SocketPoller
     /// Waits for one event and handles it. Not inlined, so that the callback is not kept alive during the next wait.
     /// </summary>
     /// <returns>False if no event arrived.</returns>
-    [MethodImpl(Compilation.Untiered)]
+    [MethodImpl(MethodImplOptions.NoInlining)]
     private bool Serve()
     {
         Interlocked.Increment(ref _waiting);
