@@ -11,15 +11,18 @@ public sealed class QuietEndTests : LongTimeoutTestKit
     [Fact]
     public async Task Disposing_twenty_nodes_in_one_system_logs_nothing()
     {
-        var lines = new ConcurrentQueue<string>();
-        var listener = Sys.ActorOf(Props.Create(() => new WarningRecorderActor(lines)));
         var network = await FloodNetwork.InOneSystemAsync(Sys, Topology.Ring(20));
         await network[0].Flood.AppendAsync("hello");
         await network.AwaitMessagesAsync(1);
-        Assert.True(Sys.EventStream.Subscribe(listener, typeof(LogEvent)));
-        Assert.True(Sys.EventStream.Subscribe(listener, typeof(DeadLetter)));
+        var log = AkkaLogCollector.Of(Sys, typeof(LogEvent));
+        Assert.True(Sys.EventStream.Subscribe(TestActor, typeof(DeadLetter)));
         await network.DisposeAsync();
-        await ExpectOnlyAsync(Sys, lines);
+
+        await log.FlushAsync();
+        Assert.DoesNotContain(log.Events, entry => entry is Warning or Error);
+        Assert.DoesNotContain(log.Lines, line => line.Contains("DeadLetter", StringComparison.OrdinalIgnoreCase));
+        TestActor.Tell("the end");
+        await ExpectMsgAsync("the end"); // A dead letter would arrive first.
     }
 
     [Fact]
@@ -35,29 +38,9 @@ public sealed class QuietEndTests : LongTimeoutTestKit
         await network.DisposeAsync();
         Assert.True(QuietEndLogger.Lines.IsEmpty, string.Join('\n', QuietEndLogger.Lines));
     }
-
-    /// <summary>Publishes a marker and asserts that no other line was logged before it.</summary>
-    private async Task ExpectOnlyAsync(ActorSystem system, ConcurrentQueue<string> lines)
-    {
-        system.EventStream.Publish(new Warning("test", typeof(QuietEndTests), "the end"));
-        await AwaitConditionAsync(() =>
-            Task.FromResult(lines.Any(line => line.Contains("the end", StringComparison.Ordinal))));
-        var others = lines.Where(line => !line.Contains("the end", StringComparison.Ordinal)).ToList();
-        Assert.True(others.Count == 0, string.Join('\n', others));
-    }
-
-    private sealed class WarningRecorderActor(ConcurrentQueue<string> lines) : UntypedActor
-    {
-        protected override void OnReceive(object message)
-        {
-            if (message is not LogEvent || message is Warning or Error
-                || message.ToString()!.Contains("DeadLetter", StringComparison.OrdinalIgnoreCase))
-                lines.Enqueue(message.ToString()!);
-        }
-    }
 }
 
-/// <summary>A logger that records its log lines.</summary>
+/// <summary>A logger for <c>akka.loggers</c>. The network silences such loggers, but no other subscriber.</summary>
 public sealed class QuietEndLogger : ReceiveActor
 {
     internal static readonly ConcurrentQueue<string> Lines = new();
