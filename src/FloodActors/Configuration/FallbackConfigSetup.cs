@@ -21,7 +21,7 @@ internal sealed class FallbackConfigSetup(Config fallback) : Setup
         if (settings.Setup.Get<FallbackConfigSetup>() is { HasValue: true } setup)
             settings.InjectTopLevelFallback(setup.Value.Fallback);
         // A system that is created from the HOCON of an Akka.Hosting builder has neither the setup nor the defaults.
-        else if (!settings.Config.HasPath("flood.listener-dispatcher.may-block"))
+        else if (!LibraryDefaults.AreIn(settings.Config))
             settings.InjectTopLevelFallback(LibraryDefaults.Copy());
     }
 }

@@ -21,6 +21,10 @@ internal static class LibraryDefaults
     /// <summary>Returns a copy, in which the caller may add, replace and remove values.</summary>
     public static Config Copy() => new(new HoconRoot(Copy(s_config.Root)));
 
+    /// <summary>True if a configuration has every key and subsection of the section <c>flood</c>.</summary>
+    public static bool AreIn(Config config) =>
+        s_config.GetValue("flood").GetObject().Items.Keys.All(key => config.HasPath($"flood.{key}"));
+
     /// <summary>True if the scalar at a path comes from a copy of the defaults.</summary>
     public static bool Supply(Config config, string path) => s_config.GetValue(path) is { } own
         && own.Values.SequenceEqual(config.GetValue(path).Values, ReferenceEqualityComparer.Instance);

@@ -10,6 +10,15 @@ namespace FloodActors.Hosting.Tests;
 public sealed class HostedDefaultsTests
 {
     [Fact]
+    public void Own_dispatcher_setting_does_not_replace_the_defaults()
+    {
+        var builder = new AkkaConfigurationBuilder(new ServiceCollection(), "plain").WithFlood()
+            .AddHocon("flood.listener-dispatcher.may-block = on", HoconAddMode.Prepend);
+        using var system = ActorSystem.Create("plain", builder.Configuration.Value);
+        Assert.True(system.Dispatchers.HasDispatcher("flood.dispatcher"));
+    }
+
+    [Fact]
     public async Task System_that_is_created_from_the_hocon_of_a_builder_has_the_defaults()
     {
         var builder = new AkkaConfigurationBuilder(new ServiceCollection(), "defaults")
