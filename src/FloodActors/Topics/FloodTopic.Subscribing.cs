@@ -193,6 +193,8 @@ public sealed partial class FloodTopic<T>
         SubscriberDeliverySink sink, HandlerInvoker? invoker, CancellationToken cancellation)
     {
         cancellation.ThrowIfCancellationRequested();
+        // Create the reader now, so that the first messages do not wait for reflection.
+        _ = (Codec as JsonCodec<T>)?.Reader;
         var options = sink.Filter!.Options;
         var identity = sink.Watched is { } actor
             ? Flood.IdentityOf(actor) : options.HandlerClass?.ToString() ?? SubscriberIdentity.Lambda;

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
@@ -33,8 +34,9 @@ internal sealed class JsonValueReader<T>
         _keepsCaseRule = isCaseSensitive || isHandBuilt || type.Options.PropertyNameCaseInsensitive;
         _keepsDeclaredCase = hasApplicationOptions && !_keepsCaseRule;
         if (isHandBuilt || Derive(type, ignoreCase: false, isStrict: true) is not { } exact) return;
-        _exactPaths = exact is JsonTypeInfo<T> own && FlatRecordReader.TryCreate(own) is { } flat
-            ? [flat, ReaderOf(exact)] : [ReaderOf(exact)];
+        _exactPaths = [ReaderOf(exact)];
+        if (RuntimeFeature.IsDynamicCodeCompiled && exact is JsonTypeInfo<T> own
+            && OrderedJsonReader.TryCreate(own) is { } ordered) _exactPaths = [ordered, .. _exactPaths];
     }
 
     /// <summary>False if the application has asked for exact names.</summary>
@@ -99,6 +101,7 @@ internal sealed class JsonValueReader<T>
         ? new(derived, _keepsCaseRule, isHandBuilt: false, _keepsDeclaredCase) { AllowsRenaming = AllowsRenaming }
         : this;
 
+    [MethodImpl(Compilation.Untiered)]
     private T ReadMembers(ReadOnlySpan<byte> json, out JsonMemberScan scan)
     {
         scan = default;

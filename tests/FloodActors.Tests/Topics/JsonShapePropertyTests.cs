@@ -1,10 +1,11 @@
+extern alias generator;
+
 using System.Buffers;
 using System.Collections;
 using System.Reflection;
 using System.Text;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
-using System.Text.Json.SourceGeneration;
 using System.Text.RegularExpressions;
 using Microsoft.CodeAnalysis;
 using Microsoft.CodeAnalysis.CSharp;
@@ -114,7 +115,7 @@ public sealed class JsonShapePropertyTests
         var compilation = CSharpCompilation.Create(
             "GeneratedShapes", [CSharpSyntaxTree.ParseText(source)], references,
             new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary));
-        CSharpGeneratorDriver.Create(new JsonSourceGenerator())
+        CSharpGeneratorDriver.Create(new generator::System.Text.Json.SourceGeneration.JsonSourceGenerator())
             .RunGeneratorsAndUpdateCompilation(compilation, out var generated, out _);
         using var image = new MemoryStream();
         var result = generated.Emit(image);

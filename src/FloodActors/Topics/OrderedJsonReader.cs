@@ -1,0 +1,205 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Reflection;
+using System.Reflection.Emit;
+using System.Runtime.CompilerServices;
+using System.Text;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+
+namespace FloodActors.Topics;
+
+/// <summary>Deserializes a whole message body.</summary>
+/// <exception cref="JsonException">The body is invalid, or does not have the form that the reader expects.</exception>
+internal delegate T JsonBodyReader<out T>(ReadOnlySpan<byte> json);
+
+/// <summary>
+/// Reads objects whose members all arrive in their declared order, as a publisher of the same type writes them.
+/// System.Text.Json parses and converts each scalar, and this class passes it straight to a constructor or a setter.
+/// <see cref="JsonSerializer"/> accepts any order, and spends much of its time on finding and buffering the members.
+/// </summary>
+[RequiresDynamicCode("Emits a method for each type.")]
+internal sealed class OrderedJsonReader(JsonSerializerOptions options)
+{
+    // A type's entry is null while its reader is being created, so a recursive type is left to the serializer.
+    private readonly Dictionary<Type, ValueReader?> _readers = [];
+
+    private delegate object Constructor(ref Utf8JsonReader reader);
+
+    /// <summary>Returns null unless the contract is an object of scalars, lists and other such objects.</summary>
+    /// <param name="type">A contract that its options have cached, and that has only built-in converters.</param>
+    public static JsonBodyReader<T>? TryCreate<T>(JsonTypeInfo<T> type)
+    {
+        if (type.Kind != JsonTypeInfoKind.Object
+#pragma warning disable SYSLIB0020 // The option is obsolete, but applications can still set it.
+            || type.Options.IgnoreNullValues
+#pragma warning restore SYSLIB0020
+            || type.Options is not { ReferenceHandler: null, RespectNullableAnnotations: false }
+            || new OrderedJsonReader(type.Options).ReaderOf(typeof(T)) is not ValueReader<T> root) return null;
+        var limits = new JsonReaderOptions { MaxDepth = type.Options.MaxDepth };
+        return [MethodImpl(Compilation.Untiered)] (json) =>
+        {
+            try
+            {
+                var reader = new Utf8JsonReader(json, limits);
+                reader.Read();
+                var value = root.Read(ref reader)!;
+                return reader.Read() ? throw new JsonException() : value;
+            }
+            // The caller reads the body again with the serializer, which decides whether and how it fails.
+            catch (Exception e) when (e is not (JsonException or OutOfMemoryException))
+            {
+                throw new JsonException(e.Message, e);
+            }
+        };
+    }
+
+    private static void Expect(bool condition)
+    {
+        if (!condition) throw new JsonException();
+    }
+
+    private ValueReader? ReaderOf(Type type)
+    {
+        if (!_readers.TryAdd(type, null)) return _readers[type];
+        var contract = options.GetTypeInfo(type);
+        return _readers[type] = contract switch
+        {
+            not { PolymorphismOptions: null, OnDeserializing: null, OnDeserialized: null } => null,
+            { Kind: JsonTypeInfoKind.None } when type.IsValueType || type == typeof(string) =>
+                Create(typeof(ScalarReader<>).MakeGenericType(type), contract),
+            { Kind: JsonTypeInfoKind.Enumerable, ElementType: { } element }
+                when (type.IsSZArray || type.IsAssignableFrom(typeof(List<>).MakeGenericType(element)))
+                    && ReaderOf(element) is { } elements =>
+                Create(typeof(ListReader<,>).MakeGenericType(type, element), contract, elements),
+            { Kind: JsonTypeInfoKind.Object, ElementType: null } when !type.IsAbstract => ObjectReaderOf(contract),
+            _ => null,
+        };
+    }
+
+    /// <summary>Returns null unless the constructor takes the first members, and the rest have setters.</summary>
+    private ValueReader? ObjectReaderOf(JsonTypeInfo type)
+    {
+        var constructor = type.CreateObject is null ? type.ConstructorAttributeProvider as ConstructorInfo : null;
+        var parameters = constructor?.GetParameters() ?? [];
+        if (constructor is null ? type.CreateObject is null : parameters.Length == 0) return null;
+        List<Member> members = [];
+        foreach (var (index, property) in type.Properties.Index())
+        {
+            var isBound = index < parameters.Length
+                ? property.AssociatedParameter is { IsMemberInitializer: false } parameter
+                    && parameter.Position == index && parameters[index].ParameterType == property.PropertyType
+                : property is { AssociatedParameter: null, Set: not null };
+            if (!isBound || !IsPlain(type, property) || ReaderOf(property.PropertyType) is not { } value) return null;
+            members.Add(new Member(Encoding.UTF8.GetBytes(property.Name), value, property.Set));
+        }
+        if (members.Count < parameters.Length) return null;
+        var construct = constructor is null
+            ? (ref _) => type.CreateObject!() : Compile(constructor, [.. members[..parameters.Length]]);
+        return Create(typeof(ObjectReader<>).MakeGenericType(type.Type), construct, members[parameters.Length..]);
+    }
+
+    /// <summary>True if the member is always written, and reading it only replaces its value.</summary>
+    private bool IsPlain(JsonTypeInfo type, JsonPropertyInfo property) =>
+        property is { Get: not null, CustomConverter: null }
+        && property.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: true) == false
+        && (property.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling
+            ?? options.PreferredObjectCreationHandling) == JsonObjectCreationHandling.Replace;
+
+    private static ValueReader Create(
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] Type reader,
+        params object[] arguments) => (ValueReader)Activator.CreateInstance(reader, arguments)!;
+
+    /// <summary>Emits a method that reads each argument, and then calls the constructor.</summary>
+    private static Constructor Compile(ConstructorInfo constructor, Member[] arguments)
+    {
+        var type = constructor.DeclaringType!;
+        var method = new DynamicMethod(
+            $"Read{type.Name}", typeof(object), [typeof(Member[]), typeof(Utf8JsonReader).MakeByRefType()],
+            typeof(OrderedJsonReader).Module, skipVisibility: true);
+        var (il, read) = (method.GetILGenerator(), typeof(Member).GetMethod(nameof(Member.Read))!);
+        foreach (var parameter in constructor.GetParameters())
+        {
+            il.Emit(OpCodes.Ldarg_0);
+            il.Emit(OpCodes.Ldc_I4, parameter.Position);
+            il.Emit(OpCodes.Ldelem_Ref);
+            il.Emit(OpCodes.Ldarg_1);
+            il.Emit(OpCodes.Call, read.MakeGenericMethod(parameter.ParameterType));
+        }
+        il.Emit(OpCodes.Newobj, constructor);
+        if (type.IsValueType) il.Emit(OpCodes.Box, type);
+        il.Emit(OpCodes.Ret);
+        return method.CreateDelegate<Constructor>(arguments);
+    }
+
+    private sealed class Member(byte[] name, ValueReader value, Action<object, object?>? set)
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public T? Read<T>(ref Utf8JsonReader reader)
+        {
+            MoveToValue(ref reader);
+            return ((ValueReader<T>)value).Read(ref reader);
+        }
+
+        public void ReadInto(object owner, ref Utf8JsonReader reader)
+        {
+            MoveToValue(ref reader);
+            set!(owner, value.ReadBoxed(ref reader));
+        }
+
+        [MethodImpl(Compilation.Untiered)]
+        private void MoveToValue(ref Utf8JsonReader reader) =>
+            Expect(reader.Read() && reader.ValueTextEquals(name) && reader.Read());
+    }
+
+    /// <summary>Reads the value that begins at the current token.</summary>
+    private abstract class ValueReader
+    {
+        public abstract object? ReadBoxed(ref Utf8JsonReader reader);
+    }
+
+    private abstract class ValueReader<T> : ValueReader
+    {
+        public abstract T? Read(ref Utf8JsonReader reader);
+
+        [MethodImpl(Compilation.Untiered)]
+        public sealed override object? ReadBoxed(ref Utf8JsonReader reader) => Read(ref reader);
+    }
+
+    private sealed class ScalarReader<T>(JsonTypeInfo type) : ValueReader<T>
+    {
+        private readonly JsonConverter<T> _converter = (JsonConverter<T>)type.Converter;
+
+        [MethodImpl(Compilation.Untiered)]
+        public override T? Read(ref Utf8JsonReader reader) => _converter.Read(ref reader, type.Type, type.Options);
+    }
+
+    private sealed class ListReader<T, TElement>(JsonTypeInfo type, ValueReader<TElement> elements) : ValueReader<T>
+    {
+        private readonly bool _isArray = typeof(T).IsArray;
+
+        [MethodImpl(Compilation.Untiered)]
+        public override T? Read(ref Utf8JsonReader reader)
+        {
+            if (reader.TokenType == JsonTokenType.Null) return default;
+            Expect(reader.TokenType == JsonTokenType.StartArray);
+            var list = (List<TElement?>?)type.CreateObject?.Invoke() ?? [];
+            while (reader.Read() && reader.TokenType != JsonTokenType.EndArray) list.Add(elements.Read(ref reader));
+            return (T)(_isArray ? list.ToArray() : (object)list);
+        }
+    }
+
+    private sealed class ObjectReader<T>(Constructor construct, List<Member> settable) : ValueReader<T>
+    {
+        [MethodImpl(Compilation.Untiered)]
+        public override T? Read(ref Utf8JsonReader reader)
+        {
+            if (reader.TokenType == JsonTokenType.Null && !typeof(T).IsValueType) return default;
+            Expect(reader.TokenType == JsonTokenType.StartObject);
+            var value = construct(ref reader);
+            foreach (var member in settable) member.ReadInto(value, ref reader);
+            Expect(reader.Read() && reader.TokenType == JsonTokenType.EndObject);
+            return (T)value;
+        }
+    }
+}
