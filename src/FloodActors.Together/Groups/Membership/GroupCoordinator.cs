@@ -192,6 +192,9 @@ internal sealed class GroupCoordinator
     /// <summary>Notes that another member has announced itself, proposed a view or acknowledged one.</summary>
     public void OnProgress() => _barrier.LastProgressAt = _context.Now;
 
+    /// <summary>Notes that the group's records may be waiting behind a backlog of other messages.</summary>
+    public void OnBacklog() => _barrier.LastBacklogAt = _context.Now;
+
     /// <summary>
     /// Ends the wait after a pause. After a long pause, a member that was paused too may have missed the same records.
     /// Its reply only shortens the wait to the time that the links to the other nodes need to reopen.
@@ -224,7 +227,8 @@ internal sealed class GroupCoordinator
             _probeSentAt = null;
         }
         if (View is not null && _barrier.MarkUnresponsive(View, now)) OnReachableChanged();
-        var hasMissedView = IsBehind && now - _highestGenerationAt >= _context.Timeouts.SuspicionMs;
+        var hasMissedView = IsBehind
+            && now - _highestGenerationAt >= _barrier.ExtendForBacklog(_context.Timeouts.SuspicionMs, now);
         if (hasMissedView) _superseded |= Queues.InFlight;
         if (!IsBehind) Acquire(isSyncing);
         BlockKeys();

@@ -8,7 +8,7 @@ namespace FloodActors.Together.Groups;
 /// </summary>
 internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
 {
-    /// <summary>The acknowledgement timeout is this many times longer in an overloaded group.</summary>
+    /// <summary>The wait for a record is this many times longer in an overloaded group or flood.</summary>
     private const int OverloadTimeoutFactor = 12;
 
     /// <summary>For this many missing acknowledgements, a silence may last one more timeout.</summary>
@@ -26,6 +26,13 @@ internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
 
     /// <summary>When a member last announced itself, proposed a view or acknowledged one.</summary>
     public long LastProgressAt { get; set; } = long.MinValue / 2;
+
+    /// <summary>When a backlog of other messages last delayed the group's records.</summary>
+    public long LastBacklogAt { get; set; } = long.MinValue / 2;
+
+    /// <summary>Extends the timeout for a record, until the backlog has been gone for that timeout.</summary>
+    public long ExtendForBacklog(long timeoutMs, long now) =>
+        now - LastBacklogAt < timeoutMs ? timeoutMs * OverloadTimeoutFactor : timeoutMs;
 
     /// <summary>
     /// Whether many or most reachable members have yet to acknowledge the view, although records keep arriving. That
@@ -146,8 +153,8 @@ internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
     /// </summary>
     public bool MarkUnresponsive(View view, long now)
     {
-        var isOverloaded = AreAcksSlow(view, timeouts.AckTimeoutMs, now);
-        var (isAnyNew, timeout) = (false, timeouts.AckTimeoutMs * (isOverloaded ? OverloadTimeoutFactor : 1));
+        var (isAnyNew, timeout) = (false, ExtendForBacklog(timeouts.AckTimeoutMs, now));
+        if (AreAcksSlow(view, timeouts.AckTimeoutMs, now)) timeout = timeouts.AckTimeoutMs * OverloadTimeoutFactor;
         foreach (var entry in _members.Values)
         {
             if (entry.IsUnresponsive || (entry.HasLeft && !entry.IsDraining) || entry.HasAcknowledged(view)

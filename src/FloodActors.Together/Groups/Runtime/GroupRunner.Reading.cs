@@ -213,7 +213,9 @@ internal sealed partial class GroupRunner
     /// </summary>
     private async Task<PeerSyncSnapshot> ReadLinksAsync(bool isCaughtUp)
     {
-        var peers = (await _flood.PeersAsync().ConfigureAwait(false)).Where(peer => peer.Connected).ToList();
+        var (all, hasBacklog) =
+            await _flood.Invoke(node => (node.Peers(), !node.Flow.Overload.Reports.IsIdle)).ConfigureAwait(false);
+        var peers = all.Where(peer => peer.Connected).ToList();
         var isSynced = peers.ToLookup(
             peer => peer.IsCaughtUp && _syncedLinks.Contains((peer.Id, peer.Since)), peer => peer.Id);
         if (peers.Exists(peer => peer.IsCaughtUp && !_syncedLinks.Contains((peer.Id, peer.Since))))
@@ -223,6 +225,7 @@ internal sealed partial class GroupRunner
         }
         return new PeerSyncSnapshot(isCaughtUp, [.. isSynced[true]], [.. isSynced[false]])
         {
+            HasBacklog = hasBacklog,
             IsNewcomer = !isCaughtUp && await _flood.Invoke(
                 node => node.Expected.IsNewcomer || node.Expected.StoreCopy.IsIncomplete).ConfigureAwait(false),
         };

@@ -104,6 +104,7 @@ internal sealed partial class GroupMemberStateMachine
     public void OnLogEnd(PeerSyncSnapshot links)
     {
         _intake.OnLogEnd(links);
+        if (links.HasBacklog) _coordinator.OnBacklog();
         if (HasJoined || _coordinator.HasLeft) return;
         var (now, patience) = (_context.Now, _context.Timeouts.AbsentPeerMs);
         if (links.Synced.Count + links.Syncing.Count > 0) _lastLinkedAt = now;

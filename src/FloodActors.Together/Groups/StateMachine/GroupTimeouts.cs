@@ -32,7 +32,7 @@ internal sealed record GroupTimeouts
 
     /// <summary>
     /// A member that does not acknowledge a new partition assignment within this time counts as unreachable. The
-    /// time is extended while the other members' acknowledgements are slow.
+    /// time is extended while the other members' acknowledgements are slow, or a backlog delays the records.
     /// </summary>
     public long AckTimeoutMs { get; init; } = 10_000;
 

@@ -55,6 +55,9 @@ internal sealed record PeerSyncSnapshot(
 {
     /// <summary>Whether a new node has yet to find its flood, or has copied only part of a peer's log.</summary>
     public bool IsNewcomer { get; init; }
+
+    /// <summary>Whether the node knows of a starved node, behind whose backlog the group's records may wait.</summary>
+    public bool HasBacklog { get; init; }
 }
 
 /// <summary>

@@ -140,6 +140,35 @@ public sealed class GroupCoordinatorTests
         Assert.True(Acks[^1].InFlight.IsEmpty());
     }
 
+    [Theory, InlineData(0, 10), InlineData(40, 49), InlineData(1000, 120)]
+    public void Reachable_owner_keeps_its_partitions_while_a_backlog_may_delay_its_acknowledgement(
+        int backlogSeconds, int timeoutSeconds)
+    {
+        Join(Other, Self);
+        _coordinator.OnRecord(Self, ViewOf(11, Self, Other));
+
+        for (var second = 0; second < timeoutSeconds; second++)
+        {
+            if (second < backlogSeconds) _coordinator.OnBacklog();
+            Assert.False(MayStartAfter(1000));
+        }
+        Assert.True(MayStartAfter(_context.Timeouts.HandoverGraceMs));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Consumer_replaces_a_missing_view_unless_a_backlog_may_delay_it(bool hasBacklog)
+    {
+        Join(Self, Other);
+        _coordinator.OnGeneration(11);
+
+        for (var second = 0; second < 30; second++)
+        {
+            if (hasBacklog) _coordinator.OnBacklog();
+            MayStartAfter(1000);
+        }
+        Assert.Equal(hasBacklog, CallsOf<View>(_context, nameof(IGroupDriver.Append)).Count == 0);
+    }
+
     [Fact]
     public void Consumer_loses_its_partitions_when_a_rebalance_excludes_it()
     {
