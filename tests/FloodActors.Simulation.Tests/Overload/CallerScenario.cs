@@ -28,6 +28,9 @@ internal sealed record CallerScenario(int Nodes, params Callers[] Loads)
 
     public bool HasStores { get; init; }
 
+    /// <summary>Whether the flood has the records of a consumer group.</summary>
+    public bool HasGroups { get; init; }
+
     /// <summary>The bandwidth of each link; 0 for no limit.</summary>
     public long BytesPerSecond { get; init; }
 
@@ -51,6 +54,7 @@ internal sealed record CallerScenario(int Nodes, params Callers[] Loads)
             HasStores = hasStores,
             BytesPerSecond = isNarrow ? 250_000 << random.Next(3) : 0,
             CoresOfLast = isNarrow ? 1 : 0.001 * random.Next(3, 8),
+            HasGroups = hasStores && random.Next(2) == 0,
         };
     }
 
@@ -65,6 +69,7 @@ internal sealed record CallerScenario(int Nodes, params Callers[] Loads)
             Settings = Settings,
             Network = new() { BytesPerSecond = BytesPerSecond },
             Disks = Enumerable.Range(0, HasStores ? Nodes : 0).ToHashSet(),
+            Keys = HasGroups ? [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = ConsumerGroupKeyFormat.Topic }] : [],
             Appends = [.. calls.Select((call, i) => new SimulatedAppend(call.At, call.Load.Node, call.Load.Bytes, i))],
         };
         var world = new SimWorld(options, cpu);

@@ -23,13 +23,18 @@ public sealed class IndependentCallerTests
         if (result.RoomUsed < 0.25) AssertHoldsNobody(result);
     }
 
-    [Fact]
-    public void Stores_on_a_narrow_line_hold_no_caller() => AssertHoldsNobody(
-        (s_stores with { Loads = [new(0, 300, 1500, 15), new(1, 200, 100, 15)], BytesPerSecond = 250_000 }).Run());
+    [Theory, InlineData(false), InlineData(true)]
+    public void Stores_on_a_narrow_line_hold_no_caller(bool hasGroups) => AssertHoldsNobody((s_stores with
+    {
+        Loads = [new(0, 300, 1500, 15), new(1, 200, 100, 15)], BytesPerSecond = 250_000, HasGroups = hasGroups,
+    }).Run());
 
-    [Fact]
-    public void Only_peer_that_lacks_CPU_time_holds_no_caller() => AssertHoldsNobody(
-        new CallerScenario(2, new(0, 500, 1000, 8), new(1, 500, 1000, 8)) { CoresOfLast = 0.004 }.Run());
+    [Theory, InlineData(false), InlineData(true)]
+    public void Only_peer_that_lacks_CPU_time_holds_no_caller(bool hasGroups) => AssertHoldsNobody(
+        new CallerScenario(2, new(0, 500, 1000, 8), new(1, 500, 1000, 8))
+        {
+            CoresOfLast = 0.004, HasStores = hasGroups, HasGroups = hasGroups,
+        }.Run());
 
     [Theory, InlineData(false), InlineData(true)]
     public void Import_holds_no_caller_on_another_topic(bool useAdapter) => AssertHoldsNobody(
@@ -47,9 +52,29 @@ public sealed class IndependentCallerTests
         Assert.Equal(holds, result.LongestWaitMs > FlowController.BriefPauseMs);
     }
 
-    [Fact]
-    public void Backlog_that_approaches_max_lag_holds_callers_even_with_stores() =>
-        Assert.True(s_stores.Run().LongestWaitMs > 1000);
+    [Theory, InlineData(2), InlineData(3)]
+    public void Backlog_beyond_max_lag_holds_no_caller_while_the_stores_have_room(int nodes)
+    {
+        var result = (s_stores with { Nodes = nodes }).Run();
+
+        Assert.InRange(result.RoomUsed, 1, 2);
+        AssertHoldsNobody(result);
+    }
+
+    [Theory]
+    [InlineData("keep-bytes"), InlineData("keep-for"), InlineData("unstored topic"), InlineData("groups")]
+    public void Backlog_that_approaches_max_lag_holds_callers_if_the_stores_give_no_more_room(string limit)
+    {
+        var settings = limit switch
+        {
+            "keep-bytes" => s_stores.Settings with { StoreKeepBytes = 64 << 20 },
+            "keep-for" => s_stores.Settings with { StoreKeepFor = TimeSpan.FromMinutes(15) },
+            "unstored topic" => s_stores.Settings with { Topics = ["ticks: store = off"] },
+            _ => s_stores.Settings,
+        };
+
+        Assert.True((s_stores with { Settings = settings, HasGroups = limit == "groups" }).Run().LongestWaitMs > 1000);
+    }
 
     private static void AssertHoldsNobody(CallerResult result)
     {

@@ -138,6 +138,20 @@ public sealed class OverloadTests
             DecodingFactor = 3,
         }.Run());
 
+    [Fact]
+    public void Publishers_that_have_used_the_room_of_their_stores_wait_before_retention_deletes_the_backlog() =>
+        AssertLossless(new OverloadScenario("complete", Nodes: 2, Publishers: 2)
+        {
+            Cores = _ => 1, MessageBytes = 16_000, OfferedPerSecond = 200,
+            Adjust = options => options with
+            {
+                Settings =
+                    options.Settings with { MaxLag = 2 << 20, MaxMessageSize = 100_000, StoreKeepBytes = 16 << 20 },
+                Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 1000,
+                Network = options.Network with { BytesPerSecond = 400_000 },
+            },
+        }.Run());
+
     [Theory, InlineData(ConsumerGroupKeyFormat.Topic, 0, 5), InlineData("map", 10, 60)]
     public void Backlog_between_stores_stays_short_only_if_groups_depend_on_it(string topic, int least, int most)
     {

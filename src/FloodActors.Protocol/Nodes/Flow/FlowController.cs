@@ -86,7 +86,7 @@ internal sealed class FlowController
     {
         (_node, _state) = (node, node.State);
         Requests = new PauseRequests(_state);
-        Overload = new OverloadController(_state, Requests, node.Settings.StoreKeepBytes);
+        Overload = new OverloadController(_state, Requests, new StoreRoom(node.Settings, _state));
         _state.Deadlines.TickWhile(() => !IsIdle);
     }
 
@@ -102,6 +102,7 @@ internal sealed class FlowController
     private long Now => _node.At.Now;
 
     /// <summary>Notes a peer's requests and reports. Call this before the batch is processed.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void OnReceiving(Peer from, ReceivedBatch batch)
     {
         for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
@@ -116,6 +117,7 @@ internal sealed class FlowController
     }
 
     /// <summary>Counts the messages with which a peer's batch has extended the log from a position.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void OnReceived(Peer from, long position)
     {
         position = Math.Max(position, _state.Log.First);
@@ -126,6 +128,7 @@ internal sealed class FlowController
     }
 
     /// <summary>Counts local appends, and pauses their callers if they exceed the floor while a reader lags.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void OnAppended(int count, long bytes)
     {
         if (count == 0) return;
@@ -156,6 +159,7 @@ internal sealed class FlowController
 
     /// <summary>Starts and ends pauses after the log or a reader has advanced, or time has passed.</summary>
     /// <returns>True if there are new control records for peers.</returns>
+    [MethodImpl(Compilation.Untiered)]
     public bool Update()
     {
         // Readers that keep up are examined only as the log grows, so a message's cost is independent of their number.
@@ -245,10 +249,7 @@ internal sealed class FlowController
 
     private void PauseBulk()
     {
-        // A burst above the shared floor threatens no loss until the excess could put a reader at risk.
-        var isBrief = Overload.Reason == PacingReason.SharedFloor
-            && Overload.PausedUntil - Now <= Limits.AtRisk / PacingFloor.CostPerMs;
-        var latest = Now + (isBrief ? BriefPauseMs : MaxBulkPauseMs);
+        var latest = Now + (Overload.MayHoldCallers ? MaxBulkPauseMs : BriefPauseMs);
         Pause(PublisherKind.Bulk, ref _bulkUntil, Math.Min(Overload.PausedUntil, latest));
     }
 
@@ -269,7 +270,7 @@ internal sealed class FlowController
         // rate, so their backlog would grow until retention deletes it.
         progress.SlowsPublishers = progress.MayLoseMessages || (Overload.Rates.HasSeveralPublishers && !isDurable);
         _isAnyBehind |= progress.BehindSince is not null;
-        if (progress.Classify(Limits, Overload.Rates.Shares, Now) == LagState.Behind) _pacedFor = reader;
+        if (progress.NeedsPacing(Now)) _pacedFor = reader;
         return progress;
     }
 

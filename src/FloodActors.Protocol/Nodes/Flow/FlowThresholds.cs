@@ -4,12 +4,6 @@ namespace FloodActors.Nodes;
 /// <param name="MaxLag">The value of <c>max-lag</c>.</param>
 internal readonly record struct FlowThresholds(long MaxLag)
 {
-    /// <summary>
-    /// True if the records of consumer groups or singleton tasks wait behind the backlog. A member whose records are
-    /// seconds late loses its work to another member, so even a small backlog is a risk.
-    /// </summary>
-    public bool DelaysGroups { get; init; }
-
     /// <summary>The growth of the log after which the readers are examined.</summary>
     public long ScanInterval => Math.Max(MaxLag / 64, PauseRequests.MinBytes);
 
@@ -19,7 +13,7 @@ internal readonly record struct FlowThresholds(long MaxLag)
     /// <summary>The burst that publishers may add before they are paced.</summary>
     public long Burst => MaxLag / 16;
 
-    /// <summary>The new lag at which a reader is <see cref="LagState.Behind"/>.</summary>
+    /// <summary>The new lag at which a reader is behind, and publishers keep to the floor.</summary>
     public long Behind => MaxLag / 8;
 
     /// <summary>No smaller total backlog threatens a loss of messages.</summary>

@@ -11,7 +11,7 @@ namespace FloodActors.Nodes;
 /// readers achieve. The controller measures each reader's <see cref="StarvationState"/>, combines these states and the
 /// peers' reports into an <see cref="OverloadState"/>, and applies the rate that <see cref="PacingPolicy"/> decides.
 /// </summary>
-internal sealed class OverloadController(FloodState state, PauseRequests requests, long keepBytes)
+internal sealed class OverloadController(FloodState state, PauseRequests requests, StoreRoom room)
 {
     /// <summary>A reader without progress for this long is frozen or cut off, and not starved.</summary>
     internal const long FrozenAfterMs = 3000;
@@ -19,12 +19,11 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private readonly StarvedNodes _starved = new();
     private readonly BulkRateLimiter _limiter = new();
     private readonly Dictionary<ulong, bool> _foundHere = []; // the nodes measured as starved; true if at risk
-    private ILogReader? _backlogged; // a reader for which the publishers share the floor
-    private ILogReader? _awaited; // a reader for which the publishers wait
     private bool _awaitsStore;
     private int _ownRoute;
     private OverloadState _overload;
     private long _recoveredAt;
+    private long _lossThreatensUntil;
     private long _unlimitedCost; // of the latest appends, if no limit applied to them
 
     public PublisherRates Rates { get; } = new();
@@ -34,12 +33,21 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     /// <summary>False while the readers must be examined regularly, although the log may not grow.</summary>
     public bool IsIdle { get => field && Reports.IsIdle; private set; } = true;
 
-    /// <summary>The reader for which publishers are slowed, or null.</summary>
-    public ILogReader? SlowReader => _awaited ?? _backlogged;
+    /// <summary>The reader for which publishers are slowed below the floor, or null.</summary>
+    public ILogReader? SlowReader { get; private set; }
 
     public PacingReason Reason { get; private set; }
 
     public long PausedUntil => _limiter.PausedUntil;
+
+    /// <summary>False while no loss threatens, so that a caller waits only for a brief pause.</summary>
+    public bool MayHoldCallers => Reason switch
+    {
+        PacingReason.Store => true,
+        // A burst above the shared floor threatens no loss until the excess could put a reader at risk.
+        PacingReason.SharedFloor => PausedUntil - Now > Limits.AtRisk / PacingFloor.CostPerMs,
+        _ => Now < _lossThreatensUntil,
+    };
 
     private FlowThresholds Limits => new(state.Shared.MaxLag);
 
@@ -64,37 +72,41 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         Rates.Update();
         var weight = BacklogWeight();
         _foundHere.Clear();
-        (_backlogged, _awaited, IsIdle) = (null, null, true);
-        ILogReader? ignored = null;
-        var (self, lastPeer, peers, atRisk) = (state.Self.Incarnation, 0UL, 0, 0);
+        IsIdle = true;
+        ILogReader? delayed = null, atRisk = null, farBehind = null, outOfRoom = null;
+        var (self, lastPeer, peers, awaitedNodes) = (state.Self.Incarnation, 0UL, 0, 0);
         foreach (var (reader, progress) in readers)
         {
-            if (reader is Peer { IsStream: false } peer) (lastPeer, peers) = (peer.Incarnation, peers + 1);
+            if (reader is Peer { IsStream: false } peer)
+            {
+                (lastPeer, peers) = (peer.Incarnation, peers + 1);
+                if (IsOutOfRoom(peer, progress)) outOfRoom = peer;
+            }
             var starvation = Measure(reader, progress, weight);
-            if (starvation == StarvationState.None) continue;
-            IsIdle = false;
-            if (progress.Classify(Limits, Rates.Shares, Now) != LagState.Unpaced) _backlogged = reader;
-            if (starvation == StarvationState.Measured) continue;
+            if (starvation != StarvationState.None) IsIdle = false;
+            if (starvation < StarvationState.Starved) continue;
             var node = (reader as Peer)?.Incarnation ?? self;
             _starved.Add(node);
-            if (starvation == StarvationState.FarBehind) ignored = reader;
+            if (starvation == StarvationState.FarBehind) farBehind = reader;
             else _foundHere.TryAdd(node, false);
+            if (starvation == StarvationState.Delayed) (delayed, awaitedNodes) = (reader, awaitedNodes + 1);
             if (starvation == StarvationState.AtRisk && !_foundHere[node])
-                (_awaited, _foundHere[node], atRisk) = (reader, true, atRisk + 1);
+                (atRisk, _foundHere[node], awaitedNodes) = (reader, true, awaitedNodes + 1);
         }
-        _awaited = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? _awaited;
+        atRisk = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? atRisk;
         // With several publishers, this node or its only peer is enough: two nodes rarely starve at the same time.
         ReadOnlySpan<ulong> essential = peers == 1 ? [self, lastPeer] : [self];
         var quorum = Math.Max(2, (peers + 1) / 2);
         _starved.Evaluate(quorum, Rates.HasSeveralPublishers ? essential : [], Now);
         // A single publishing node waits only while a quorum is starved at the same time, so that one slow reader never
         // holds it below the floor.
-        if (_starved.IsQuorumStarved) _awaited ??= ignored;
-        else if (!_starved.IsOverloaded || !Rates.HasSeveralPublishers) _awaited = null;
-        if (_awaited is not null) _recoveredAt = Now + StarvedNodes.MemoryMs;
-        _overload = Now >= _recoveredAt ? OverloadState.None
-            : _awaited is null ? OverloadState.Recovering
-            : atRisk < quorum ? OverloadState.Acute : OverloadState.Congested;
+        if (_starved.IsQuorumStarved) atRisk ??= farBehind;
+        else if (!_starved.IsOverloaded || !Rates.HasSeveralPublishers) (atRisk, delayed) = (null, null);
+        atRisk ??= outOfRoom;
+        if (atRisk is not null) OnRisk(readers, weight);
+        SlowReader = atRisk ?? delayed;
+        if (SlowReader is null) _overload = Now < _recoveredAt ? OverloadState.Recovering : OverloadState.None;
+        else _overload = awaitedNodes < quorum && outOfRoom is null ? OverloadState.Acute : OverloadState.Congested;
         // A small backlog only waits for the write interval.
         _awaitsStore = state.Retention.UnwrittenBytes
             > Math.Max(Limits.AtRisk, 2 * StoreWriteScheduler.ImmediateWriteBytes);
@@ -102,6 +114,26 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         UpdateRate();
     }
 
+    /// <summary>Decides whether a reader at risk may hold callers, or the store takes the backlog.</summary>
+    private void OnRisk(Dictionary<ILogReader, ReaderProgress> readers, double weight)
+    {
+        _recoveredAt = Now + StarvedNodes.MemoryMs;
+        // The store has room only for the backlogs of links that this node can measure.
+        if (_foundHere.GetValueOrDefault(state.Self.Incarnation) || Reports.HasRiskBeyondLinks
+            || !room.FitsAllBacklogs(weight))
+        {
+            _lossThreatensUntil = _recoveredAt;
+            return;
+        }
+        foreach (var progress in readers.Values)
+            progress.UsesStoreRoom |= progress.Starvation.State >= StarvationState.Starved;
+    }
+
+    // A peer that the store serves can be silent for seconds before it requests more, so it gets the longer timeout.
+    private bool IsOutOfRoom(Peer peer, ReaderProgress progress) =>
+        progress.UsesStoreRoom && Now - progress.ActiveAt < FlowController.LinkTimeoutMs && !room.Fits(peer, weight: 1);
+
+    [MethodImpl(Compilation.Untiered)]
     private StarvationState Measure(ILogReader reader, ReaderProgress progress, double weight)
     {
         var (log, peer) = (state.Log, reader as Peer);
@@ -119,16 +151,19 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         var position = Math.Min(peer is null ? progress.Needed : BacklogStartOf(peer, progress), log.Next);
         var inMemory = Math.Max(position, log.First);
         var backlog = ((inMemory - position) * log.MeanSize) + log.BytesBetween(inMemory, log.Next);
-        var sample = new ReaderSample(Now, position, log.TotalBytes - backlog, handlerMs, backlog);
-        var limits = Limits with { DelaysGroups = state.Keys.HasSeenGroups && position == peer?.Cursor.Acked };
-        return progress.Starvation.Classify(sample, Math.Min(progress.Lag, backlog), weight, limits);
+        var sample = new ReaderSample(Now, position, log.TotalBytes - backlog, handlerMs, backlog)
+        {
+            DelaysGroups = state.Keys.HasSeenGroups && position == peer?.Cursor.Acked,
+        };
+        return progress.Starvation.Classify(sample, Math.Min(progress.Lag, backlog), weight, Limits);
     }
 
     /// <summary>
     /// Returns the position from which a peer's backlog counts. For a peer that has reconnected or that the store
     /// serves, only the growth of the backlog counts, so that nobody waits for what an outage has left. The store also
-    /// has room for a quarter of <c>keep-bytes</c>.
+    /// has room for a quarter of its retention.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private long BacklogStartOf(Peer peer, ReaderProgress progress)
     {
         var (log, acked, exchanged) = (state.Log, peer.Cursor.Acked, peer.Forwarded + peer.Received);
@@ -137,7 +172,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         if (acked >= Math.Max(log.First, peer.Cursor.OfferEnd)) return acked;
         // The peer acknowledges a batch of ids only once it has fetched all of its messages, which can take a minute.
         // Until then, the messages that cross the link show its progress, unless a loss is near.
-        var kept = keepBytes / log.MeanSize;
+        var kept = room.Messages;
         var isLossNear = progress.Starvation.State >= StarvationState.AtRisk || log.Next - acked >= kept;
         var reached = Math.Max(acked, last.Reached + (isLossNear ? 0 : exchanged - last.Exchanged));
         var credited = Math.Min(log.Next, last.Credited + reached - last.Reached);
@@ -150,18 +185,22 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     /// each hold as many unsent messages as this one, and those all need room when they arrive. Once a loss has
     /// threatened, the estimate assumes the worst, so that the backlogs stay small until the overload ends.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private double BacklogWeight() => Math.Max(
-        1, Rates.BackloggedExcept(_ownRoute) * (_overload == OverloadState.None ? Rates.FractionOf(_ownRoute) : 1));
+        1, Rates.BackloggedExcept(_ownRoute) * (Now < _recoveredAt ? 1 : Rates.FractionOf(_ownRoute)));
 
-    private (int Divisor, PacingReason Reason) Decide() => PacingPolicy.Decide(
-        _overload, _backlogged is not null || requests.MustPace, _awaitsStore, Rates.Shares,
-        _awaited is not null && Rates.IsAmongHighest(_ownRoute));
+    private (int Divisor, PacingReason Reason) Decide() =>
+        PacingPolicy.Decide(_overload, requests.MustPace, _awaitsStore, Rates.Shares, Rates.IsAmongHighest(_ownRoute));
 
+    [MethodImpl(Compilation.Untiered)]
     private void UpdateRate()
     {
+        var previous = Reason;
         (var divisor, Reason) = Decide();
         _limiter.SetRate(divisor, Now);
-        if (Reason == PacingReason.None) _limiter.ForgiveDebt();
+        // The debt of brief pauses is no excess above the shared floor.
+        if ((previous, Reason) is (_, PacingReason.None) or (PacingReason.StarvedReader, PacingReason.SharedFloor))
+            _limiter.ForgiveDebt();
         if (Reason != PacingReason.StarvedReader || _unlimitedCost == 0) return;
         // Start the wait now. Otherwise the callers would first fill the append queue again.
         _limiter.Take(_unlimitedCost, bucketSize: 0);

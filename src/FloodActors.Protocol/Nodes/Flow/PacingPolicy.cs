@@ -12,7 +12,7 @@ internal enum PacingReason
     /// <summary>The publishers keep to their shares between the waits of an overload, which makes it fair.</summary>
     Overload,
 
-    /// <summary>The publishers wait for a starved reader that is at risk.</summary>
+    /// <summary>The publishers wait for a starved reader that is delayed or at risk.</summary>
     StarvedReader,
 
     /// <summary>
@@ -25,7 +25,7 @@ internal enum PacingReason
 /// <summary>The state of the flood as one node sees it, by severity.</summary>
 internal enum OverloadState
 {
-    /// <summary>No reader is at risk, or too few nodes are starved (see <see cref="StarvedNodes"/>).</summary>
+    /// <summary>No reader must be awaited, or too few nodes are starved (see <see cref="StarvedNodes"/>).</summary>
     None,
 
     /// <summary>The flood is overloaded, but no reader must be awaited at present.</summary>

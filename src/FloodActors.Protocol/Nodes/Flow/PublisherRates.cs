@@ -68,6 +68,7 @@ internal sealed class PublisherRates
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public void Add(int route, long cost, long now)
     {
         if ((now - _halvedAt) / HalfLifeMs is > 0 and var halvings)

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace FloodActors.Nodes;
 
 /// <summary>How far a reader has come.</summary>
@@ -6,7 +8,11 @@ namespace FloodActors.Nodes;
 /// <param name="Bytes">The accounted size of the log before that position.</param>
 /// <param name="HandlerMs">The time that the reader has spent in the application's code; 0 for a peer.</param>
 /// <param name="Backlog">The accounted size of the log from that position on.</param>
-internal readonly record struct ReaderSample(long At, long Position, long Bytes, long HandlerMs, long Backlog);
+internal readonly record struct ReaderSample(long At, long Position, long Bytes, long HandlerMs, long Backlog)
+{
+    /// <summary>True if the records of consumer groups or singleton tasks wait behind the backlog.</summary>
+    public bool DelaysGroups { get; init; }
+}
 
 /// <summary>
 /// Finds a reader's <see cref="StarvationState"/>. A backlog threatens a loss if it exceeds
@@ -41,7 +47,8 @@ internal sealed class ReaderStarvation
     /// <param name="sample">The reader's progress.</param>
     /// <param name="lag">The part of the backlog that is not in flight.</param>
     /// <param name="weight">The reader's estimated backlog on all nodes, as a multiple of the sample's.</param>
-    /// <param name="limits">The reader's thresholds.</param>
+    /// <param name="limits">The thresholds.</param>
+    [MethodImpl(Compilation.Untiered)]
     public StarvationState Classify(ReaderSample sample, long lag, double weight, FlowThresholds limits)
     {
         // A link's window does not limit how much a peer lacks, because a few ids can stand for many bytes.
@@ -50,12 +57,13 @@ internal sealed class ReaderStarvation
         // The pause itself stops the growth, so only a smaller backlog ends the risk.
         if (State >= StarvationState.AtRisk) _growingUntil = sample.At + StarvedNodes.MemoryMs;
         var threatensLoss = sample.Backlog > limits.AtRisk / weight && sample.At < _growingUntil;
-        var isAtRisk = sample.Backlog > _targetBytes && (threatensLoss || limits.DelaysGroups);
         return State = sample.At >= _slowUntil ? StarvationState.Measured
-            : !isAtRisk ? StarvationState.Starved
+            : sample.Backlog <= _targetBytes || !(threatensLoss || sample.DelaysGroups) ? StarvationState.Starved
+            : !threatensLoss ? StarvationState.Delayed
             : lag < limits.FarBehind ? StarvationState.AtRisk : StarvationState.FarBehind;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Measure(ReaderSample start, ReaderSample end, double weight, FlowThresholds limits)
     {
         // Publishers at the floor must add only a small part of max-lag while the rate is measured.

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace FloodActors.Nodes;
 
 /// <summary>
@@ -23,6 +25,7 @@ internal sealed class StarvedNodes
     /// <param name="quorum">The number of starved nodes that makes an overload.</param>
     /// <param name="essential">The nodes of which one is enough, because the local publishers depend on it.</param>
     /// <param name="now">Milliseconds of the monotonic clock.</param>
+    [MethodImpl(Compilation.Untiered)]
     public void Evaluate(int quorum, ReadOnlySpan<ulong> essential, long now)
     {
         foreach (var node in _current) _lastStarvedAt[node] = now;

@@ -1,18 +1,5 @@
 namespace FloodActors.Nodes;
 
-/// <summary>Whether a reader needs the publishers to keep to the <see cref="PacingFloor"/>.</summary>
-internal enum LagState
-{
-    /// <summary>The reader keeps up, catches up, or would not be helped by pacing.</summary>
-    Unpaced,
-
-    /// <summary>The reader would be <see cref="Behind"/> if every publishing node had this backlog for it.</summary>
-    Backlogged,
-
-    /// <summary>The reader makes progress, but its lag has grown by <see cref="FlowThresholds.Behind"/>.</summary>
-    Behind,
-}
-
 /// <summary>Whether a reader needs the publishers to go below the <see cref="PacingFloor"/>, by severity.</summary>
 internal enum StarvationState
 {
@@ -28,7 +15,13 @@ internal enum StarvationState
     /// </summary>
     Starved,
 
-    /// <summary>The starved reader's backlog threatens a loss, or delays the records of groups.</summary>
+    /// <summary>
+    /// The starved peer's backlog threatens no loss, but delays the records of groups. Each call pauses briefly, which
+    /// slows a loop of publishes and holds no independent caller.
+    /// </summary>
+    Delayed,
+
+    /// <summary>The starved reader's backlog threatens to outgrow <c>max-lag</c>.</summary>
     AtRisk,
 
     /// <summary>The starved reader is much slower than the others, and is awaited only together with them.</summary>
