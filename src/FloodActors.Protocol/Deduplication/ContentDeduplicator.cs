@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace FloodActors.Deduplication;
 
 /// <summary>
@@ -71,6 +73,7 @@ internal class ContentDeduplicator : SeenSet
     public long EvictedByAge { get; private set; }
 
     /// <inheritdoc/>
+    [MethodImpl(Compilation.Untiered)]
     public override DeduplicationResult TryAdd(in MessageId id, long position, long now, int bringer, out long known)
     {
         _ids.Advance(now);
@@ -127,6 +130,7 @@ internal class ContentDeduplicator : SeenSet
     }
 
     /// <inheritdoc/>
+    [MethodImpl(Compilation.Untiered)]
     public override void OnRemovedFromLog(in MessageId id)
     {
         if (_inLog.TryPeek(out var first) && _ids.KeyOf(first) == id)

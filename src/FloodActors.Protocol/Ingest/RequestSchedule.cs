@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Links;
 using FloodActors.Peers;
 using FloodActors.Scheduling;
@@ -35,6 +36,7 @@ internal sealed class RequestSchedule
     /// <param name="bytesAhead">The bytes requested from the peer, plus those that wait ahead of this message.</param>
     /// <param name="isLargeArriving">Whether a link is receiving a message that spans several frames.</param>
     /// <param name="now">The current time.</param>
+    [MethodImpl(Compilation.Untiered)]
     public (long At, RequestReason Reason) DueAt(
         ref AnnouncedMessageFetchState announced, Peer peer, long bytesAhead, bool isLargeArriving, long now)
     {

@@ -153,6 +153,7 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     }
 
     /// <summary>Called when the node has appended a batch to its log.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void OnProcessed(ReceivedBatch batch)
     {
         // A batch that was held back for causal order already counted towards the next acknowledgement when it was

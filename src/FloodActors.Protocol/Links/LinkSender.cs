@@ -210,6 +210,7 @@ internal sealed class LinkSender
         _window.Next > SmallFramesPerAck
         && _link.Now - _window[_window.Next - SmallFramesPerAck].SentAt < BurstIntervalMs;
 
+    [MethodImpl(Compilation.Untiered)]
     private void Flush()
     {
         while (_pending.Count > 0 && _window.Frames < SendWindow.MaxFrames && !_recovery.IsResending)
@@ -229,6 +230,7 @@ internal sealed class LinkSender
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void SendNextFrame()
     {
         var (frame, position) = _link.UseRecords ? RecordsFrame() : EncodedFrame();
@@ -269,6 +271,7 @@ internal sealed class LinkSender
             new Frame(_link.PeerSession, _window.Next, acks, Push(size), 0, size) { Records = records }, position);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private (Frame Frame, long Position) EncodedFrame()
     {
         _writer.WritesProgress = _link.Capabilities.Has(LinkFeatures.Progress);
@@ -297,6 +300,7 @@ internal sealed class LinkSender
     /// <item>a caller is waiting for the acknowledgement.</item>
     /// </list>
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private bool Push(int size)
     {
         _unpushedBytes = Math.Min(_unpushedBytes, _window.Bytes) + size;

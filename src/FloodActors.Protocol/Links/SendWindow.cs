@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Links;
@@ -120,6 +121,7 @@ internal sealed class SendWindow(Action<Frame> release)
         release(frame);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public void MarkArrived(long upTo)
     {
         for (; Arrived < upTo; Arrived++)
@@ -133,6 +135,7 @@ internal sealed class SendWindow(Action<Frame> release)
     /// <summary>Records that the window is blocking the sender.</summary>
     public void MarkFull(long now) => FullAt = now;
 
+    [MethodImpl(Compilation.Untiered)]
     public void Free(long upTo, long now)
     {
         if (upTo <= Freed) return;

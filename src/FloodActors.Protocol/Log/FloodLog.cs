@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace FloodActors.Log;
 
@@ -191,6 +192,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     }
 
     /// <summary>Replaces the message objects before a position with bytes.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void PackBefore(long end)
     {
         for (_packedEnd = Math.Max(_packedEnd, First); _packedEnd < end; _packedEnd++)
@@ -299,6 +301,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         return from < Math.Min(before, Next) ? this[from] : null;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private FloodMessage Unpack(long position)
     {
         if (!Holds(position)) throw new InvalidOperationException($"Position {position} is not in the in-memory log.");

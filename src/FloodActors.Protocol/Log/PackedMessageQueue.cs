@@ -26,6 +26,7 @@ internal sealed class PackedMessageQueue
     public long SpareBytes { get; private set; }
 
     /// <summary>Adds a copy of a message, without its id and position.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public Location Enqueue(FloodMessage message)
     {
         var payload = message.Encoded.Span;
@@ -52,6 +53,7 @@ internal sealed class PackedMessageQueue
     }
 
     /// <summary>Recreates a message. Consecutive messages with equal headers share one copy of the header.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public FloodMessage Read(Location location, in MessageId id, long position)
     {
         var chunk = _chunks[(int)(location.Chunk - _firstChunk)];

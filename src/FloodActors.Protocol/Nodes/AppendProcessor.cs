@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Replication;
 using FloodActors.Wire;
 
@@ -43,6 +44,7 @@ internal sealed class AppendProcessor(
     /// <summary>
     /// Processes queued appends until backpressure stops them. Returns true if any log append was processed.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public bool Process()
     {
         if (_startupEndsAt is null) Start();
@@ -128,6 +130,7 @@ internal sealed class AppendProcessor(
         return true;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Process(in AppendRequest request)
     {
         var state = node.State;

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FloodActors.Subscriptions;
 
@@ -79,6 +80,7 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
     /// case for the first request since the node last read the queue.
     /// </summary>
     /// <returns>Null on success; otherwise the rejection.</returns>
+    [MethodImpl(Compilation.Untiered)]
     public FloodRejection? TryAdd(in AppendRequest request, out bool mustWake)
     {
         if (Values is not null && request.HasKey) return Values.TryAdd(request, out mustWake);

@@ -45,6 +45,7 @@ internal sealed class InboundBatchDispatcher(NodeServices node, FlowController f
     /// Tells each link which of its batches have now been processed, after they were held back for causal order or for
     /// a slow store.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public void ConfirmCompleted()
     {
         var passed = node.State.Orderer.CompletedBatches;

@@ -118,6 +118,7 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
         _linksWithDemand.Add(link);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public void Dispatch(Link link)
     {
         if (link.Demand is not { } demand || link.Peer is not { } peer) return;
@@ -138,6 +139,7 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
         node.State.Log.BytesBetween(Math.Max(cursor.Acked, node.State.Log.First), cursor.Sent)
             >= MessageIdAnnouncer.MaxRetainedBytes;
 
+    [MethodImpl(Compilation.Untiered)]
     private void DispatchToLinks()
     {
         node.State.Shared.PendingWork &= ~(PendingWork.DispatchUnordered | PendingWork.Dispatch);
@@ -212,6 +214,7 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
     }
 
     /// <summary>Sends a subscriber its next batch, if there is one. Returns false if the subscriber is busy.</summary>
+    [MethodImpl(Compilation.Untiered)]
     private bool Dispatch(Subscriber subscriber)
     {
         var (version, subscribers) = (VersionFor(subscriber), node.State.Subscribers);

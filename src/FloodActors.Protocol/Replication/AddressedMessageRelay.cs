@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -50,6 +51,7 @@ internal sealed class AddressedMessageRelay(
     /// <summary>Adds the queued messages that may be sent now to the peer's batch.</summary>
     /// <param name="builder">The peer's batch.</param>
     /// <param name="reservedBytes">The part of the batch to leave for other records.</param>
+    [MethodImpl(Compilation.Untiered)]
     public static void Send(OutboundBatchBuilder builder, long reservedBytes)
     {
         var peer = builder.Peer;

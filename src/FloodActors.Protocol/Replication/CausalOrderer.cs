@@ -143,6 +143,7 @@ internal sealed class CausalOrderer(
     /// Processes a batch's remaining records. Returns false if it has to stop at the id of a message that has not
     /// arrived, or at a message that waits for history from another link.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private bool ProcessEntries(Peer from, ReceivedBatch batch, MonotonicAndWallTime at)
     {
         var entries = batch.Entries;
@@ -184,6 +185,7 @@ internal sealed class CausalOrderer(
             seen.Prefetch(entry.IdAt(n, out _));
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private bool ProcessIds(Peer from, ReceivedBatch batch, in ReceivedRecord entry, MonotonicAndWallTime at)
     {
         for (; batch.NextId < entry.IdCount; batch.NextId++)
@@ -251,6 +253,7 @@ internal sealed class CausalOrderer(
     /// <summary>
     /// Puts the unprocessed records of a batch into the peer's hold-back queue, where they wait for earlier messages.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private void Hold(Peer from, ReceivedBatch batch)
     {
         if (!batch.HasOrderedRecords)
@@ -289,6 +292,7 @@ internal sealed class CausalOrderer(
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void DrainInboxes(MonotonicAndWallTime at)
     {
         // Each round consumes a record from some peer's hold-back queue, so the loop terminates.
@@ -304,6 +308,7 @@ internal sealed class CausalOrderer(
         pending.RequestOverdue(_blockedPeers, at.Now);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private bool DrainInbox(Peer peer, MonotonicAndWallTime at)
     {
         var moved = false;

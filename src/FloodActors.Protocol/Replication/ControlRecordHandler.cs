@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using FloodActors.Ingest;
 using FloodActors.Peers;
 using FloodActors.Routing;
@@ -16,6 +17,7 @@ internal sealed class ControlRecordHandler(
     InitialSyncTracker catchUp, AddressedMessageRelay addressed, CatchUpNegotiator negotiator, GapDetector gaps,
     Subscribers subscribers)
 {
+    [MethodImpl(Compilation.Untiered)]
     public void Handle(Peer from, in ReceivedRecord record, long now)
     {
         var bytes = record.Body.Span;

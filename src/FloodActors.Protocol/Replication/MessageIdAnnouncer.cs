@@ -110,6 +110,7 @@ internal sealed class MessageIdAnnouncer(
     /// Adds as many of the peer's queued message ids to the batch as flow control allows. Returns true if none remain
     /// queued.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public bool Announce(OutboundBatchBuilder builder)
     {
         var (pending, inFlight) = (builder.Peer.Cursor.PendingAnnouncements, builder.Peer.Cursor.InFlight);
@@ -122,6 +123,7 @@ internal sealed class MessageIdAnnouncer(
     /// Sends pending announcements if they are due. They are also sent early if they keep so many messages in the log
     /// that the peer would soon be treated as a slow consumer.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public void AnnounceIfDue(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;
@@ -186,6 +188,7 @@ internal sealed class MessageIdAnnouncer(
         if (known > 0) pending.RemoveRange(0, known);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void AnnounceOldest(OutboundBatchBuilder builder, int count)
     {
         var cursor = builder.Peer.Cursor;
@@ -196,6 +199,7 @@ internal sealed class MessageIdAnnouncer(
         cursor.PendingAnnouncements.RemoveRange(0, count);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Announce(OutboundBatchBuilder builder, int from, int to, RecordType type)
     {
         var (peer, all) = (builder.Peer, builder.Peer.Cursor.PendingAnnouncements);

@@ -63,6 +63,7 @@ internal sealed class PeerSendScheduler(
     /// The fast path: true if the peer needs no records and no cursor update. Links are checked on every call into the
     /// node, and this is the usual case.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private bool IsUpToDate(Peer peer)
     {
         var cursor = peer.Cursor;
@@ -89,6 +90,7 @@ internal sealed class PeerSendScheduler(
     /// Either side may use the space that the other leaves. If a large value exceeds the keys' share, later batches
     /// compensate.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private void SendLogAndKeys(OutboundBatchBuilder builder)
     {
         var (peer, outbox) = (builder.Peer, builder.Peer.Outbox);

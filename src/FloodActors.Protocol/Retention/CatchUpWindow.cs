@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Storage;
@@ -81,6 +82,7 @@ internal sealed class CatchUpWindow(
     /// <summary>
     /// Applies the limits, and returns the position before which the window needs no message in memory.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public long Advance()
     {
         _start = Math.Max(Math.Max(_start, First), log.Next - _maxCount);

@@ -44,6 +44,7 @@ internal sealed partial class LogRetention
         seen.Clear();
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void UpdateLimits()
     {
         if (_budget is null || (log.TotalBytes < _nextReport.Bytes && shared.Now < _nextReport.At)) return;

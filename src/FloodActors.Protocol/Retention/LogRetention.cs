@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Deduplication;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -35,6 +36,7 @@ internal sealed partial class LogRetention(
     /// Drops messages that are beyond capacity and no longer needed, and more if readers lag too far. Call this after
     /// appending, after receiving, and whenever a reader advances.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     public void Trim()
     {
         UpdateLimits();
@@ -50,6 +52,7 @@ internal sealed partial class LogRetention(
     }
 
     /// <summary>Packs the messages beyond <c>capacity</c> that every active reader has passed.</summary>
+    [MethodImpl(Compilation.Untiered)]
     private void PackWindow()
     {
         _lastPackedAt = log.DataStart;
@@ -58,10 +61,13 @@ internal sealed partial class LogRetention(
         foreach (var peer in peers.All)
             if (peer.Connected) end = Math.Min(end, Math.Max(NeededBy(peer), peer.Cursor.Scanned));
         // Do not pack messages that are only in flight, because their acknowledgements are about to evict them.
-        if (!Window.IsEmpty || log.BytesBetween(log.First, end) > 2L * settings.Window) log.PackBefore(end);
+        // In a mesh they can fill many windows, because a small frame of ids stands for megabytes.
+        var inFlightBytes = Math.Max(2L * settings.Window, shared.MaxLag / 4);
+        if (!Window.IsEmpty || log.BytesBetween(log.First, end) > inFlightBytes) log.PackBefore(end);
     }
 
     /// <summary>Evicts the messages before a position, as far as the readers allow.</summary>
+    [MethodImpl(Compilation.Untiered)]
     private void EvictBefore(long end)
     {
         var target = AllReadersPassed(end) ? end : Math.Min(end, SkipAndFindNeeded());
@@ -92,6 +98,7 @@ internal sealed partial class LogRetention(
     /// Makes every peer and subscriber that is more than <c>max-lag</c> behind skip ahead. Returns the oldest log
     /// position that must stay in memory.
     /// </summary>
+    [MethodImpl(Compilation.Untiered)]
     private long SkipAndFindNeeded()
     {
         var retentionBytes = shared.MaxLag;
@@ -274,6 +281,7 @@ internal sealed partial class LogRetention(
     private long NeededByStore => _hasStore ? storedLog.NeededFrom : long.MaxValue;
 
     /// <summary>Scans all readers for the oldest position that is needed in memory.</summary>
+    [MethodImpl(Compilation.Untiered)]
     private long FindNeeded()
     {
         _needed = Math.Min(Math.Min(subscribers.Slowest, ReservedFrom), NeededByStore);

@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace FloodActors.Retention;
 
 /// <summary>
@@ -29,6 +31,7 @@ internal sealed class MemoryBudget(long totalBytes)
     }
 
     /// <summary>Records a node's current usage, and returns the most that the node may use.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public MemoryUsage Report(object node, MemoryUsage usage)
     {
         lock (_gate)
@@ -58,6 +61,7 @@ internal sealed class MemoryBudget(long totalBytes)
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public void Remove(object node)
     {
         lock (_gate)

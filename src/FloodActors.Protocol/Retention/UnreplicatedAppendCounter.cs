@@ -104,6 +104,7 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
     /// <summary>Records that all messages before a position leave memory.</summary>
     /// <param name="end">The position.</param>
     /// <param name="sentUpTo">Messages before this position are in flight to a peer and are assumed to arrive.</param>
+    [MethodImpl(Compilation.Untiered)]
     public void OnEvicted(long end, long sentUpTo)
     {
         if (end <= _end && _passed.Count == 0) return;

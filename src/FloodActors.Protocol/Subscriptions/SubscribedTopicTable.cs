@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using FloodActors.Log;
 
 namespace FloodActors.Subscriptions;
@@ -50,6 +51,7 @@ internal sealed class SubscribedTopicTable(FloodLog log)
     }
 
     /// <summary>The subscribed topics and patterns that cover a message. The next call reuses the list.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public List<SubscribedTopic> Matching(FloodMessage message)
     {
         if (_matchedHeader is not null && message.Header == _matchedHeader) return _matches;

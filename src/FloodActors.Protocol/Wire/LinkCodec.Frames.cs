@@ -89,6 +89,7 @@ internal static partial class LinkCodec
         };
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public static byte[] Encode(Ack ack)
     {
         Span<byte> buffer = stackalloc byte[PrefixBytes + 1 + (3 * Varint.MaxLength)];
@@ -133,6 +134,7 @@ internal static partial class LinkCodec
             : Damaged(bytes, nameof(Ping));
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private static int WriteFrameHeader(
         Span<byte> header, ulong session, long seq, in AckNumbers acks, bool push, int opens)
     {
@@ -143,6 +145,7 @@ internal static partial class LinkCodec
         return opens > 0 ? at + Varint.Write(header[at..], (ulong)opens) : at;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private static int WriteAcks(Span<byte> destination, in AckNumbers acks)
     {
         var at = Varint.Write(destination, (ulong)acks.Received);
@@ -150,6 +153,7 @@ internal static partial class LinkCodec
         return at + Varint.Write(destination[at..], (ulong)(acks.Freed - acks.Processed));
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private static bool ReadAcks(ReadOnlySpan<byte> bytes, ref int at, out AckNumbers acks)
     {
         acks = default;

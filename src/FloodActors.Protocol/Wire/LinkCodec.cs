@@ -27,6 +27,7 @@ internal static partial class LinkCodec
 
     /// <summary>Returns the type tag of a message, which is sent alongside its bytes.</summary>
     /// <exception cref="ArgumentException">The message type is never sent.</exception>
+    [MethodImpl(Compilation.Untiered)]
     public static char TypeOf(LinkMessage message) => message switch
     {
         Frame => 'F',
@@ -40,6 +41,7 @@ internal static partial class LinkCodec
     };
 
     /// <summary>Encodes a message. For a frame, the result may be the frame's own buffer.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public static byte[] Encode(LinkMessage message) => message switch
     {
         Frame frame => frame.ToBytes(),

@@ -136,6 +136,7 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         _setup.Settings.LocalFrames && !Context.System.Settings.SerializeAllMessages
         && remote is { Path.Address.HasLocalScope: true };
 
+    [MethodImpl(Compilation.Untiered)]
     void ILinkOutput.Send(LinkMessage message)
     {
         if (_fastPathSender?.TrySend(message) == true) return;
@@ -187,6 +188,7 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         Context.Parent.Tell(_demand);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     void ILinkOutput.Acked(long acked) => Context.Parent.Tell(new PeerAckedLogPosition(acked));
 
     void ILinkOutput.ReportUnreachable() => Context.Parent.Tell(DialUnanswered.Instance);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Event;
 using FloodActors.Nodes;
 using FloodActors.Peers;
@@ -189,6 +190,7 @@ internal sealed class AccidentalNetworkMergeDetector(Node node, ILoggingAdapter 
         return false;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Remember(string name)
     {
         if (name == node.Name || _known.Count >= MaxKnownNames) return;

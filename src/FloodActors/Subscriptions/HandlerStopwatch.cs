@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.CompilerServices;
 
 namespace FloodActors.Subscriptions;
 
@@ -22,6 +23,7 @@ internal sealed class HandlerStopwatch
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public void Start()
     {
         lock (_batches)

@@ -56,6 +56,7 @@ public sealed partial class FloodTopic<T>
         return appended.Id;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private PreparedAppend Prepare(
         T value, TopicCodecAndKey subject, in AppendOptions options, JsonTypeHierarchy? hierarchy = null)
     {

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using FloodActors.Subscriptions;
@@ -68,6 +69,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         return value;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private T DecodeUntimed(FloodMessage message)
     {
         var writer = codec;
@@ -135,6 +137,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     }
 
     /// <summary>True if the message was encoded with this codec.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public bool HasCodec(FloodMessage message) =>
         // Compare the bytes first, because FloodMessage.Codec allocates a string.
         Ascii.Equals(NonceEnvelope.Utf8CodecOf(message.Header, message.Kind, message.Encoded.Span), codec.Name)

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Runtime.CompilerServices;
 using FloodActors.Overlays;
 using FloodActors.Peers;
 
@@ -97,6 +98,7 @@ internal sealed class SeedOverlay
     }
 
     /// <summary>Dials the missing neighbours, and releases the addresses that are no longer neighbours.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void Tick()
     {
         var now = _node.At.Now;

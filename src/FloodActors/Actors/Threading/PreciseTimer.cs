@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 
 namespace FloodActors.Actors;
@@ -11,6 +12,7 @@ internal sealed class PreciseTimer(IActorRef actor) : IDisposable
     private Timer? _timer;
 
     /// <summary>Sets the delay, replacing any previous deadline.</summary>
+    [MethodImpl(Compilation.Untiered)]
     public void Set(long milliseconds)
     {
         _timer ??= new Timer(_ => actor.Tell(TimerDeadlineReached.Instance));

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 
@@ -85,6 +86,7 @@ internal sealed class TimerHeap(Func<TimeSpan> clock, TimeSpan resolution, ILogg
         }
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private void Enqueue(Entry entry)
     {
         // An actor with a receive timeout cancels one timer for each message, long before that timer is due.
@@ -98,6 +100,7 @@ internal sealed class TimerHeap(Func<TimeSpan> clock, TimeSpan resolution, ILogg
         _entries.Enqueue(entry, ((long)Math.Ceiling(entry.Due), _added++));
     }
 
+    [MethodImpl(Compilation.Untiered)]
     private Entry? Take(long tick)
     {
         lock (_entries) return _entries.TryPeek(out _, out var due) && due.Tick <= tick ? _entries.Dequeue() : null;

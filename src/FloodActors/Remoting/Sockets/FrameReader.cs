@@ -70,6 +70,7 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
 
     /// <summary>Returns the next complete frame in its own memory, or null. Empty frames are skipped.</summary>
     /// <exception cref="InvalidDataException">The remote side announced an oversized frame.</exception>
+    [MethodImpl(Compilation.Untiered)]
     public ReadOnlyMemory<byte>? Next()
     {
         if (_frame is not null) return NextLong();

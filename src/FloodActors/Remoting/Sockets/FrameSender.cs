@@ -273,6 +273,7 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
     }
 
     /// <summary>Selects the next batch after a write. Returns false if there is none.</summary>
+    [MethodImpl(Compilation.Untiered)]
     private bool TryDequeueBatch()
     {
         lock (_gate)

@@ -46,6 +46,7 @@ internal sealed class EpollNetworkStream : NetworkStream
         socket.Blocking = true;
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var reading = _reading.Begin(buffer);
@@ -145,6 +146,7 @@ internal sealed class EpollNetworkStream : NetworkStream
             return Begin(wouldBlock: _isEmpty && !IsRemoteClosed);
         }
 
+        [MethodImpl(Compilation.Untiered)]
         protected override bool Try(out int result)
         {
             result = socket.Receive(_buffer.Span, SocketFlags.None, out var error);
@@ -168,6 +170,7 @@ internal sealed class EpollNetworkStream : NetworkStream
             return Begin(wouldBlock: false);
         }
 
+        [MethodImpl(Compilation.Untiered)]
         protected override bool Try(out int result)
         {
             result = 0;

@@ -44,6 +44,7 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
+    [MethodImpl(Compilation.Untiered)]
     public void Execute()
     {
         int result;
@@ -72,6 +73,7 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
     /// <param name="wouldBlock">
     /// True if the last attempt showed that the socket will block until the next event.
     /// </param>
+    [MethodImpl(Compilation.Untiered)]
     protected ValueTask<int> Begin(bool wouldBlock)
     {
         _pending.Reset();
@@ -85,6 +87,7 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
     protected abstract bool Try(out int result);
 
     /// <returns>False if the operation is now pending. Another thread may already have resumed it.</returns>
+    [MethodImpl(Compilation.Untiered)]
     private bool TryOrWait(out int result)
     {
         do
