@@ -12,8 +12,8 @@ namespace FloodActors.Ingest;
 /// </summary>
 /// <remarks>
 /// A distant peer is first asked for a few bytes, and for everything once it has responded in time. While late messages
-/// keep arriving, distant peers are asked for nothing. Requests to nearby peers, and requests during the initial sync,
-/// are never limited.
+/// keep arriving, distant peers are asked for nothing. Requests to nearby peers or to an only peer, and requests during
+/// the initial sync, are never limited.
 /// </remarks>
 internal sealed class CongestionDetector
 {

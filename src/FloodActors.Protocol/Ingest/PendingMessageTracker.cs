@@ -78,6 +78,9 @@ internal sealed partial class PendingMessageTracker(
     /// <summary>Returns the inbound bandwidth and latency of the slowest link that has been measured.</summary>
     public Func<BandwidthLatencyEstimate> SlowestPath { get; init; } = static () => default;
 
+    /// <summary>Returns false if no other link can bring an announced message, so that it is never just late.</summary>
+    public Func<bool> HasSeveralPeers { get; init; } = static () => true;
+
     /// <summary>
     /// The number of messages known only by id, plus the number that arrived but wait for predecessors.
     /// </summary>
@@ -156,7 +159,7 @@ internal sealed partial class PendingMessageTracker(
         }
         if (isOffer && announced.Attempts == 0)
             announced.RequestAt = Math.Min(announced.RequestAt, Schedule.ExpectedArrivalOfOffered(now));
-        if (size > 0 && peer.Rtt.IsFar) announced.ExpectedTransitMs = Math.Max(
+        if (size > 0 && peer.Rtt.IsFar && HasSeveralPeers()) announced.ExpectedTransitMs = Math.Max(
             announced.ExpectedTransitMs, CongestionDetector.ExpectedTransitMs(peer, size));
         if (size > 0) peer.Inbox.Wants.NewestAnnounced = id;
         announced.Holders.Add(peer.Slot);

@@ -138,11 +138,11 @@ public sealed class OverloadTests
             DecodingFactor = 3,
         }.Run());
 
-    [Fact]
-    public void Publishers_that_have_used_the_room_of_their_stores_wait_before_retention_deletes_the_backlog() =>
+    [Theory, InlineData(1), InlineData(5)]
+    public void Backlog_in_the_stores_is_delivered_before_retention_deletes_it(ulong seed) =>
         AssertLossless(new OverloadScenario("complete", Nodes: 2, Publishers: 2)
         {
-            Cores = _ => 1, MessageBytes = 16_000, OfferedPerSecond = 200,
+            Seed = seed, Cores = _ => 1, MessageBytes = 16_000, OfferedPerSecond = 200,
             Adjust = options => options with
             {
                 Settings =

@@ -129,7 +129,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             progress.UsesStoreRoom |= progress.Starvation.State >= StarvationState.Starved;
     }
 
-    // A peer that the store serves can be silent for seconds before it requests more, so it gets the longer timeout.
+    // A loss is near, so a silent peer is awaited for as long as an adapter would await it.
     private bool IsOutOfRoom(Peer peer, ReaderProgress progress) =>
         progress.UsesStoreRoom && Now - progress.ActiveAt < FlowController.LinkTimeoutMs && !room.Fits(peer, weight: 1);
 
