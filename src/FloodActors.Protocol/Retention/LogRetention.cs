@@ -61,7 +61,8 @@ internal sealed partial class LogRetention(
         foreach (var peer in peers.All)
             if (peer.Connected) end = Math.Min(end, Math.Max(NeededBy(peer), peer.Cursor.Scanned));
         // Do not pack messages that are only in flight, because their acknowledgements are about to evict them.
-        // In a mesh they can fill many windows, because a small frame of ids stands for megabytes.
+        // They can far exceed flood.window, because a small frame of ids stands for megabytes. Pacing normally keeps
+        // them below a quarter of max-lag.
         var inFlightBytes = Math.Max(2L * settings.Window, shared.MaxLag / 4);
         if (!Window.IsEmpty || log.BytesBetween(log.First, end) > inFlightBytes) log.PackBefore(end);
     }

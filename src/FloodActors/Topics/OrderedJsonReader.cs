@@ -91,7 +91,7 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
                     && parameter.Position == index && parameters[index].ParameterType == property.PropertyType
                 : property is { AssociatedParameter: null, Set: not null };
             if (!isBound || !IsPlain(type, property) || ReaderOf(property.PropertyType) is not { } value) return null;
-            members.Add(new Member(Encoding.UTF8.GetBytes(property.Name), value, property.Set));
+            members.Add(value.CreateMember(property));
         }
         if (members.Count < parameters.Length) return null;
         var construct = constructor is null
@@ -99,9 +99,10 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         return Create(typeof(ObjectReader<>).MakeGenericType(type.Type), construct, members[parameters.Length..]);
     }
 
-    /// <summary>True if the member is always written, and reading it only replaces its value.</summary>
+    /// <summary>True if reading the member only replaces its value, and writers normally include it.</summary>
     private bool IsPlain(JsonTypeInfo type, JsonPropertyInfo property) =>
         property is { Get: not null, CustomConverter: null }
+        && (property.AssociatedParameter is not null || options.DefaultIgnoreCondition == JsonIgnoreCondition.Never)
         && property.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: true) == false
         && (property.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling
             ?? options.PreferredObjectCreationHandling) == JsonObjectCreationHandling.Replace;
@@ -117,14 +118,16 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         var method = new DynamicMethod(
             $"Read{type.Name}", typeof(object), [typeof(Member[]), typeof(Utf8JsonReader).MakeByRefType()],
             typeof(OrderedJsonReader).Module, skipVisibility: true);
-        var (il, read) = (method.GetILGenerator(), typeof(Member).GetMethod(nameof(Member.Read))!);
+        var il = method.GetILGenerator();
         foreach (var parameter in constructor.GetParameters())
         {
+            var member = typeof(Member<>).MakeGenericType(parameter.ParameterType);
             il.Emit(OpCodes.Ldarg_0);
             il.Emit(OpCodes.Ldc_I4, parameter.Position);
             il.Emit(OpCodes.Ldelem_Ref);
+            il.Emit(OpCodes.Castclass, member);
             il.Emit(OpCodes.Ldarg_1);
-            il.Emit(OpCodes.Call, read.MakeGenericMethod(parameter.ParameterType));
+            il.Emit(OpCodes.Call, member.GetMethod(nameof(Member<>.Read))!);
         }
         il.Emit(OpCodes.Newobj, constructor);
         if (type.IsValueType) il.Emit(OpCodes.Box, type);
@@ -132,38 +135,53 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         return method.CreateDelegate<Constructor>(arguments);
     }
 
-    private sealed class Member(byte[] name, ValueReader value, Action<object, object?>? set)
+    private abstract class Member(JsonPropertyInfo property)
     {
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public T? Read<T>(ref Utf8JsonReader reader)
-        {
-            MoveToValue(ref reader);
-            return ((ValueReader<T>)value).Read(ref reader);
-        }
+        private readonly byte[] _name = Encoding.UTF8.GetBytes(property.Name);
 
-        public void ReadInto(object owner, ref Utf8JsonReader reader)
+        public abstract void ReadInto(object owner, ref Utf8JsonReader reader);
+
+        [MethodImpl(Compilation.Untiered)]
+        protected void MoveToValue(ref Utf8JsonReader reader) =>
+            Expect(reader.Read() && reader.ValueTextEquals(_name) && reader.Read());
+    }
+
+    private sealed class Member<T>(JsonPropertyInfo property, ValueReader<T> value) : Member(property)
+    {
+        private readonly Action<object, T?>? _set = property.Set is { } set ? Typed(set) : null;
+
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        public T? Read(ref Utf8JsonReader reader)
         {
             MoveToValue(ref reader);
-            set!(owner, value.ReadBoxed(ref reader));
+            return value.Read(ref reader);
         }
 
         [MethodImpl(Compilation.Untiered)]
-        private void MoveToValue(ref Utf8JsonReader reader) =>
-            Expect(reader.Read() && reader.ValueTextEquals(name) && reader.Read());
+        public override void ReadInto(object owner, ref Utf8JsonReader reader) => _set!(owner, Read(ref reader));
+
+        /// <summary>
+        /// Finds the typed setter that System.Text.Json has wrapped, which boxes no value. Any other setter, such as a
+        /// modifier's, is called as it is.
+        /// </summary>
+        [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "The wrapper uses the field.")]
+        private static Action<object, T?> Typed(Action<object, object?> set) =>
+            set is { HasSingleTarget: true, Target: { } wrapper } && set.Method.Module == typeof(JsonSerializer).Module
+            && Array.Find(wrapper.GetType().GetFields(), field => field.FieldType == typeof(Action<object, T>))
+                ?.GetValue(wrapper) is Action<object, T?> typed ? typed : (owner, value) => set(owner, value);
     }
 
-    /// <summary>Reads the value that begins at the current token.</summary>
     private abstract class ValueReader
     {
-        public abstract object? ReadBoxed(ref Utf8JsonReader reader);
+        public abstract Member CreateMember(JsonPropertyInfo property);
     }
 
     private abstract class ValueReader<T> : ValueReader
     {
+        /// <summary>Reads the value that begins at the current token.</summary>
         public abstract T? Read(ref Utf8JsonReader reader);
 
-        [MethodImpl(Compilation.Untiered)]
-        public sealed override object? ReadBoxed(ref Utf8JsonReader reader) => Read(ref reader);
+        public sealed override Member CreateMember(JsonPropertyInfo property) => new Member<T>(property, this);
     }
 
     private sealed class ScalarReader<T>(JsonTypeInfo type) : ValueReader<T>
@@ -184,6 +202,7 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
             if (reader.TokenType == JsonTokenType.Null) return default;
             Expect(reader.TokenType == JsonTokenType.StartArray);
             var list = (List<TElement?>?)type.CreateObject?.Invoke() ?? [];
+            Expect(list.GetType() == typeof(List<TElement>));
             while (reader.Read() && reader.TokenType != JsonTokenType.EndArray) list.Add(elements.Read(ref reader));
             return (T)(_isArray ? list.ToArray() : (object)list);
         }
