@@ -75,8 +75,9 @@ internal sealed partial class Node
             peer.Rtt.OnAck(link.Probes, at.Now);
             Dialer.CompleteCallers(link);
         }
-        var needed = State.Retention.NeededBy(peer);
+        var (needed, acked) = (State.Retention.NeededBy(peer), peer.Cursor.Acked);
         State.Acked(peer, batch);
+        if (peer.Cursor.Acked > acked && !peer.IsStream) Flow.Delays.OnAcked(acked);
         Outbound.Dispatch(link);
         if (IsPending(PendingWork.Save)) WriteScheduler.Read();
         State.Retention.TrimAfter(peer, needed);

@@ -87,12 +87,18 @@ internal sealed class FlowController
         (_node, _state) = (node, node.State);
         Requests = new PauseRequests(_state);
         Overload = new OverloadController(_state, Requests, new StoreRoom(node.Settings, _state));
+        Delays = new LogDelayDetector(_state.Log, _state.Shared);
         _state.Deadlines.TickWhile(() => !IsIdle);
     }
 
     public PauseRequests Requests { get; }
 
     public OverloadController Overload { get; }
+
+    public LogDelayDetector Delays { get; }
+
+    /// <summary>True if log messages may take seconds, because a link delays them or any node is starved.</summary>
+    public bool HasBacklog => Delays.IsDelayed || !Overload.Reports.IsIdle;
 
     /// <summary>True if no reader, here or on another node, slows a publisher.</summary>
     public bool IsIdle => !_isAnyBehind && Requests.IsIdle && Overload.IsIdle && _bulkUntil <= Now;
@@ -122,6 +128,7 @@ internal sealed class FlowController
     {
         position = Math.Max(position, _state.Log.First);
         if (position == _state.Log.Next) return;
+        Delays.OnReceived(_state.Log[position]);
         Requests.OnReceived(from, position);
         Overload.Reports.OnReceived(from, position);
         Overload.Rates.Add(_state.Log, position, Now);

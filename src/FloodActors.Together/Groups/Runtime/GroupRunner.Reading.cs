@@ -213,8 +213,7 @@ internal sealed partial class GroupRunner
     /// </summary>
     private async Task<PeerSyncSnapshot> ReadLinksAsync(bool isCaughtUp)
     {
-        var (all, hasBacklog) =
-            await _flood.Invoke(node => (node.Peers(), !node.Flow.Overload.Reports.IsIdle)).ConfigureAwait(false);
+        var (all, hasBacklog) = await _flood.Invoke(node => (node.Peers(), node.Flow.HasBacklog)).ConfigureAwait(false);
         var peers = all.Where(peer => peer.Connected).ToList();
         var isSynced = peers.ToLookup(
             peer => peer.IsCaughtUp && _syncedLinks.Contains((peer.Id, peer.Since)), peer => peer.Id);

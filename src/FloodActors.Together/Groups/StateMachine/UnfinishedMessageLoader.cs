@@ -56,7 +56,7 @@ internal sealed record PeerSyncSnapshot(
     /// <summary>Whether a new node has yet to find its flood, or has copied only part of a peer's log.</summary>
     public bool IsNewcomer { get; init; }
 
-    /// <summary>Whether the node knows of a starved node, behind whose backlog the group's records may wait.</summary>
+    /// <summary>Whether the group's records may be waiting behind a backlog of other messages.</summary>
     public bool HasBacklog { get; init; }
 }
 
