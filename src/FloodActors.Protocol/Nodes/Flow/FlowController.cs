@@ -277,7 +277,7 @@ internal sealed class FlowController
         // rate, so their backlog would grow until retention deletes it.
         progress.SlowsPublishers = progress.MayLoseMessages || (Overload.Rates.HasSeveralPublishers && !isDurable);
         _isAnyBehind |= progress.BehindSince is not null;
-        if (progress.NeedsPacing(Now)) _pacedFor = reader;
+        if (progress.Classify(Limits, Overload.Rates.Shares, Now) == LagState.Behind) _pacedFor = reader;
         return progress;
     }
 

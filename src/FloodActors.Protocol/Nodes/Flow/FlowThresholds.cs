@@ -13,7 +13,7 @@ internal readonly record struct FlowThresholds(long MaxLag)
     /// <summary>The burst that publishers may add before they are paced.</summary>
     public long Burst => MaxLag / 16;
 
-    /// <summary>The new lag at which a reader is behind, and publishers keep to the floor.</summary>
+    /// <summary>The new lag at which a reader is <see cref="LagState.Behind"/>.</summary>
     public long Behind => MaxLag / 8;
 
     /// <summary>No smaller total backlog threatens a loss of messages.</summary>

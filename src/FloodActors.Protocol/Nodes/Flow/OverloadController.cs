@@ -19,6 +19,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private readonly StarvedNodes _starved = new();
     private readonly BulkRateLimiter _limiter = new();
     private readonly Dictionary<ulong, bool> _foundHere = []; // the nodes measured as starved; true if at risk
+    private ILogReader? _backlogged; // a reader for which the publishers share the floor
+    private ILogReader? _awaited; // a reader for which the publishers wait
     private bool _awaitsStore;
     private int _ownRoute;
     private OverloadState _overload;
@@ -33,8 +35,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     /// <summary>False while the readers must be examined regularly, although the log may not grow.</summary>
     public bool IsIdle { get => field && Reports.IsIdle; private set; } = true;
 
-    /// <summary>The reader for which publishers are slowed below the floor, or null.</summary>
-    public ILogReader? SlowReader { get; private set; }
+    /// <summary>The reader for which publishers are slowed, or null.</summary>
+    public ILogReader? SlowReader => _awaited ?? _backlogged;
 
     public PacingReason Reason { get; private set; }
 
@@ -72,7 +74,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         Rates.Update();
         var weight = BacklogWeight();
         _foundHere.Clear();
-        IsIdle = true;
+        (_backlogged, IsIdle) = (null, true);
         ILogReader? delayed = null, atRisk = null, farBehind = null, outOfRoom = null;
         var (self, lastPeer, peers, awaitedNodes) = (state.Self.Incarnation, 0UL, 0, 0);
         foreach (var (reader, progress) in readers)
@@ -83,8 +85,10 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
                 if (IsOutOfRoom(peer, progress)) outOfRoom = peer;
             }
             var starvation = Measure(reader, progress, weight);
-            if (starvation != StarvationState.None) IsIdle = false;
-            if (starvation < StarvationState.Starved) continue;
+            if (starvation == StarvationState.None) continue;
+            IsIdle = false;
+            if (progress.Classify(Limits, Rates.Shares, Now) != LagState.Unpaced) _backlogged = reader;
+            if (starvation == StarvationState.Measured) continue;
             var node = (reader as Peer)?.Incarnation ?? self;
             _starved.Add(node);
             if (starvation == StarvationState.FarBehind) farBehind = reader;
@@ -104,8 +108,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         else if (!_starved.IsOverloaded || !Rates.HasSeveralPublishers) (atRisk, delayed) = (null, null);
         atRisk ??= outOfRoom;
         if (atRisk is not null) OnRisk(readers, weight);
-        SlowReader = atRisk ?? delayed;
-        if (SlowReader is null) _overload = Now < _recoveredAt ? OverloadState.Recovering : OverloadState.None;
+        _awaited = atRisk ?? delayed;
+        if (_awaited is null) _overload = Now < _recoveredAt ? OverloadState.Recovering : OverloadState.None;
         else _overload = awaitedNodes < quorum && outOfRoom is null ? OverloadState.Acute : OverloadState.Congested;
         // A small backlog only waits for the write interval.
         _awaitsStore = state.Retention.UnwrittenBytes
@@ -189,8 +193,9 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private double BacklogWeight() => Math.Max(
         1, Rates.BackloggedExcept(_ownRoute) * (Now < _recoveredAt ? 1 : Rates.FractionOf(_ownRoute)));
 
-    private (int Divisor, PacingReason Reason) Decide() =>
-        PacingPolicy.Decide(_overload, requests.MustPace, _awaitsStore, Rates.Shares, Rates.IsAmongHighest(_ownRoute));
+    private (int Divisor, PacingReason Reason) Decide() => PacingPolicy.Decide(
+        _overload, _backlogged is not null || requests.MustPace, _awaitsStore, Rates.Shares,
+        _awaited is not null && Rates.IsAmongHighest(_ownRoute));
 
     [MethodImpl(Compilation.Untiered)]
     private void UpdateRate()

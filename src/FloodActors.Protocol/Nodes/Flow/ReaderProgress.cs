@@ -21,6 +21,7 @@ internal sealed class ReaderProgress(long initialLag)
 
     private long _toleratedLag = initialLag;
     private (long, long)? _handled;
+    private long _newLag; // the lag that counts as falling behind; 0 while the reader is ignored
     private long _frames;
     private long? _skippedBeforeNearLoss;
     private bool _wasIdle;
@@ -95,13 +96,15 @@ internal sealed class ReaderProgress(long initialLag)
         (_handled, _frames, _wasIdle) = (handled, frames, lag == 0);
         var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= limits.FarBehind;
         _toleratedLag = Math.Min(limits.Tolerated, isIgnored ? lag : Math.Min(lag, _toleratedLag));
-        Lag = lag;
-        var isBehind = !isIgnored && lag - _toleratedLag > limits.Behind / (BehindSince is null ? 1 : 2);
+        (Lag, _newLag) = (lag, isIgnored ? 0 : lag - _toleratedLag);
+        var isBehind = _newLag > limits.Behind / (BehindSince is null ? 1 : 2);
         BehindSince = isBehind ? BehindSince ?? now : null;
         AtRiskSince = !isBehind ? null : lag > limits.AtRisk ? AtRiskSince ?? now : AtRiskSince;
     }
 
-    /// <summary>True if the reader is behind but makes progress, so that the floor helps it.</summary>
-    public bool NeedsPacing(long now) =>
-        SlowsPublishers && BehindSince is not null && now - ActiveAt < FlowController.PacingTimeoutMs;
+    /// <summary>Returns whether the reader needs pacing, if this many nodes share the floor.</summary>
+    public LagState Classify(FlowThresholds limits, int shares, long now) =>
+        !SlowsPublishers || now - ActiveAt >= FlowController.PacingTimeoutMs ? LagState.Unpaced
+        : BehindSince is not null ? LagState.Behind
+        : _newLag > limits.Behind / shares ? LagState.Backlogged : LagState.Unpaced;
 }

@@ -52,6 +52,18 @@ public sealed class OverloadControllerTests
         Assert.False(IsWaiting);
     }
 
+    [Theory, InlineData(0, false), InlineData(3, true)]
+    public void Publishers_share_the_floor_before_their_backlogs_add_up_to_a_lagging_reader(int others, bool shares)
+    {
+        var overload = _node.Node.Flow.Overload;
+        _node.Link("peer", 2).IsStuck = true;
+        for (var route = 1; route <= others; route++) overload.Rates.Add(100 + route, cost: 3 << 20, _node.Time.Now);
+
+        Publish(mebibytes: 3);
+
+        Assert.Equal(shares ? PacingReason.SharedFloor : PacingReason.None, overload.Reason);
+    }
+
     [Fact]
     public void Paced_publisher_logs_its_slow_reader_once_a_minute()
     {

@@ -1,5 +1,21 @@
 namespace FloodActors.Nodes;
 
+/// <summary>Whether a reader needs the publishers to keep to the <see cref="PacingFloor"/>.</summary>
+internal enum LagState
+{
+    /// <summary>The reader keeps up, catches up, or would not be helped by pacing.</summary>
+    Unpaced,
+
+    /// <summary>
+    /// The reader would be <see cref="Behind"/> if every publishing node had this backlog for it. Without this state,
+    /// a dozen nodes together could exceed <c>max-lag</c> before any of them is paced.
+    /// </summary>
+    Backlogged,
+
+    /// <summary>The reader makes progress, but its lag has grown by <see cref="FlowThresholds.Behind"/>.</summary>
+    Behind,
+}
+
 /// <summary>Whether a reader needs the publishers to go below the <see cref="PacingFloor"/>, by severity.</summary>
 internal enum StarvationState
 {
