@@ -19,6 +19,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private readonly StarvedNodes _starved = new();
     private readonly BulkRateLimiter _limiter = new();
     private readonly Dictionary<ulong, bool> _foundHere = []; // the nodes measured as starved; true if at risk
+    private readonly HashSet<ulong> _congested = []; // the nodes measured as delayed or worse
     private ILogReader? _backlogged; // a reader for which the publishers share the floor
     private ILogReader? _awaited; // a reader for which the publishers wait
     private bool _awaitsStore;
@@ -74,9 +75,10 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         Rates.Update();
         var weight = BacklogWeight();
         _foundHere.Clear();
+        _congested.Clear();
         (_backlogged, IsIdle) = (null, true);
         ILogReader? delayed = null, atRisk = null, farBehind = null, outOfRoom = null;
-        var (self, lastPeer, peers, awaitedNodes) = (state.Self.Incarnation, 0UL, 0, 0);
+        var (self, lastPeer, peers) = (state.Self.Incarnation, 0UL, 0);
         foreach (var (reader, progress) in readers)
         {
             if (reader is Peer { IsStream: false } peer)
@@ -91,11 +93,11 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             if (starvation == StarvationState.Measured) continue;
             var node = (reader as Peer)?.Incarnation ?? self;
             _starved.Add(node);
+            if (starvation >= StarvationState.Delayed) _congested.Add(node);
             if (starvation == StarvationState.FarBehind) farBehind = reader;
             else _foundHere.TryAdd(node, false);
-            if (starvation == StarvationState.Delayed) (delayed, awaitedNodes) = (reader, awaitedNodes + 1);
-            if (starvation == StarvationState.AtRisk && !_foundHere[node])
-                (atRisk, _foundHere[node], awaitedNodes) = (reader, true, awaitedNodes + 1);
+            if (starvation == StarvationState.Delayed) delayed = reader;
+            if (starvation == StarvationState.AtRisk) (atRisk, _foundHere[node]) = (reader, true);
         }
         atRisk = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? atRisk;
         // With several publishers, this node or its only peer is enough: two nodes rarely starve at the same time.
@@ -110,7 +112,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         if (atRisk is not null) OnRisk(readers, weight);
         _awaited = atRisk ?? delayed;
         if (_awaited is null) _overload = Now < _recoveredAt ? OverloadState.Recovering : OverloadState.None;
-        else _overload = awaitedNodes < quorum && outOfRoom is null ? OverloadState.Acute : OverloadState.Congested;
+        else _overload = _congested.Count < quorum && outOfRoom is null ? OverloadState.Acute : OverloadState.Congested;
         // A small backlog only waits for the write interval.
         _awaitsStore = state.Retention.UnwrittenBytes
             > Math.Max(Limits.AtRisk, 2 * StoreWriteScheduler.ImmediateWriteBytes);
@@ -157,7 +159,9 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         var backlog = ((inMemory - position) * log.MeanSize) + log.BytesBetween(inMemory, log.Next);
         var sample = new ReaderSample(Now, position, log.TotalBytes - backlog, handlerMs, backlog)
         {
-            DelaysGroups = state.Keys.HasSeenGroups && position == peer?.Cursor.Acked,
+            // At the start of an overload, every peer may have such a backlog before any of its messages arrive here.
+            MustStayShort = position == peer?.Cursor.Acked
+                && (state.Keys.HasSeenGroups || backlog * state.Peers.Count > Limits.Tolerated),
         };
         return progress.Starvation.Classify(sample, Math.Min(progress.Lag, backlog), weight, Limits);
     }

@@ -10,8 +10,8 @@ namespace FloodActors.Nodes;
 /// <param name="Backlog">The accounted size of the log from that position on.</param>
 internal readonly record struct ReaderSample(long At, long Position, long Bytes, long HandlerMs, long Backlog)
 {
-    /// <summary>True if the records of consumer groups or singleton tasks wait behind the backlog.</summary>
-    public bool DelaysGroups { get; init; }
+    /// <summary>True if even a small backlog makes the reader <see cref="StarvationState.Delayed"/>.</summary>
+    public bool MustStayShort { get; init; }
 }
 
 /// <summary>
@@ -58,7 +58,7 @@ internal sealed class ReaderStarvation
         if (State >= StarvationState.AtRisk) _growingUntil = sample.At + StarvedNodes.MemoryMs;
         var threatensLoss = sample.Backlog > limits.AtRisk / weight && sample.At < _growingUntil;
         return State = sample.At >= _slowUntil ? StarvationState.Measured
-            : sample.Backlog <= _targetBytes || !(threatensLoss || sample.DelaysGroups) ? StarvationState.Starved
+            : sample.Backlog <= _targetBytes || !(threatensLoss || sample.MustStayShort) ? StarvationState.Starved
             : !threatensLoss ? StarvationState.Delayed
             : lag < limits.FarBehind ? StarvationState.AtRisk : StarvationState.FarBehind;
     }

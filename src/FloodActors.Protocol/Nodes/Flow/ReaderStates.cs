@@ -32,8 +32,8 @@ internal enum StarvationState
     Starved,
 
     /// <summary>
-    /// The starved peer's backlog threatens no loss, but delays the records of groups. Each call pauses briefly, which
-    /// slows a loop of publishes and holds no independent caller.
+    /// The starved peer's backlog delays the records of groups, or would threaten a loss if every node had one like it.
+    /// Each call pauses briefly, which slows a loop of publishes and holds no independent caller.
     /// </summary>
     Delayed,
 

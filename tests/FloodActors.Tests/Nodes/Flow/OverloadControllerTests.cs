@@ -64,6 +64,29 @@ public sealed class OverloadControllerTests
         Assert.Equal(shares ? PacingReason.SharedFloor : PacingReason.None, overload.Reason);
     }
 
+    [Theory, InlineData(3, 0), InlineData(11, FlowController.BriefPauseMs)]
+    public void Small_backlog_pauses_calls_briefly_if_all_nodes_together_could_cause_a_loss(int peers, long pauseMs)
+    {
+        for (var i = 0; i < peers; i++) _node.Link($"peer {i}", 2 + (ulong)i).IsStuck = true;
+        Publish(mebibytes: 2);
+        Advance(500);
+        Publish(mebibytes: 1);
+
+        Assert.Equal(pauseMs, _node.PauseOf(PublisherKind.Bulk));
+    }
+
+    [Fact]
+    public void Node_whose_peers_are_all_far_behind_waits_although_another_node_publishes_more()
+    {
+        for (var i = 0; i < 3; i++) _node.Link($"peer {i}", 2 + (ulong)i).IsStuck = true;
+        _node.Node.Flow.Overload.Rates.Add(route: 100, cost: 100 << 20, _node.Time.Now);
+        Publish(mebibytes: 26);
+        Advance(500);
+        Publish(mebibytes: 1);
+
+        Assert.Equal(PacingReason.StarvedReader, _node.Node.Flow.Overload.Reason);
+    }
+
     [Fact]
     public void Paced_publisher_logs_its_slow_reader_once_a_minute()
     {
