@@ -78,12 +78,13 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         _congested.Clear();
         (_backlogged, IsIdle) = (null, true);
         ILogReader? delayed = null, atRisk = null, farBehind = null, outOfRoom = null;
-        var (self, lastPeer, peers) = (state.Self.Incarnation, 0UL, 0);
+        var (self, lastPeer, peers, joining, largest) = (state.Self.Incarnation, 0UL, 0, 0, 0L);
         foreach (var (reader, progress) in readers)
         {
             if (reader is Peer { IsStream: false } peer)
             {
                 (lastPeer, peers) = (peer.Incarnation, peers + 1);
+                if (ReadsHistory(peer)) joining++;
                 if (IsOutOfRoom(peer, progress)) outOfRoom = peer;
             }
             var starvation = Measure(reader, progress, weight);
@@ -93,6 +94,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             if (starvation == StarvationState.Measured) continue;
             var node = (reader as Peer)?.Incarnation ?? self;
             _starved.Add(node);
+            largest = Math.Max(largest, progress.Starvation.Backlog);
             if (starvation >= StarvationState.Delayed) _congested.Add(node);
             if (starvation == StarvationState.FarBehind) farBehind = reader;
             else _foundHere.TryAdd(node, false);
@@ -102,7 +104,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         atRisk = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? atRisk;
         // With several publishers, this node or its only peer is enough: two nodes rarely starve at the same time.
         ReadOnlySpan<ulong> essential = peers == 1 ? [self, lastPeer] : [self];
-        var quorum = Math.Max(2, (peers + 1) / 2);
+        // Peers that read history are not measured, so they must not outvote the starved ones while a flood forms.
+        var quorum = Math.Max(2, (peers - joining + 1) / 2);
         _starved.Evaluate(quorum, Rates.HasSeveralPublishers ? essential : [], Now);
         // A single publishing node waits only while a quorum is starved at the same time, so that one slow reader never
         // holds it below the floor.
@@ -112,7 +115,9 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         if (atRisk is not null) OnRisk(readers, weight);
         _awaited = atRisk ?? delayed;
         if (_awaited is null) _overload = Now < _recoveredAt ? OverloadState.Recovering : OverloadState.None;
-        else _overload = _congested.Count < quorum && outOfRoom is null ? OverloadState.Acute : OverloadState.Congested;
+        else if (_congested.Count >= quorum || largest > Limits.Tolerated || outOfRoom is not null)
+            _overload = OverloadState.Congested;
+        else _overload = OverloadState.Acute;
         // A small backlog only waits for the write interval.
         _awaitsStore = state.Retention.UnwrittenBytes
             > Math.Max(Limits.AtRisk, 2 * StoreWriteScheduler.ImmediateWriteBytes);
@@ -135,6 +140,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             progress.UsesStoreRoom |= progress.Starvation.State >= StarvationState.Starved;
     }
 
+    private static bool ReadsHistory(Peer peer) => peer.Cursor.Acked < peer.JoinPosition;
+
     // A loss is near, so a silent peer is awaited for as long as an adapter would await it.
     private bool IsOutOfRoom(Peer peer, ReaderProgress progress) =>
         progress.UsesStoreRoom && Now - progress.ActiveAt < FlowController.LinkTimeoutMs && !room.Fits(peer, weight: 1);
@@ -146,8 +153,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
         var isFrozen = Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0) >= FrozenAfterMs;
         // A stream is exempt, because it may lead to a slow application. So is a new peer that still reads history.
-        var isExempt = peer is null
-            ? progress.Needed < log.First : peer.IsStream || peer.Cursor.Acked < peer.JoinPosition;
+        var isExempt = peer is null ? progress.Needed < log.First : peer.IsStream || ReadsHistory(peer);
         if (isFrozen || isExempt || !progress.SlowsPublishers)
         {
             progress.CatchUp = null;

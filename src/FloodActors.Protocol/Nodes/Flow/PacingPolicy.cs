@@ -34,7 +34,10 @@ internal enum OverloadState
     /// <summary>A reader must be awaited. The nodes with the highest publish rates wait first.</summary>
     Acute,
 
-    /// <summary>This node's links cannot carry what it has already published, so it waits whatever its rate.</summary>
+    /// <summary>
+    /// This node's links cannot carry what it has already published, or a reader has little room left. The node waits
+    /// whatever its rate.
+    /// </summary>
     Congested,
 }
 

@@ -37,6 +37,9 @@ internal sealed class ReaderStarvation
 
     public StarvationState State { get; private set; }
 
+    /// <summary>The <see cref="ReaderSample.Backlog"/> at the last measurement.</summary>
+    public long Backlog => _periodStart?.Backlog ?? 0;
+
     /// <summary>Stops measuring a reader that is frozen or exempt.</summary>
     public StarvationState Reset()
     {

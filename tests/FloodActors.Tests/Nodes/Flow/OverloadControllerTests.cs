@@ -75,6 +75,29 @@ public sealed class OverloadControllerTests
         Assert.Equal(pauseMs, _node.PauseOf(PublisherKind.Bulk));
     }
 
+    [Theory, InlineData(10, false), InlineData(18, true)]
+    public void Lighter_publisher_waits_too_once_a_reader_has_used_half_of_its_room(int mebibytes, bool waits)
+    {
+        _node.Link("peer", 2).IsStuck = true;
+        _node.Node.Flow.Overload.Rates.Add(route: 100, cost: 60 << 20, _node.Time.Now);
+        Publish(mebibytes);
+        Advance(500);
+
+        Assert.Equal(waits ? PacingReason.StarvedReader : PacingReason.Overload, _node.Node.Flow.Overload.Reason);
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void New_peers_outvote_the_starved_ones_only_once_they_have_read_the_history(bool hasRead)
+    {
+        for (var i = 0; i < 2; i++) _node.Link($"peer {i}", 2 + (ulong)i).IsStuck = true;
+        Publish(mebibytes: 8);
+        for (var i = 2; i < 8; i++) _node.Link($"peer {i}", 2 + (ulong)i).IsStuck = !hasRead;
+        Advance(500);
+        Publish(mebibytes: 1);
+
+        Assert.Equal(!hasRead, IsWaiting);
+    }
+
     [Fact]
     public void Node_whose_peers_are_all_far_behind_waits_although_another_node_publishes_more()
     {
