@@ -94,12 +94,12 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             if (starvation == StarvationState.Measured) continue;
             var node = (reader as Peer)?.Incarnation ?? self;
             _starved.Add(node);
-            largest = Math.Max(largest, progress.Starvation.Backlog);
             if (starvation >= StarvationState.Delayed) _congested.Add(node);
             if (starvation == StarvationState.FarBehind) farBehind = reader;
             else _foundHere.TryAdd(node, false);
             if (starvation == StarvationState.Delayed) delayed = reader;
-            if (starvation == StarvationState.AtRisk) (atRisk, _foundHere[node]) = (reader, true);
+            if (starvation != StarvationState.AtRisk) continue;
+            (atRisk, _foundHere[node], largest) = (reader, true, Math.Max(largest, progress.Starvation.Backlog));
         }
         atRisk = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? atRisk;
         // With several publishers, this node or its only peer is enough: two nodes rarely starve at the same time.
