@@ -23,6 +23,21 @@ public sealed class IndependentCallerTests
         if (result.RoomUsed < 0.25) AssertHoldsNobody(result);
     }
 
+    [Theory]
+    [MemberData(nameof(Seeds))]
+    public void Backlog_below_a_quarter_of_the_retention_holds_no_caller(int seed)
+    {
+        var drawn = CallerScenario.Draw(seed);
+
+        AssertHoldsNobody((drawn with
+        {
+            Settings = drawn.Settings with { MaxLag = 4 << 20, MaxMessageSize = 100_000, StoreKeepBytes = 256 << 20 },
+            // Adapters wait for a link at a quarter of max-lag, also with stores.
+            Loads = [.. drawn.Loads.Select(load => load with { UseAdapter = false })],
+            HasStores = true, HasGroups = false, BytesPerSecond = 500_000, CoresOfLast = 1,
+        }).Run());
+    }
+
     [Theory, InlineData(false), InlineData(true)]
     public void Stores_on_a_narrow_line_hold_no_caller(bool hasGroups) => AssertHoldsNobody((s_stores with
     {

@@ -65,6 +65,30 @@ public sealed class OverloadTests
     }
 
     [Fact]
+    public void Dozen_publishers_stop_before_they_have_heard_of_each_other()
+    {
+        var result = new OverloadScenario("complete", Nodes: 12, Publishers: 12)
+        {
+            Cores = _ => 1, OfferedPerSecond = 1800,
+            Adjust = options => options with { Network = options.Network with { BytesPerSecond = 60_000 } },
+        }.Run();
+
+        Assert.Equal((0, 0), (result.Lost, result.LossNotices));
+    }
+
+    [Fact]
+    public void Publisher_keeps_waiting_although_the_other_one_seems_to_have_stopped() =>
+        AssertLossless(new OverloadScenario("complete", Nodes: 2, Publishers: 2)
+        {
+            Cores = _ => 1, MessageBytes = 16_000, OfferedPerSecond = 200,
+            Adjust = options => options with
+            {
+                Network = options.Network with { BytesPerSecond = 400_000 },
+                Faults = [new FreezeFault(TimeSpan.FromSeconds(8), TimeSpan.FromSeconds(3.5), 1)],
+            },
+        }.Run());
+
+    [Fact]
     public void Starved_flood_that_waits_on_lag_loses_nothing() => AssertLossless(new OverloadScenario("complete", 5, 5)
     {
         DecodingFactor = 3,

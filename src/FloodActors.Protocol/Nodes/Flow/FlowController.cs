@@ -86,7 +86,7 @@ internal sealed class FlowController
     {
         (_node, _state) = (node, node.State);
         Requests = new PauseRequests(_state);
-        Overload = new OverloadController(_state, Requests, new StoreRoom(node.Settings, _state));
+        Overload = new OverloadController(_state, Requests, new BacklogSampler(node.Settings, _state));
         Delays = new LogDelayDetector(_state.Log, _state.Shared);
         _state.Deadlines.TickWhile(() => !IsIdle);
     }
@@ -101,7 +101,7 @@ internal sealed class FlowController
     public bool HasBacklog => Delays.IsDelayed || !Overload.Reports.IsIdle;
 
     /// <summary>True if no reader, here or on another node, slows a publisher.</summary>
-    public bool IsIdle => !_isAnyBehind && Requests.IsIdle && Overload.IsIdle && _bulkUntil <= Now;
+    public bool IsIdle => !_isAnyBehind && Requests.IsIdle && Overload.IsIdle;
 
     private FlowThresholds Limits => new(_state.Shared.MaxLag);
 
@@ -118,7 +118,10 @@ internal sealed class FlowController
             else if (batch.Entries[i] is { Type: RecordType.Prune, Body.IsEmpty: true })
                 Requests.OnRequest(from, hops: 1, PauseRequests.RenewalMs);
             else if (batch.Entries[i] is { Type: RecordType.Starved, Body: var body })
+            {
                 Overload.Reports.OnReport(from, body.Span);
+                _nextScanAt = Now;
+            }
         }
     }
 
@@ -170,9 +173,7 @@ internal sealed class FlowController
     public bool Update()
     {
         // Readers that keep up are examined only as the log grows, so a message's cost is independent of their number.
-        if (_state.Log.TotalBytes - _scannedBytes >= Limits.ScanInterval
-            || (Now >= _nextScanAt && (_isAnyBehind || _bulkUntil > Now)) || (Now > _nextScanAt && !IsIdle))
-            Scan();
+        if (_state.Log.TotalBytes - _scannedBytes >= Limits.ScanInterval || (Now >= _nextScanAt && !IsIdle)) Scan();
         var hasRecords = Requests.Update(_pacedFor is not null) | Overload.Reports.Send();
         if (Requests.MustPace || _tokens >= 0) return hasRecords;
         _tokens = 0;
@@ -248,10 +249,12 @@ internal sealed class FlowController
         foreach (var (subscriber, needed) in _state.Subscribers.Needs)
             Examine(subscriber, needed, subscriber.Progress).Needed = needed;
         _previousReaders.Clear();
-        (_scannedBytes, _nextScanAt) = (_state.Log.TotalBytes, Now + (_readers.Count / ReadersPerMs));
         Pause(PublisherKind.LinkBound, ref _linkBoundUntil, linkBoundUntil);
         Overload.Update(_readers);
         PauseBulk();
+        // The progress of a lagging reader ends a pause at once. Otherwise, one scan in a millisecond is enough.
+        var intervalMs = (_readers.Count / ReadersPerMs) + (_isAnyBehind ? 0 : 1);
+        (_scannedBytes, _nextScanAt) = (_state.Log.TotalBytes, Now + intervalMs);
     }
 
     private void PauseBulk()
@@ -268,16 +271,17 @@ internal sealed class FlowController
         var lag = position < log.First ? long.MaxValue : log.BytesBetween(position, log.Next);
         var progress = _readers[reader] = _previousReaders.GetValueOrDefault(reader)
             ?? new ReaderProgress(initialLag: Math.Max(0, lag - (log.TotalBytes - _scannedBytes)));
-        var (frames, skipped) = reader is Peer peer
-            ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore) : default;
-        progress.Update(lag, handled, frames, skipped, Limits, Now);
+        var (frames, skipped, sources) = reader is Peer peer
+            ? (peer.Link?.ArrivedFrames.Value ?? 0, peer.SkipCounts.GapsBefore, Overload.Rates.Shares) : (0, 0, 1);
+        progress.Update(lag, handled, frames, skipped, sources, Limits, Now);
         var isDurable = reader is Subscriber { Name: not null };
         progress.MayLoseMessages = !_state.StoredLog.HasStore || (_state.Retention.HasUnstoredTopics && !isDurable);
         // The store limits a publisher to the rate that one node can write. Several publishers together exceed that
         // rate, so their backlog would grow until retention deletes it.
         progress.SlowsPublishers = progress.MayLoseMessages || (Overload.Rates.HasSeveralPublishers && !isDurable);
-        _isAnyBehind |= progress.BehindSince is not null;
-        if (progress.Classify(Limits, Overload.Rates.Shares, Now) == LagState.Behind) _pacedFor = reader;
+        if (progress.BehindSince is null) return progress;
+        _isAnyBehind = true;
+        if (progress.SlowsPublishers && Now - progress.ActiveAt < PacingTimeoutMs) _pacedFor = reader;
         return progress;
     }
 

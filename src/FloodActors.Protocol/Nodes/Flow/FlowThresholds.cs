@@ -5,7 +5,7 @@ namespace FloodActors.Nodes;
 internal readonly record struct FlowThresholds(long MaxLag)
 {
     /// <summary>The growth of the log after which the readers are examined.</summary>
-    public long ScanInterval => Math.Max(MaxLag / 64, PauseRequests.MinBytes);
+    public long ScanInterval => Math.Max(Measured, PauseRequests.MinBytes);
 
     /// <summary>The lag from which a reader's rate is measured.</summary>
     public long Measured => MaxLag / 128;
@@ -13,7 +13,7 @@ internal readonly record struct FlowThresholds(long MaxLag)
     /// <summary>The burst that publishers may add before they are paced.</summary>
     public long Burst => MaxLag / 16;
 
-    /// <summary>The new lag at which a reader is <see cref="LagState.Behind"/>.</summary>
+    /// <summary>The new lag at which a reader is behind, so that publishers keep to the floor.</summary>
     public long Behind => MaxLag / 8;
 
     /// <summary>No smaller total backlog threatens a loss of messages.</summary>

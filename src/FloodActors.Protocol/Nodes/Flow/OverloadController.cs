@@ -2,7 +2,6 @@ using System.Runtime.CompilerServices;
 using FloodActors.Core;
 using FloodActors.Log;
 using FloodActors.Peers;
-using FloodActors.Subscriptions;
 
 namespace FloodActors.Nodes;
 
@@ -11,7 +10,7 @@ namespace FloodActors.Nodes;
 /// readers achieve. The controller measures each reader's <see cref="StarvationState"/>, combines these states and the
 /// peers' reports into an <see cref="OverloadState"/>, and applies the rate that <see cref="PacingPolicy"/> decides.
 /// </summary>
-internal sealed class OverloadController(FloodState state, PauseRequests requests, StoreRoom room)
+internal sealed class OverloadController(FloodState state, PauseRequests requests, BacklogSampler sampler)
 {
     /// <summary>A reader without progress for this long is frozen or cut off, and not starved.</summary>
     internal const long FrozenAfterMs = 3000;
@@ -20,24 +19,25 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private readonly BulkRateLimiter _limiter = new();
     private readonly Dictionary<ulong, bool> _foundHere = []; // the nodes measured as starved; true if at risk
     private readonly HashSet<ulong> _congested = []; // the nodes measured as delayed or worse
-    private ILogReader? _backlogged; // a reader for which the publishers share the floor
-    private ILogReader? _awaited; // a reader for which the publishers wait
+
+    // For each StarvationState, the reader with the largest backlog.
+    private readonly (ILogReader?, long)[] _worst = new (ILogReader?, long)[(int)StarvationState.FarBehind + 1];
+    private bool _hasBacklog;
     private bool _awaitsStore;
     private int _ownRoute;
     private OverloadState _overload;
     private long _recoveredAt;
     private long _lossThreatensUntil;
-    private long _unlimitedCost; // of the latest appends, if no limit applied to them
 
     public PublisherRates Rates { get; } = new();
 
     public StarvationReports Reports { get; } = new(state);
 
     /// <summary>False while the readers must be examined regularly, although the log may not grow.</summary>
-    public bool IsIdle { get => field && Reports.IsIdle; private set; } = true;
+    public bool IsIdle => !_hasBacklog && Reason == PacingReason.None && Reports.IsIdle;
 
-    /// <summary>The reader for which publishers are slowed, or null.</summary>
-    public ILogReader? SlowReader => _awaited ?? _backlogged;
+    /// <summary>The reader for which publishers wait, or null.</summary>
+    public ILogReader? SlowReader { get; private set; }
 
     public PacingReason Reason { get; private set; }
 
@@ -60,9 +60,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     {
         var cost = PacingFloor.CostOf(count, bytes);
         if (state.Routes.TryFind(state.Self.Incarnation, out _ownRoute)) Rates.Add(_ownRoute, cost, Now);
-        _unlimitedCost = Decide().Reason == PacingReason.None ? cost : 0;
-        if (_unlimitedCost > 0) return;
         UpdateRate();
+        if (Reason == PacingReason.None) return;
         var burstShares = Rates.Shares * (_overload == OverloadState.None ? 1 : 8);
         _limiter.Take(cost, PacingFloor.BurstOf(count, bytes, Limits) / burstShares);
     }
@@ -72,127 +71,69 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     [MethodImpl(Compilation.Untiered)]
     public void Update(Dictionary<ILogReader, ReaderProgress> readers)
     {
-        Rates.Update();
-        var weight = BacklogWeight();
-        _foundHere.Clear();
-        _congested.Clear();
-        (_backlogged, IsIdle) = (null, true);
-        ILogReader? delayed = null, atRisk = null, farBehind = null, outOfRoom = null;
-        var (self, lastPeer, peers, joining, largest) = (state.Self.Incarnation, 0UL, 0, 0, 0L);
-        foreach (var (reader, progress) in readers)
-        {
-            if (reader is Peer { IsStream: false } peer)
-            {
-                (lastPeer, peers) = (peer.Incarnation, peers + 1);
-                if (ReadsHistory(peer)) joining++;
-                if (IsOutOfRoom(peer, progress)) outOfRoom = peer;
-            }
-            var starvation = Measure(reader, progress, weight);
-            if (starvation == StarvationState.None) continue;
-            IsIdle = false;
-            if (progress.Classify(Limits, Rates.Shares, Now) != LagState.Unpaced) _backlogged = reader;
-            if (starvation == StarvationState.Measured) continue;
-            var node = (reader as Peer)?.Incarnation ?? self;
-            _starved.Add(node);
-            if (starvation >= StarvationState.Delayed) _congested.Add(node);
-            if (starvation == StarvationState.FarBehind) farBehind = reader;
-            else _foundHere.TryAdd(node, false);
-            if (starvation == StarvationState.Delayed) delayed = reader;
-            if (starvation != StarvationState.AtRisk) continue;
-            (atRisk, _foundHere[node], largest) = (reader, true, Math.Max(largest, progress.Starvation.Backlog));
-        }
-        atRisk = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? atRisk;
-        // With several publishers, this node or its only peer is enough: two nodes rarely starve at the same time.
-        ReadOnlySpan<ulong> essential = peers == 1 ? [self, lastPeer] : [self];
-        // Peers that read history are not measured, so they must not outvote the starved ones while a flood forms.
-        var quorum = Math.Max(2, (peers - joining + 1) / 2);
-        _starved.Evaluate(quorum, Rates.HasSeveralPublishers ? essential : [], Now);
-        // A single publishing node waits only while a quorum is starved at the same time, so that one slow reader never
-        // holds it below the floor.
-        if (_starved.IsQuorumStarved) atRisk ??= farBehind;
-        else if (!_starved.IsOverloaded || !Rates.HasSeveralPublishers) (atRisk, delayed) = (null, null);
-        atRisk ??= outOfRoom;
-        if (atRisk is not null) OnRisk(readers, weight);
-        _awaited = atRisk ?? delayed;
-        if (_awaited is null) _overload = Now < _recoveredAt ? OverloadState.Recovering : OverloadState.None;
-        else if (_congested.Count >= quorum || largest > Limits.Tolerated || outOfRoom is not null)
-            _overload = OverloadState.Congested;
-        else _overload = OverloadState.Acute;
+        Rates.Update(_overload != OverloadState.None);
+        Classify(readers);
+        _overload = Evaluate();
         // A small backlog only waits for the write interval.
         _awaitsStore = state.Retention.UnwrittenBytes
             > Math.Max(Limits.AtRisk, 2 * StoreWriteScheduler.ImmediateWriteBytes);
-        if (_overload != OverloadState.None || _awaitsStore) IsIdle = false;
         UpdateRate();
     }
 
-    /// <summary>Decides whether a reader at risk may hold callers, or the store takes the backlog.</summary>
-    private void OnRisk(Dictionary<ILogReader, ReaderProgress> readers, double weight)
-    {
-        _recoveredAt = Now + StarvedNodes.MemoryMs;
-        // The store has room only for the backlogs of links that this node can measure.
-        if (_foundHere.GetValueOrDefault(state.Self.Incarnation) || Reports.HasRiskBeyondLinks
-            || !room.FitsAllBacklogs(weight))
-        {
-            _lossThreatensUntil = _recoveredAt;
-            return;
-        }
-        foreach (var progress in readers.Values)
-            progress.UsesStoreRoom |= progress.Starvation.State >= StarvationState.Starved;
-    }
-
-    private static bool ReadsHistory(Peer peer) => peer.Cursor.Acked < peer.JoinPosition;
-
-    // A loss is near, so a silent peer is awaited for as long as an adapter would await it.
-    private bool IsOutOfRoom(Peer peer, ReaderProgress progress) =>
-        progress.UsesStoreRoom && Now - progress.ActiveAt < FlowController.LinkTimeoutMs && !room.Fits(peer, weight: 1);
-
+    /// <summary>Sorts this node's readers by their <see cref="StarvationState"/>.</summary>
     [MethodImpl(Compilation.Untiered)]
-    private StarvationState Measure(ILogReader reader, ReaderProgress progress, double weight)
+    private void Classify(Dictionary<ILogReader, ReaderProgress> readers)
     {
-        var (log, peer) = (state.Log, reader as Peer);
-        // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
-        var isFrozen = Now - Math.Max(progress.ActiveAt, peer?.Link?.LastBatchAt ?? 0) >= FrozenAfterMs;
-        // A stream is exempt, because it may lead to a slow application. So is a new peer that still reads history.
-        var isExempt = peer is null ? progress.Needed < log.First : peer.IsStream || ReadsHistory(peer);
-        if (isFrozen || isExempt || !progress.SlowsPublishers)
+        var weight = BacklogWeight();
+        _foundHere.Clear();
+        _congested.Clear();
+        Array.Clear(_worst);
+        _hasBacklog = false;
+        foreach (var (reader, progress) in readers)
         {
-            progress.CatchUp = null;
-            return progress.Starvation.Reset();
+            var starvation = sampler.Sample(reader, progress) is { } sample
+                ? progress.Starvation.Classify(sample, Math.Min(progress.Lag, sample.Backlog), weight, Limits)
+                : progress.Starvation.Reset();
+            ref var worst = ref WorstIn(starvation);
+            if (progress.Starvation.Backlog > worst.Backlog)
+                (worst, _hasBacklog) = ((reader, progress.Starvation.Backlog), true);
+            if (starvation == StarvationState.None) continue;
+            var node = (reader as Peer)?.Incarnation ?? state.Self.Incarnation;
+            _starved.Add(node);
+            if (starvation >= StarvationState.Delayed) _congested.Add(node);
+            if (starvation == StarvationState.AtRisk) _foundHere[node] = true;
+            else if (starvation < StarvationState.AtRisk) _foundHere.TryAdd(node, false);
         }
-        var handlerMs = reader is Subscriber subscriber ? subscriber.HandlerMs ?? Now : 0;
-        var position = Math.Min(peer is null ? progress.Needed : BacklogStartOf(peer, progress), log.Next);
-        var inMemory = Math.Max(position, log.First);
-        var backlog = ((inMemory - position) * log.MeanSize) + log.BytesBetween(inMemory, log.Next);
-        var sample = new ReaderSample(Now, position, log.TotalBytes - backlog, handlerMs, backlog)
-        {
-            // At the start of an overload, every peer may have such a backlog before any of its messages arrive here.
-            MustStayShort = position == peer?.Cursor.Acked
-                && (state.Keys.HasSeenGroups || backlog * state.Peers.Count > Limits.Tolerated),
-        };
-        return progress.Starvation.Classify(sample, Math.Min(progress.Lag, backlog), weight, Limits);
     }
 
-    /// <summary>
-    /// Returns the position from which a peer's backlog counts. For a peer that has reconnected or that the store
-    /// serves, only the growth of the backlog counts, so that nobody waits for what an outage has left. The store also
-    /// has room for a quarter of its retention.
-    /// </summary>
+    /// <summary>Combines the readers' states with the peers' reports, and chooses <see cref="SlowReader"/>.</summary>
     [MethodImpl(Compilation.Untiered)]
-    private long BacklogStartOf(Peer peer, ReaderProgress progress)
+    private OverloadState Evaluate()
     {
-        var (log, acked, exchanged) = (state.Log, peer.Cursor.Acked, peer.Forwarded + peer.Received);
-        var last = progress.CatchUp ?? (exchanged, acked, log.Next);
-        progress.CatchUp = null;
-        if (acked >= Math.Max(log.First, peer.Cursor.OfferEnd)) return acked;
-        // The peer acknowledges a batch of ids only once it has fetched all of its messages, which can take a minute.
-        // Until then, the messages that cross the link show its progress, unless a loss is near.
-        var kept = room.Messages;
-        var isLossNear = progress.Starvation.State >= StarvationState.AtRisk || log.Next - acked >= kept;
-        var reached = Math.Max(acked, last.Reached + (isLossNear ? 0 : exchanged - last.Exchanged));
-        var credited = Math.Min(log.Next, last.Credited + reached - last.Reached);
-        progress.CatchUp = (exchanged, reached, credited);
-        return state.StoredLog.Serves(acked) ? Math.Max(credited, acked + (kept / 4)) : credited;
+        var (self, lastPeer, peers) = (state.Self.Incarnation, 0UL, 0);
+        // Peers that are not measured must not outvote the starved ones while a flood forms.
+        foreach (var peer in state.Peers)
+            if (peer.Connected && BacklogSampler.IsMeasured(peer)) (lastPeer, peers) = (peer.Incarnation, peers + 1);
+        var quorum = Math.Max(2, (peers + 1) / 2);
+        ref var atRisk = ref WorstIn(StarvationState.AtRisk);
+        atRisk.Reader = Reports.Merge(_foundHere, _starved, hasOnePeer: peers == 1) ?? atRisk.Reader;
+        // With several publishers, this node or its only peer is enough: two nodes rarely starve at the same time. A
+        // single publishing node needs a simultaneous quorum, so that one slow reader never holds it below the floor.
+        var awaited = Rates.HasSeveralPublishers
+            ? _starved.Evaluate(quorum, peers == 1 ? [self, lastPeer] : [self], StarvedNodes.MemoryMs, Now)
+            : _starved.Evaluate(quorum, essential: [], memoryMs: 0, Now);
+        for (SlowReader = null; awaited >= StarvationState.Delayed; awaited--)
+        {
+            if ((SlowReader = WorstIn(awaited).Reader) is null) continue;
+            _recoveredAt = Now + StarvedNodes.MemoryMs;
+            if (awaited >= StarvationState.AtRisk) _lossThreatensUntil = _recoveredAt;
+            var isCongested = _congested.Count >= quorum || atRisk.Backlog > Limits.Tolerated;
+            return isCongested ? OverloadState.Congested : OverloadState.Acute;
+        }
+        return Now < _recoveredAt ? OverloadState.Recovering : OverloadState.None;
     }
+
+    private ref (ILogReader? Reader, long Backlog) WorstIn(StarvationState starvation) => ref _worst[(int)starvation];
 
     /// <summary>
     /// Estimates a reader's total backlog as a multiple of the part in this node's log. The other publishing nodes may
@@ -201,24 +142,18 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     /// </summary>
     [MethodImpl(Compilation.Untiered)]
     private double BacklogWeight() => Math.Max(
-        1, Rates.BackloggedExcept(_ownRoute) * (Now < _recoveredAt ? 1 : Rates.FractionOf(_ownRoute)));
-
-    private (int Divisor, PacingReason Reason) Decide() => PacingPolicy.Decide(
-        _overload, _backlogged is not null || requests.MustPace, _awaitsStore, Rates.Shares,
-        _awaited is not null && Rates.IsAmongHighest(_ownRoute));
+        1, Rates.BackloggedExcept(_ownRoute) * (Now < _lossThreatensUntil ? 1 : Rates.FractionOf(_ownRoute)));
 
     [MethodImpl(Compilation.Untiered)]
     private void UpdateRate()
     {
         var previous = Reason;
-        (var divisor, Reason) = Decide();
+        (var divisor, Reason) = PacingPolicy.Decide(
+            _overload, requests.MustPace, _awaitsStore, Rates.Shares, Rates.IsAmongHighest(_ownRoute));
         _limiter.SetRate(divisor, Now);
-        // The debt of brief pauses is no excess above the shared floor.
-        if ((previous, Reason) is (_, PacingReason.None) or (PacingReason.StarvedReader, PacingReason.SharedFloor))
-            _limiter.ForgiveDebt();
-        if (Reason != PacingReason.StarvedReader || _unlimitedCost == 0) return;
+        if (Reason == PacingReason.None) _limiter.ForgiveDebt();
         // Start the wait now. Otherwise the callers would first fill the append queue again.
-        _limiter.Take(_unlimitedCost, bucketSize: 0);
-        _unlimitedCost = 0;
+        else if (previous == PacingReason.None && Reason == PacingReason.StarvedReader)
+            _limiter.Take(PacingFloor.CostPerMs, bucketSize: 0);
     }
 }

@@ -21,10 +21,8 @@ internal sealed class ReaderProgress(long initialLag)
 
     private long _toleratedLag = initialLag;
     private (long, long)? _handled;
-    private long _newLag; // the lag that counts as falling behind; 0 while the reader is ignored
     private long _frames;
-    private long? _skippedBeforeNearLoss;
-    private bool _wasIdle;
+    private long _skippedBeforeNearLoss;
 
     /// <summary>The accounted bytes that wait, or <see cref="long.MaxValue"/> if that is unknown.</summary>
     public long Lag { get; private set; }
@@ -40,13 +38,6 @@ internal sealed class ReaderProgress(long initialLag)
 
     /// <summary>False if the reader's backlog may wait in the store instead of slowing <c>PublishAsync</c>.</summary>
     public bool SlowsPublishers { get; set; }
-
-    /// <summary>
-    /// True once an overload has left this peer's backlog to the store. Until the link ends, the publishers then wait
-    /// whenever that room is used up, even if the flood does not seem overloaded: a peer that the store serves receives
-    /// in bursts, so its rates say little.
-    /// </summary>
-    public bool UsesStoreRoom { get; set; }
 
     public ReaderStarvation Starvation { get; } = new();
 
@@ -82,29 +73,28 @@ internal sealed class ReaderProgress(long initialLag)
     /// <param name="handled">A value that changes whenever the reader finishes a message or a batch.</param>
     /// <param name="frames">The number of frames that a peer has received. One batch can take seconds.</param>
     /// <param name="skipped">A value that changes whenever messages are skipped for a peer.</param>
+    /// <param name="sources">The number of nodes that may each have such a lag for the reader.</param>
     /// <param name="limits">The thresholds.</param>
     /// <param name="now">The current time.</param>
     [MethodImpl(Compilation.Untiered)]
-    public void Update(long lag, (long, long) handled, long frames, long skipped, FlowThresholds limits, long now)
+    public void Update(
+        long lag, (long, long) handled, long frames, long skipped, int sources, FlowThresholds limits, long now)
     {
         if (handled != _handled) (AdvancedAt, WarnAfterMs) = (now, FirstWarningMs);
-        if (handled != _handled || frames != _frames || _wasIdle) ActiveAt = now;
-        var isNearLoss = lag >= limits.NearLoss && lag != long.MaxValue;
-        _skippedBeforeNearLoss = isNearLoss ? _skippedBeforeNearLoss ?? skipped : null;
-        var isRecovering = frames != _frames && skipped == _skippedBeforeNearLoss;
-        NearLossSince = !isNearLoss ? null : isRecovering ? now : NearLossSince ?? now;
-        (_handled, _frames, _wasIdle) = (handled, frames, lag == 0);
+        if (handled != _handled || frames != _frames || Lag == 0) ActiveAt = now;
+        if (lag < limits.NearLoss || lag == long.MaxValue) NearLossSince = null;
+        else if (NearLossSince is null) (NearLossSince, _skippedBeforeNearLoss) = (now, skipped);
+        else if (frames != _frames && skipped == _skippedBeforeNearLoss) NearLossSince = now;
+        (_handled, _frames, Lag) = (handled, frames, lag);
         var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= limits.FarBehind;
         _toleratedLag = Math.Min(limits.Tolerated, isIgnored ? lag : Math.Min(lag, _toleratedLag));
-        (Lag, _newLag) = (lag, isIgnored ? 0 : lag - _toleratedLag);
-        var isBehind = _newLag > limits.Behind / (BehindSince is null ? 1 : 2);
-        BehindSince = isBehind ? BehindSince ?? now : null;
-        AtRiskSince = !isBehind ? null : lag > limits.AtRisk ? AtRiskSince ?? now : AtRiskSince;
+        var threshold = limits.Behind / sources / (BehindSince is null ? 1 : 2);
+        if (isIgnored || lag - _toleratedLag <= threshold)
+        {
+            (BehindSince, AtRiskSince) = (null, null);
+            return;
+        }
+        BehindSince ??= now;
+        if (lag > limits.AtRisk) AtRiskSince ??= now;
     }
-
-    /// <summary>Returns whether the reader needs pacing, if this many nodes share the floor.</summary>
-    public LagState Classify(FlowThresholds limits, int shares, long now) =>
-        !SlowsPublishers || now - ActiveAt >= FlowController.PacingTimeoutMs ? LagState.Unpaced
-        : BehindSince is not null ? LagState.Behind
-        : _newLag > limits.Behind / shares ? LagState.Backlogged : LagState.Unpaced;
 }

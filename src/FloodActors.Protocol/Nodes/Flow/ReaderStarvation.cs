@@ -6,18 +6,23 @@ namespace FloodActors.Nodes;
 /// <param name="At">The time, in milliseconds of the monotonic clock.</param>
 /// <param name="Position">The reader's log position.</param>
 /// <param name="Bytes">The accounted size of the log before that position.</param>
-/// <param name="HandlerMs">The time that the reader has spent in the application's code; 0 for a peer.</param>
 /// <param name="Backlog">The accounted size of the log from that position on.</param>
-internal readonly record struct ReaderSample(long At, long Position, long Bytes, long HandlerMs, long Backlog)
+internal readonly record struct ReaderSample(long At, long Position, long Bytes, long Backlog)
 {
-    /// <summary>True if even a small backlog makes the reader <see cref="StarvationState.Delayed"/>.</summary>
-    public bool MustStayShort { get; init; }
+    /// <summary>The time that a subscriber has spent in the application's code.</summary>
+    public long HandlerMs { get; init; }
+
+    /// <summary>A starved reader with a larger backlog is <see cref="StarvationState.Delayed"/>.</summary>
+    public long ShortBytes { get; init; } = long.MaxValue;
+
+    /// <summary>The backlog that can wait in the store without a risk.</summary>
+    public long StorableBytes { get; init; }
 }
 
 /// <summary>
 /// Finds a reader's <see cref="StarvationState"/>. A backlog threatens a loss if it exceeds
-/// <see cref="FlowThresholds.AtRisk"/>, and its growth would soon take it beyond
-/// <see cref="FlowThresholds.Tolerated"/>.
+/// <see cref="FlowThresholds.AtRisk"/> and <see cref="ReaderSample.StorableBytes"/>, and its growth would soon take it
+/// beyond <see cref="FlowThresholds.Tolerated"/>.
 /// </summary>
 internal sealed class ReaderStarvation
 {
@@ -37,10 +42,10 @@ internal sealed class ReaderStarvation
 
     public StarvationState State { get; private set; }
 
-    /// <summary>The <see cref="ReaderSample.Backlog"/> at the last measurement.</summary>
+    /// <summary>The <see cref="ReaderSample.Backlog"/> at the last measurement; 0 without a backlog.</summary>
     public long Backlog => _periodStart?.Backlog ?? 0;
 
-    /// <summary>Stops measuring a reader that is frozen or exempt.</summary>
+    /// <summary>Stops measuring a reader that is exempt.</summary>
     public StarvationState Reset()
     {
         _periodStart = null;
@@ -59,11 +64,12 @@ internal sealed class ReaderStarvation
         Measure(_periodStart ??= sample, sample, weight, limits);
         // The pause itself stops the growth, so only a smaller backlog ends the risk.
         if (State >= StarvationState.AtRisk) _growingUntil = sample.At + StarvedNodes.MemoryMs;
-        var threatensLoss = sample.Backlog > limits.AtRisk / weight && sample.At < _growingUntil;
-        return State = sample.At >= _slowUntil ? StarvationState.Measured
-            : sample.Backlog <= _targetBytes || !(threatensLoss || sample.MustStayShort) ? StarvationState.Starved
-            : !threatensLoss ? StarvationState.Delayed
-            : lag < limits.FarBehind ? StarvationState.AtRisk : StarvationState.FarBehind;
+        if (sample.At >= _slowUntil) return State = StarvationState.None;
+        var safeBytes = Math.Max(limits.AtRisk, sample.StorableBytes) / weight;
+        if (sample.Backlog > Math.Max(safeBytes, _targetBytes) && sample.At < _growingUntil)
+            return State = lag < limits.FarBehind ? StarvationState.AtRisk : StarvationState.FarBehind;
+        var isDelayed = sample.Backlog > Math.Max(sample.ShortBytes, _targetBytes);
+        return State = isDelayed ? StarvationState.Delayed : StarvationState.Starved;
     }
 
     [MethodImpl(Compilation.Untiered)]

@@ -28,9 +28,6 @@ internal sealed class StarvationReports(FloodState state)
 
     public bool IsIdle => _received.Count + _sent.Count + _reach.Count == 0;
 
-    /// <summary>True if a peer reports its own subscriber, or a node that is not linked here, as at risk.</summary>
-    public bool HasRiskBeyondLinks { get; private set; }
-
     /// <summary>Replaces a peer's report. The entries are copied, because their batch may be reused.</summary>
     public void OnReport(Peer from, ReadOnlySpan<byte> entries) => _received[from] = new ReceivedReport(
         entries[..Math.Min(entries.Length, MaxEntries * EntrySize)].ToArray(),
@@ -55,7 +52,6 @@ internal sealed class StarvationReports(FloodState state)
     {
         _reach.Clear();
         foreach (var (node, isAtRisk) in foundHere) _reach[node] = isAtRisk ? byte.MaxValue : 0;
-        HasRiskBeyondLinks = false;
         Peer? reporter = null;
         foreach (var (peer, (entries, expiresAt)) in _received)
         {
@@ -68,12 +64,11 @@ internal sealed class StarvationReports(FloodState state)
             {
                 var (node, reach) = (BinaryPrimitives.ReadUInt64BigEndian(entry), entry[EntrySize - 1] - 1);
                 if (reach > _reach.GetValueOrDefault(node)) _reach[node] = reach;
-                var isBeyondLinks = node == peer.Incarnation || !IsSelfOrPeer(node);
-                if (reach >= 0) (reporter, HasRiskBeyondLinks) = (peer, HasRiskBeyondLinks || isBeyondLinks);
+                if (reach >= 0) reporter = peer;
                 else if (node == peer.Incarnation) _reach.TryAdd(node, 0);
                 // Ignore a peer's report about this node or its other peers, unless the reporter is the only peer. A
                 // reporter with a slow uplink sees all its peers as starved.
-                if (isBeyondLinks || hasOnePeer) evidence.Add(node);
+                if (node == peer.Incarnation || hasOnePeer || !IsSelfOrPeer(node)) evidence.Add(node);
             }
         }
         _isAnyAtRisk = _reach.Count > 0 && _reach.Values.Max() > 0;

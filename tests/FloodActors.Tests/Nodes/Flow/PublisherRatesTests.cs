@@ -21,4 +21,20 @@ public sealed class PublisherRatesTests
         Assert.Equal(1, rates.Shares);
         Assert.False(rates.IsAmongHighest(otherRoute));
     }
+
+    [Theory, InlineData(false, false), InlineData(true, true)]
+    public void Overload_keeps_a_silent_publisher_but_invents_none(bool hadTwo, bool hasSeveral)
+    {
+        var rates = new PublisherRates();
+        rates.Add(route: 1, BulkCost, now: 0);
+        if (hadTwo) rates.Add(route: 2, BulkCost, now: 0);
+        rates.Update();
+        rates.Add(route: 1, BulkCost, now: 60_000);
+
+        rates.Update(isOverloaded: true);
+        Assert.Equal((hasSeveral, 1), (rates.HasSeveralPublishers, rates.Shares));
+
+        rates.Update(isOverloaded: false);
+        Assert.False(rates.HasSeveralPublishers);
+    }
 }
