@@ -240,7 +240,9 @@ internal sealed class FlowController
             if (Now - (progress.AtRiskSince ?? progress.BehindSince) < LinkTimeoutMs)
             {
                 var until = progress.ActiveAt + ReaderProgress.StallTimeoutMs;
-                if (progress.AtRiskSince is null) until = Math.Min(until, Now + BriefLinkPauseMs);
+                // With many publishers, a link is behind at a lag that justifies only the floor.
+                var briefMs = progress.Lag > Limits.Behind / 2 ? BriefLinkPauseMs : 0;
+                if (progress.AtRiskSince is null) until = Math.Min(until, Now + briefMs);
                 linkBoundUntil = Math.Max(linkBoundUntil, until);
             }
             if (Now - progress.NearLossSince < LinkTimeoutMs && progress.MayLoseMessages)

@@ -7,7 +7,7 @@ namespace FloodActors.Nodes;
 
 /// <summary>
 /// Limits this node's <see cref="PublisherKind.Bulk"/> publishers, so that the total of all nodes follows what the
-/// readers achieve. The controller measures each reader's <see cref="StarvationState"/>, combines these states and the
+/// readers achieve. The controller finds each reader's <see cref="StarvationState"/>, combines these states and the
 /// peers' reports into an <see cref="OverloadState"/>, and applies the rate that <see cref="PacingPolicy"/> decides.
 /// </summary>
 internal sealed class OverloadController(FloodState state, PauseRequests requests, BacklogSampler sampler)
@@ -71,7 +71,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     [MethodImpl(Compilation.Untiered)]
     public void Update(Dictionary<ILogReader, ReaderProgress> readers)
     {
-        Rates.Update(_overload != OverloadState.None);
+        Rates.Update(isLossNear: Now < _lossThreatensUntil);
         Classify(readers);
         _overload = Evaluate();
         // A small backlog only waits for the write interval.

@@ -8,7 +8,7 @@ namespace FloodActors.Nodes;
 /// A reader falls behind when its lag has grown by an eighth of <c>max-lag</c>, and recovers at half of that. The lag
 /// with which it joined or returned from a stall does not count, so a reader that is catching up slows nobody. A reader
 /// at three quarters of <c>max-lag</c> cannot keep up even with a paced publisher, and is ignored unless the flood
-/// is overloaded.
+/// is overloaded. A peer's eighth is divided among the publishing nodes, whose backlogs it must all work off.
 /// </para>
 /// </summary>
 /// <param name="initialLag">The lag with which the reader joined, in accounted bytes.</param>

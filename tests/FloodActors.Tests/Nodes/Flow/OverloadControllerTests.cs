@@ -64,6 +64,18 @@ public sealed class OverloadControllerTests
         Assert.Equal(shares ? PacingReason.SharedFloor : PacingReason.None, overload.Reason);
     }
 
+    [Theory, InlineData(1, false), InlineData(3, true)]
+    public void Small_lag_makes_many_publishers_share_the_floor_but_delays_no_adapter(int mebibytes, bool delays)
+    {
+        var overload = _node.Node.Flow.Overload;
+        _node.Link("peer", 2).IsStuck = true;
+        for (var route = 100; route < 120; route++) overload.Rates.Add(route, cost: 3 << 20, _node.Time.Now);
+
+        Publish(mebibytes);
+
+        Assert.Equal((PacingReason.SharedFloor, delays), (overload.Reason, _node.PauseOf(PublisherKind.LinkBound) > 0));
+    }
+
     [Theory, InlineData(3, 0), InlineData(11, FlowController.BriefPauseMs)]
     public void Small_backlog_pauses_calls_briefly_if_all_nodes_together_could_cause_a_loss(int peers, long pauseMs)
     {
