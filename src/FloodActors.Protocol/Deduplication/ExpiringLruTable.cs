@@ -128,7 +128,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         if (slot % PrefetchBatch != 0 || slot + (3 * PrefetchBatch) > _used) return;
         for (var i = slot + PrefetchBatch; i < slot + (2 * PrefetchBatch); i++) _index.Prefetch(At(i).Hash);
         for (var i = slot + (2 * PrefetchBatch); i < slot + (3 * PrefetchBatch); i++)
-            HashToSlotIndex.Prefetch(ref At(i));
+            CpuCache.Prefetch(ref At(i));
     }
 
     /// <summary>

@@ -2,7 +2,6 @@ using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
-using System.Runtime.Intrinsics.X86;
 
 namespace FloodActors.Deduplication;
 
@@ -117,13 +116,7 @@ internal sealed class HashToSlotIndex
     /// <summary>
     /// Loads a hash's bucket into the CPU cache, so that a later search or removal does not wait for memory.
     /// </summary>
-    public void Prefetch(uint hash) => Prefetch(ref Bytes(Home(hash)));
-
-    /// <summary>Prefetches the cache line that contains an item, without waiting.</summary>
-    public static unsafe void Prefetch<T>(ref T item)
-    {
-        if (Sse.IsSupported) Sse.Prefetch0(Unsafe.AsPointer(ref item));
-    }
+    public void Prefetch(uint hash) => CpuCache.Prefetch(ref Bytes(Home(hash)));
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private uint Home(uint hash) => (uint)((ulong)hash * _buckets >> 32);

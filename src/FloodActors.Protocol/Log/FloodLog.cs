@@ -201,20 +201,22 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
             if (_messages[index]!.Encoded.Length > PackedMessageQueue.MaxPayloadBytes) continue;
             if (_locations.Length == 0)
                 LargeAllocation.Run(() => _locations = new PackedMessageQueue.Location[_messages.Length]);
+            CpuCache.PrefetchPayload(_messages[(index + 1) & _mask]);
             _locations[index] = _packed.Enqueue(_messages[index]!);
             _messages[index] = null;
         }
+        CpuCache.CompleteCopies();
     }
 
     /// <inheritdoc cref="PackedMessageQueue.SpareBytes"/>
     public long SpareBytes => _packed.SpareBytes;
 
     /// <summary>
-    /// Limits the spare memory to the unused part of a catch-up window. An eighth of the window's size may always stay,
+    /// Limits the spare memory to the unused part of a catch-up window, and an eighth of its size. That margin stays
     /// because fewer messages are packed while a reader lags.
     /// </summary>
     public void TrimSpares(long windowBytes) =>
-        _packed.TrimSpares(Math.Max(windowBytes / 8, windowBytes - RetainedBytes));
+        _packed.TrimSpares((windowBytes / 8) + Math.Max(0, windowBytes - RetainedBytes));
 
     /// <summary>Removes the oldest message. Its metadata stays until <see cref="RemoveMetadataBefore"/>.</summary>
     public void RemoveFirst()

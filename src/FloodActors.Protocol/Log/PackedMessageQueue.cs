@@ -26,6 +26,7 @@ internal sealed class PackedMessageQueue
     public long SpareBytes { get; private set; }
 
     /// <summary>Adds a copy of a message, without its id and position.</summary>
+    /// <remarks>Call <see cref="CpuCache.CompleteCopies"/> after the last message.</remarks>
     [MethodImpl(Compilation.Untiered)]
     public Location Enqueue(FloodMessage message)
     {
@@ -45,7 +46,7 @@ internal sealed class PackedMessageQueue
             message.ReceivedTicks, message.Number, message.PublishedAtMs, nonce ?? 0, payload.Length,
             (ushort)header.Length, (ushort)(chunk.Sources.Count - 1), IsPadded: nonce is not null));
         header.CopyTo(bytes[Unsafe.SizeOf<Fields>()..]);
-        payload.CopyTo(bytes[^payload.Length..]);
+        CpuCache.CopyNonTemporal(payload, bytes[^payload.Length..]);
         chunk.Count++;
         chunk.Used += length;
         _usedBytes += length;
