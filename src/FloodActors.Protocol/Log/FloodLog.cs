@@ -212,7 +212,7 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     public long SpareBytes => _packed.SpareBytes;
 
     /// <summary>
-    /// Limits the spare memory to the unused part of a catch-up window, and an eighth of its size. That margin stays
+    /// Limits the spare memory to the unused part of a catch-up window, plus an eighth of its size. That margin stays
     /// because fewer messages are packed while a reader lags.
     /// </summary>
     public void TrimSpares(long windowBytes) =>

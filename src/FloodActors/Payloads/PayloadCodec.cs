@@ -18,12 +18,11 @@ internal readonly record struct EncodedPayload(PayloadKind Kind, ReadOnlyMemory<
 /// </summary>
 internal sealed class PayloadCodec : IPayloadDecoder
 {
-    private const int BodiesPerSlab = 16;
+    private const int BodiesPerSlab = 8;
 
-    // The size classes of bodies that share slabs: up to 512 B, 1 KiB, 2 KiB and 4 KiB. A larger slab would be
-    // allocated on the large object heap.
-    private const int SmallestClassBytes = 512;
-    private const int SizeClasses = 4;
+    // The size classes of bodies that share slabs: up to 1 KiB, 2 KiB and 4 KiB.
+    private const int SmallestClassBytes = 1024;
+    private const int SizeClasses = 3;
 
     private static readonly UTF8Encoding Strict = new(
         encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
@@ -197,7 +196,7 @@ internal sealed class PayloadCodec : IPayloadDecoder
 
     /// <summary>
     /// Returns space for a body. Bodies share a slab, like those of received messages, but only with bodies of a
-    /// similar size, so that a retained one keeps little other memory alive.
+    /// similar size. A retained body therefore keeps at most 8 KiB, or 16 times its size, alive.
     /// </summary>
     private Memory<byte> Allocate(int size)
     {

@@ -6,7 +6,7 @@ namespace FloodActors.Tests.Payloads;
 public sealed class PayloadSlabTests
 {
     [Theory, InlineData(true), InlineData(false)]
-    public void Bodies_of_mixed_sizes_stay_intact_and_keep_little_other_memory_alive(bool usesSlabs)
+    public void Bodies_of_mixed_sizes_stay_intact_and_keep_bounded_memory_alive(bool usesSlabs)
     {
         var options = new PayloadOptions(ContentHash.XxHash128, 1 << 20, 64, []) { UsesSlabs = usesSlabs };
         var (codec, random) = (new PayloadCodec(options), new Random(1));
@@ -19,7 +19,7 @@ public sealed class PayloadSlabTests
         {
             Assert.True(body.AsSpan(..^PayloadPadding.Count).SequenceEqual(value));
             Assert.Equal(usesSlabs && body.Count <= 4096, body.Count < body.Array!.Length);
-            Assert.InRange(body.Array.Length, body.Count, Math.Max(8192, 32 * body.Count));
+            Assert.InRange(body.Array.Length, body.Count, Math.Max(8192, 16 * body.Count));
         }
     }
 
