@@ -164,17 +164,29 @@ public sealed class OverloadTests
 
     [Theory, InlineData(1), InlineData(5)]
     public void Backlog_in_the_stores_is_delivered_before_retention_deletes_it(ulong seed) =>
-        AssertLossless(new OverloadScenario("complete", Nodes: 2, Publishers: 2)
+        AssertLossless(WithShortRetention(nodes: 2, seed).Run());
+
+    [Theory, InlineData(3), InlineData(12)]
+    public void Three_publishers_share_the_room_in_their_stores(ulong seed) =>
+        Assert.Equal(0, (WithShortRetention(nodes: 3, seed) with { Scale = 2, OfferedPerSecond = 240 }).Run().Lost);
+
+    [Theory, InlineData(1), InlineData(2), InlineData(3), InlineData(4)]
+    public void Publisher_does_not_outrun_the_retention_when_the_other_one_finishes(ulong seed)
+    {
+        var both = WithShortRetention(nodes: 2, seed);
+        var scenario = both with
         {
-            Seed = seed, Cores = _ => 1, MessageBytes = 16_000, OfferedPerSecond = 200,
-            Adjust = options => options with
+            Adjust = options => both.Adjust(options) with
             {
-                Settings =
-                    options.Settings with { MaxLag = 2 << 20, MaxMessageSize = 100_000, StoreKeepBytes = 16 << 20 },
-                Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 1000,
-                Network = options.Network with { BytesPerSecond = 400_000 },
+                Appends =
+                [
+                    .. options.Appends.Select((one, i) => i > options.Appends.Count / 2 ? one with { Node = 0 } : one),
+                ],
             },
-        }.Run());
+        };
+
+        Assert.Equal(0, scenario.Run().Lost);
+    }
 
     [Theory, InlineData(ConsumerGroupKeyFormat.Topic, 0, 5), InlineData("map", 10, 60)]
     public void Backlog_between_stores_stays_short_only_if_groups_depend_on_it(string topic, int least, int most)
@@ -210,6 +222,17 @@ public sealed class OverloadTests
             Watch(world);
         });
     }
+
+    private static OverloadScenario WithShortRetention(int nodes, ulong seed) => new("complete", nodes, nodes)
+    {
+        Seed = seed, Cores = _ => 1, MessageBytes = 16_000, OfferedPerSecond = 200,
+        Adjust = options => options with
+        {
+            Settings = options.Settings with { MaxLag = 2 << 20, MaxMessageSize = 100_000, StoreKeepBytes = 16 << 20 },
+            Disks = Enumerable.Range(0, nodes).ToHashSet(), DiskKeeps = 1000,
+            Network = options.Network with { BytesPerSecond = 400_000 },
+        },
+    };
 
     private static OverloadScenario WithSlowStores(int publishers) => s_single with
     {

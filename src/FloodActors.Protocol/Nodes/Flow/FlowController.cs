@@ -240,7 +240,7 @@ internal sealed class FlowController
             if (Now - (progress.AtRiskSince ?? progress.BehindSince) < LinkTimeoutMs)
             {
                 var until = progress.ActiveAt + ReaderProgress.StallTimeoutMs;
-                // With many publishers, a link is behind at a lag that justifies only the floor.
+                // With many publishers, even a small lag counts as behind. Adapters do not pause for that.
                 var briefMs = progress.Lag > Limits.Behind / 2 ? BriefLinkPauseMs : 0;
                 if (progress.AtRiskSince is null) until = Math.Min(until, Now + briefMs);
                 linkBoundUntil = Math.Max(linkBoundUntil, until);

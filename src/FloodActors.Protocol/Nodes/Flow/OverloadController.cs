@@ -71,7 +71,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     [MethodImpl(Compilation.Untiered)]
     public void Update(Dictionary<ILogReader, ReaderProgress> readers)
     {
-        Rates.Update(isLossNear: Now < _lossThreatensUntil);
+        Rates.Update(isOverloaded: Now < _recoveredAt);
         Classify(readers);
         _overload = Evaluate();
         // A small backlog only waits for the write interval.
@@ -91,8 +91,10 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         _hasBacklog = false;
         foreach (var (reader, progress) in readers)
         {
-            var starvation = sampler.Sample(reader, progress) is { } sample
-                ? progress.Starvation.Classify(sample, Math.Min(progress.Lag, sample.Backlog), weight, Limits)
+            // A reader that the store can serve is never far behind, because max-lag does not limit its backlog.
+            var lag = progress.MayLoseMessages ? progress.Lag : Math.Min(progress.Lag, Limits.Tolerated);
+            var starvation = sampler.Sample(reader, progress, weight) is { } sample
+                ? progress.Starvation.Classify(sample, Math.Min(lag, sample.Backlog), weight, Limits)
                 : progress.Starvation.Reset();
             ref var worst = ref WorstIn(starvation);
             if (progress.Starvation.Backlog > worst.Backlog)

@@ -36,7 +36,7 @@ internal sealed class PublisherRates
     public int Shares { get; private set; } = 1;
 
     /// <summary>
-    /// True unless nearly all of the load comes from one node. The value stays true while a loss threatens, because
+    /// True unless nearly all of the load comes from one node. The value stays true until an overload ends, because
     /// publishers that wait, or whose messages arrive late, seem to have stopped.
     /// </summary>
     public bool HasSeveralPublishers { get; private set; }
@@ -91,13 +91,13 @@ internal sealed class PublisherRates
 
     /// <summary>Recomputes the estimates.</summary>
     [MethodImpl(Compilation.Untiered)]
-    public void Update(bool isLossNear = false)
+    public void Update(bool isOverloaded = false)
     {
         var (total, highest) = (0L, 1L);
         foreach (var cost in _costs.Values) (total, highest) = (total + cost, Math.Max(highest, cost));
         (_total, _highest) = (total, highest);
         var isShared = total - highest > Math.Max(MinBulkCost, highest / 8);
-        HasSeveralPublishers = isShared || (HasSeveralPublishers && isLossNear);
+        HasSeveralPublishers = isShared || (HasSeveralPublishers && isOverloaded);
         Shares = HasSeveralPublishers ? Math.Max(1, (int)((total + (highest / 2)) / highest)) : 1;
     }
 }

@@ -12,7 +12,7 @@ internal readonly record struct ReaderSample(long At, long Position, long Bytes,
     /// <summary>The time that a subscriber has spent in the application's code.</summary>
     public long HandlerMs { get; init; }
 
-    /// <summary>A starved reader with a larger backlog is <see cref="StarvationState.Delayed"/>.</summary>
+    /// <summary>Up to this backlog, a reader is never <see cref="StarvationState.Delayed"/>.</summary>
     public long ShortBytes { get; init; } = long.MaxValue;
 
     /// <summary>The backlog that can wait in the store without a risk.</summary>

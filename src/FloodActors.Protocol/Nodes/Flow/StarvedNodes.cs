@@ -17,7 +17,10 @@ internal sealed class StarvedNodes
     /// <summary>Adds a node that is starved now, for the next <see cref="Evaluate"/>.</summary>
     public void Add(ulong node) => _current.Add(node);
 
-    /// <summary>Returns the most severe state in which a reader is still awaited.</summary>
+    /// <summary>
+    /// Returns the most severe state in which a reader is still awaited: <see cref="StarvationState.FarBehind"/> if a
+    /// quorum is starved now, <see cref="StarvationState.AtRisk"/> if one was recently, and otherwise none.
+    /// </summary>
     /// <param name="quorum">The number of starved nodes that makes an overload.</param>
     /// <param name="essential">The nodes of which one is enough, because the local publishers depend on it.</param>
     /// <param name="memoryMs">How long the nodes that are starved now will count.</param>

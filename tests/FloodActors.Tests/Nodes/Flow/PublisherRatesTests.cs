@@ -23,7 +23,7 @@ public sealed class PublisherRatesTests
     }
 
     [Theory, InlineData(false, false), InlineData(true, true)]
-    public void Silent_publisher_counts_only_while_a_loss_threatens(bool hadTwo, bool hasSeveral)
+    public void Silent_publisher_counts_only_until_the_overload_ends(bool hadTwo, bool hasSeveral)
     {
         var rates = new PublisherRates();
         rates.Add(route: 1, BulkCost, now: 0);
@@ -31,10 +31,10 @@ public sealed class PublisherRatesTests
         rates.Update();
         rates.Add(route: 1, BulkCost, now: 60_000);
 
-        rates.Update(isLossNear: true);
+        rates.Update(isOverloaded: true);
         Assert.Equal((hasSeveral, 1), (rates.HasSeveralPublishers, rates.Shares));
 
-        rates.Update(isLossNear: false);
+        rates.Update(isOverloaded: false);
         Assert.False(rates.HasSeveralPublishers);
     }
 }
