@@ -188,6 +188,25 @@ public sealed class OverloadTests
         Assert.Equal(0, scenario.Run().Lost);
     }
 
+    [Fact]
+    public void Import_into_stores_regains_its_rate_when_the_other_publisher_finishes()
+    {
+        var result = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
+        {
+            Cores = _ => 1, Scale = 4, MessageBytes = 16_000, OfferedPerSecond = 200,
+            Adjust = options => options with
+            {
+                Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 60_000,
+                Network = options.Network with { BytesPerSecond = 1_000_000 },
+                Appends = [.. options.Appends.Select((one, i) => i > 2000 ? one with { Node = 0 } : one)],
+            },
+        }.Run();
+
+        // The offered rate takes 42 s, and the link's rate over 100 s.
+        Assert.InRange(result.PublishSeconds, 0, 50);
+        Assert.Equal(0, result.Lost);
+    }
+
     [Theory, InlineData(ConsumerGroupKeyFormat.Topic, 0, 5), InlineData("map", 10, 60)]
     public void Backlog_between_stores_stays_short_only_if_groups_depend_on_it(string topic, int least, int most)
     {

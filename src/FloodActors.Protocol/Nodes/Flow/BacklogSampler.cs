@@ -85,7 +85,9 @@ internal sealed class BacklogSampler(FloodSettings settings, FloodState state)
         var reached = Math.Max(acked, last.Reached + (isLossNear ? 0 : exchanged - last.Exchanged));
         var credited = Math.Min(log.Next, last.Credited + reached - last.Reached);
         progress.CatchUp = (exchanged, reached, credited);
-        var storable = state.StoredLog.Serves(acked) ? (long)(RetainedCount / 4.0 / weight) : 0;
+        // In a mesh, the peer must also remember the ids that it has received over other links.
+        var room = state.Peers.Count > 1 ? Math.Min(RetainedCount, peer.DeduplicationDepth) : RetainedCount;
+        var storable = state.StoredLog.Serves(acked) ? (long)(room / 4.0 / weight) : 0;
         return Math.Max(credited, acked + storable);
     }
 

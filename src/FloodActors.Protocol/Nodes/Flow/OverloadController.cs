@@ -26,8 +26,9 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private bool _awaitsStore;
     private int _ownRoute;
     private OverloadState _overload;
-    private long _recoveredAt;
-    private long _lossThreatensUntil;
+    private long _overloadedUntil; // renewed while a quorum is starved
+    private long _recoveredAt; // renewed while a reader is awaited
+    private long _lossThreatensUntil; // renewed while that reader is at risk
 
     public PublisherRates Rates { get; } = new();
 
@@ -71,7 +72,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     [MethodImpl(Compilation.Untiered)]
     public void Update(Dictionary<ILogReader, ReaderProgress> readers)
     {
-        Rates.Update(isOverloaded: Now < _recoveredAt);
+        Rates.Update(isOverloaded: Now < _overloadedUntil);
         Classify(readers);
         _overload = Evaluate();
         // A small backlog only waits for the write interval.
@@ -96,6 +97,9 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             var starvation = sampler.Sample(reader, progress, weight) is { } sample
                 ? progress.Starvation.Classify(sample, Math.Min(lag, sample.Backlog), weight, Limits)
                 : progress.Starvation.Reset();
+            // The backlog of the last remaining publisher may wait in the store, like that of a single one.
+            if (starvation == StarvationState.Delayed && !progress.MayLoseMessages && !Rates.IsShared
+                && !state.Keys.HasSeenGroups) starvation = StarvationState.Starved;
             ref var worst = ref WorstIn(starvation);
             if (progress.Starvation.Backlog > worst.Backlog)
                 (worst, _hasBacklog) = ((reader, progress.Starvation.Backlog), true);
@@ -124,6 +128,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         var awaited = Rates.HasSeveralPublishers
             ? _starved.Evaluate(quorum, peers == 1 ? [self, lastPeer] : [self], StarvedNodes.MemoryMs, Now)
             : _starved.Evaluate(quorum, essential: [], memoryMs: 0, Now);
+        if (awaited != StarvationState.None) _overloadedUntil = Now + StarvedNodes.MemoryMs;
         for (SlowReader = null; awaited >= StarvationState.Delayed; awaited--)
         {
             if ((SlowReader = WorstIn(awaited).Reader) is null) continue;

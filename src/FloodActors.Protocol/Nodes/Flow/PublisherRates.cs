@@ -36,10 +36,13 @@ internal sealed class PublisherRates
     public int Shares { get; private set; } = 1;
 
     /// <summary>
-    /// True unless nearly all of the load comes from one node. The value stays true until an overload ends, because
-    /// publishers that wait, or whose messages arrive late, seem to have stopped.
+    /// Like <see cref="IsShared"/>, but the value stays true until an overload ends, because publishers that wait, or
+    /// whose messages arrive late, seem to have stopped.
     /// </summary>
     public bool HasSeveralPublishers { get; private set; }
+
+    /// <summary>True unless nearly all of the recent load comes from one node.</summary>
+    public bool IsShared { get; private set; }
 
     /// <summary>
     /// Counts the other origins that may have a backlog, because they publish much or their messages arrive in bursts.
@@ -96,8 +99,8 @@ internal sealed class PublisherRates
         var (total, highest) = (0L, 1L);
         foreach (var cost in _costs.Values) (total, highest) = (total + cost, Math.Max(highest, cost));
         (_total, _highest) = (total, highest);
-        var isShared = total - highest > Math.Max(MinBulkCost, highest / 8);
-        HasSeveralPublishers = isShared || (HasSeveralPublishers && isOverloaded);
+        IsShared = total - highest > Math.Max(MinBulkCost, highest / 8);
+        HasSeveralPublishers = IsShared || (HasSeveralPublishers && isOverloaded);
         Shares = HasSeveralPublishers ? Math.Max(1, (int)((total + (highest / 2)) / highest)) : 1;
     }
 }
