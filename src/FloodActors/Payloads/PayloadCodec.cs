@@ -18,18 +18,14 @@ internal readonly record struct EncodedPayload(PayloadKind Kind, ReadOnlyMemory<
 /// </summary>
 internal sealed class PayloadCodec : IPayloadDecoder
 {
-    private const int BodiesPerSlab = 8;
-
-    // The size classes of bodies that share slabs: up to 1 KiB, 2 KiB and 4 KiB.
-    private const int SmallestClassBytes = 1024;
-    private const int SizeClasses = 3;
+    private const int SlabSize = 8192;
 
     private static readonly UTF8Encoding Strict = new(
         encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     private static readonly ConditionalWeakTable<PayloadCodec, HyperionPayloadSerializer> ObjectSerializers = [];
 
-    [ThreadStatic] private static Memory<byte>[]? s_slabs; // the unused rest of the thread's slab for each size class
+    [ThreadStatic] private static Memory<byte> s_slab; // the unused rest of the thread's slab
 
     // Hyperion copies these fields with each message that an actor forwards, and earlier releases expect exactly these
     // three. It cannot copy a serializer, so the third is always null.
@@ -194,17 +190,12 @@ internal sealed class PayloadCodec : IPayloadDecoder
         string.Create(
             CultureInfo.InvariantCulture, $"The message takes {size} bytes, and flood.max-message-size is {limit}."));
 
-    /// <summary>
-    /// Returns space for a body. Bodies share a slab, like those of received messages, but only with bodies of a
-    /// similar size. A retained body therefore keeps at most 8 KiB, or 16 times its size, alive.
-    /// </summary>
+    /// <summary>Returns space for a body. Small bodies share a slab, like those of received messages.</summary>
     private Memory<byte> Allocate(int size)
     {
-        var sizeClass = int.Log2(Math.Max(size, SmallestClassBytes) - 1) + 1 - int.Log2(SmallestClassBytes);
-        if (sizeClass >= SizeClasses || !_options.UsesSlabs) return GC.AllocateUninitializedArray<byte>(size);
-        ref var rest = ref (s_slabs ??= new Memory<byte>[SizeClasses])[sizeClass];
-        var slab = rest.Length >= size ? rest : new byte[BodiesPerSlab * (SmallestClassBytes << sizeClass)];
-        rest = slab[size..];
+        if (size > SlabSize / 16 || !_options.UsesSlabs) return GC.AllocateUninitializedArray<byte>(size);
+        var slab = s_slab.Length >= size ? s_slab : new byte[SlabSize];
+        s_slab = slab[size..];
         return slab[..size];
     }
 
