@@ -25,6 +25,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
     private bool _hasBacklog;
     private bool _awaitsStore;
     private int _ownRoute;
+    private long _lastCost; // of the latest appends
     private OverloadState _overload;
     private long _overloadedUntil; // renewed while a quorum is starved
     private long _recoveredAt; // renewed while a reader is awaited
@@ -59,7 +60,7 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
 
     public void OnAppended(int count, long bytes)
     {
-        var cost = PacingFloor.CostOf(count, bytes);
+        var cost = _lastCost = PacingFloor.CostOf(count, bytes);
         if (state.Routes.TryFind(state.Self.Incarnation, out _ownRoute)) Rates.Add(_ownRoute, cost, Now);
         UpdateRate();
         if (Reason == PacingReason.None) return;
@@ -159,8 +160,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
             _overload, requests.MustPace, _awaitsStore, Rates.Shares, Rates.IsAmongHighest(_ownRoute));
         _limiter.SetRate(divisor, Now);
         if (Reason == PacingReason.None) _limiter.ForgiveDebt();
-        // Start the wait now. Otherwise the callers would first fill the append queue again.
+        // Start the wait now, with a small debt. Otherwise the callers would first fill the append queue again.
         else if (previous == PacingReason.None && Reason == PacingReason.StarvedReader)
-            _limiter.Take(PacingFloor.CostPerMs, bucketSize: 0);
+            _limiter.Take(Math.Min(_lastCost, PacingFloor.CostPerMs), bucketSize: 0);
     }
 }
