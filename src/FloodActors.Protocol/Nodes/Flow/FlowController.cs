@@ -63,18 +63,15 @@ internal sealed class FlowController
     /// <summary>While a reader is behind, scans are spaced by one millisecond for this many readers.</summary>
     private const int ReadersPerMs = 16;
 
-    private const long BlockingCheckIntervalMs = 200;
-
     private readonly NodeServices _node;
     private readonly FloodState _state;
+    private readonly BlockingReaderMonitor _blockingReaders;
     private Dictionary<ILogReader, ReaderProgress> _readers = [];
     private Dictionary<ILogReader, ReaderProgress> _previousReaders = [];
     private long _scannedBytes; // the log's TotalBytes at the last scan
     private long _nextScanAt;
-    private long _nextBlockingCheckAt;
     private bool _isAnyBehind;
     private ILogReader? _pacedFor; // a reader on this node that needs pacing
-    private bool _mayAnyBlock;
     private long _tokens; // in bytes; negative during a pause
     private long _refilledAt = int.MinValue; // the bucket starts full
     private long _pacedUntil;
@@ -85,6 +82,7 @@ internal sealed class FlowController
     public FlowController(NodeServices node)
     {
         (_node, _state) = (node, node.State);
+        _blockingReaders = new BlockingReaderMonitor(node);
         Requests = new PauseRequests(_state);
         Overload = new OverloadController(_state, Requests, new BacklogSampler(node.Settings, _state));
         Delays = new LogDelayDetector(_state.Log, _state.Shared);
@@ -182,45 +180,15 @@ internal sealed class FlowController
     }
 
     /// <summary>
-    /// Warns about the readers that block appends without progress, and gives up on them after <c>lag-timeout</c>. With
-    /// <c>on-lag = wait</c>, call this while appends are blocked, and for each later append.
+    /// Runs the <see cref="BlockingReaderMonitor"/>. With <c>on-lag = wait</c>, call this while appends are blocked,
+    /// and for each later append.
     /// </summary>
     /// <param name="areHeld">Whether appends are blocked.</param>
     public void CheckBlockingReaders(bool areHeld)
     {
-        if (!(areHeld || _mayAnyBlock) || Now < _nextBlockingCheckAt) return;
-        (_nextBlockingCheckAt, _mayAnyBlock) = (Now + BlockingCheckIntervalMs, false);
+        if (!_blockingReaders.IsDue(areHeld)) return;
         Scan();
-        var (log, timedOut) = (_state.Log, _state.Retention.Backpressure.TimedOut);
-        timedOut.IntersectWith(_readers.Keys);
-        foreach (var (reader, progress) in _readers)
-        {
-            if (log.BytesBetween(progress.Needed, log.DataStart) <= Limits.Tolerated)
-            {
-                progress.BlockingSince = null;
-                timedOut.Remove(reader);
-                continue;
-            }
-            _mayAnyBlock = true;
-            var stalledMs = Now - Math.Max(progress.AdvancedAt, progress.BlockingSince ??= Now);
-            if (areHeld && !timedOut.Contains(reader)) OnBlocking(reader, progress, stalledMs);
-        }
-    }
-
-    private void OnBlocking(ILogReader reader, ReaderProgress progress, long stalledMs)
-    {
-        if (_node.Settings.LagTimeoutMs > 0 && stalledMs >= _node.Settings.LagTimeoutMs)
-        {
-            _state.Retention.Backpressure.TimedOut.Add(reader);
-            _node.Raise(new LaggardGivenUp((reader as Peer)?.Id, (reader as Subscriber)?.Name));
-        }
-        else if (stalledMs >= progress.WarnAfterMs)
-        {
-            progress.WarnAfterMs = 2 * stalledMs;
-            _node.Driver.LogWarning(
-                $"With on-lag = wait, appends are blocked, and {reader.Description} has made no progress for "
-                + $"{stalledMs / 1000} s. Resume or end it, or set flood.lag-timeout to let it skip messages");
-        }
+        _blockingReaders.Check(_readers, areHeld);
     }
 
     /// <summary>Examines every connected peer and every subscriber with a backlog.</summary>
