@@ -188,8 +188,8 @@ public sealed class OverloadTests
         Assert.Equal(0, scenario.Run().Lost);
     }
 
-    [Fact]
-    public void Import_into_stores_regains_its_rate_when_the_other_publisher_finishes()
+    [Theory, InlineData("map"), InlineData(ConsumerGroupKeyFormat.Topic)]
+    public void Import_into_stores_regains_its_rate_when_the_other_publisher_finishes(string topic)
     {
         var result = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
         {
@@ -199,6 +199,7 @@ public sealed class OverloadTests
                 Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 60_000,
                 Network = options.Network with { BytesPerSecond = 1_000_000 },
                 Appends = [.. options.Appends.Select((one, i) => i > 2000 ? one with { Node = 0 } : one)],
+                Keys = [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = topic }],
             },
         }.Run();
 
@@ -222,6 +223,32 @@ public sealed class OverloadTests
         }.Run();
 
         Assert.InRange(result.DrainSeconds, least, most);
+    }
+
+    [Fact]
+    public void Backlog_of_a_flood_with_groups_stays_bounded_while_a_narrow_line_limits_the_other_publisher()
+    {
+        var scenario = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
+        {
+            Cores = _ => 1, Scale = 4, MessageBytes = 16_000, OfferedPerSecond = 60,
+            Adjust = options => options with
+            {
+                Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 60_000,
+                Network = options.Network with { BytesPerSecond = 150_000 },
+                Appends = [.. options.Appends.Take(4000)],
+                Keys = [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = ConsumerGroupKeyFormat.Topic }],
+            },
+        };
+        var peak = 0L;
+
+        Assert.Equal(0, scenario.Run(Watch).Lost);
+        Assert.InRange(peak, 1, 20 << 20);
+
+        void Watch(SimWorld world) => world.Later(100_000, () =>
+        {
+            peak = Math.Max(peak, world.Alive.Max(node => node.Node.State.Retention.LagBytes));
+            Watch(world);
+        });
     }
 
     [Fact]

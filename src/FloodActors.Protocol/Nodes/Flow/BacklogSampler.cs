@@ -7,7 +7,7 @@ using FloodActors.Subscriptions;
 namespace FloodActors.Nodes;
 
 /// <summary>Measures a reader's backlog, and the room that it has, for <see cref="ReaderStarvation"/>.</summary>
-internal sealed class BacklogSampler(FloodSettings settings, FloodState state)
+internal sealed class BacklogSampler(FloodSettings settings, FloodState state, PublisherRates rates)
 {
     /// <summary>Converts a retention time to a size, at the rate of a line of about half a megabit a second.</summary>
     private const long SlowBytesPerMs = 64;
@@ -31,65 +31,77 @@ internal sealed class BacklogSampler(FloodSettings settings, FloodState state)
         var activeAt = Math.Max(progress.ActiveAt, (reader as Peer)?.Link?.LastBatchAt ?? 0);
         if (progress.SlowsPublishers && state.Shared.Now - activeAt < OverloadController.FrozenAfterMs)
         {
-            if (reader is Subscriber subscriber) return Sample(subscriber, progress.Needed);
+            if (reader is Subscriber subscriber) return Sample(subscriber, progress);
             if (IsMeasured((Peer)reader)) return Sample((Peer)reader, progress, weight);
         }
         progress.CatchUp = null;
         return null;
     }
 
-    private ReaderSample? Sample(Subscriber subscriber, long needed) => needed < state.Log.First
-        ? null : SampleAt(needed) with { HandlerMs = subscriber.HandlerMs ?? state.Shared.Now };
+    private ReaderSample? Sample(Subscriber subscriber, ReaderProgress progress) => progress.Needed < state.Log.First
+        ? null : SampleAt(progress.Needed, progress) with { HandlerMs = subscriber.HandlerMs ?? state.Shared.Now };
 
     [MethodImpl(Compilation.Untiered)]
     private ReaderSample Sample(Peer peer, ReaderProgress progress, double weight)
     {
         if (peer.Cursor.Acked < Math.Max(state.Log.First, peer.Cursor.OfferEnd))
-            return SampleAt(CatchUpPositionOf(peer, progress, weight));
+            return SampleAt(CatchUpPositionOf(peer, progress, weight), progress);
         progress.CatchUp = null;
-        var sample = SampleAt(peer.Cursor.Acked);
-        // With groups, keep the backlog in memory: a stored one can take hours, and a member waits only minutes.
-        if (state.Keys.HasSeenGroups) return sample with { ShortBytes = 0 };
         var isStored = !progress.MayLoseMessages && !state.StoredLog.HasFailed && peer.LogId != 0
             && peer.Cursor.Acked >= state.StoredLog.First;
-        return sample with
+        var sample = SampleAt(peer.Cursor.Acked, progress) with
         {
-            // At the start of an overload, each peer may have such a backlog before its messages arrive here.
-            ShortBytes = new FlowThresholds(state.Shared.MaxLag).AtRisk / Math.Max(1, state.Peers.Count - 1),
-            // The peer must also remember the ids that it has received over other links.
-            StorableBytes = isStored ? Math.Min(RetainedCount, peer.DeduplicationDepth) / 4 * state.Log.MeanSize : 0,
+            StorableBytes = isStored ? StorableCountOf(peer) * state.Log.MeanSize : 0,
         };
+        // The backlog of the last remaining publisher may wait in the store, like that of a single publisher.
+        // Groups depend on a short backlog, so they need stronger evidence that the other publishers have finished.
+        var isLastPublisher = state.Keys.HasSeenGroups ? rates.AreOthersQuiet : !rates.IsShared;
+        if (isLastPublisher && !progress.MayLoseMessages) return sample;
+        // With groups, keep the backlog in memory: a stored backlog can take hours, and a member waits only minutes.
+        if (state.Keys.HasSeenGroups) return sample with { ShortBytes = 0, StorableBytes = 0 };
+        // At the start of an overload, each other peer may have an equal backlog before its messages arrive here.
+        var otherPeers = Math.Max(1, state.Peers.Count - 1);
+        return sample with { ShortBytes = new FlowThresholds(state.Shared.MaxLag).AtRisk / otherPeers };
     }
 
-    private ReaderSample SampleAt(long position)
+    private ReaderSample SampleAt(long position, ReaderProgress progress)
     {
         var log = state.Log;
         position = Math.Min(position, log.Next);
         var inMemory = Math.Max(position, log.First);
         var backlog = ((inMemory - position) * log.MeanSize) + log.BytesBetween(inMemory, log.Next);
-        return new ReaderSample(state.Shared.Now, position, log.TotalBytes - backlog, backlog);
+        return new ReaderSample(state.Shared.Now, position, log.TotalBytes - backlog, backlog)
+        {
+            Lag = Math.Min(progress.Lag, backlog),
+            IsFarBehind = progress.IsFarBehind && progress.MayLoseMessages,
+        };
     }
 
     /// <summary>
-    /// Returns the position from which the backlog of a peer counts, if it has reconnected or the store serves it.
-    /// Only the growth of that backlog counts, so that nobody waits for what an outage has left. The store also has
-    /// room for a quarter of its retention, which the weight divides among the publishing nodes.
+    /// Returns the position from which a peer's backlog counts, if the peer has reconnected or reads from the store.
+    /// Only the growth of that backlog counts, so that no publisher waits for the messages of an outage. Messages that
+    /// can safely wait in the store do not count either. The weight divides that allowance among the publishing nodes.
     /// </summary>
     private long CatchUpPositionOf(Peer peer, ReaderProgress progress, double weight)
     {
         var (log, acked, exchanged) = (state.Log, peer.Cursor.Acked, peer.Forwarded + peer.Received);
         var last = progress.CatchUp ?? (exchanged, acked, log.Next);
-        // The peer acknowledges a batch of ids only once it has fetched all of its messages, which can take a minute.
-        // Until then, the messages that cross the link show its progress, unless a loss is near.
+        // The peer acknowledges a batch of ids only after fetching the batch's messages, which can take a minute.
+        // Until then, the messages that cross the link show the peer's progress, unless a loss is near.
         var isLossNear = progress.Starvation.State >= StarvationState.AtRisk || log.Next - acked >= RetainedCount;
         var reached = Math.Max(acked, last.Reached + (isLossNear ? 0 : exchanged - last.Exchanged));
         var credited = Math.Min(log.Next, last.Credited + reached - last.Reached);
         progress.CatchUp = (exchanged, reached, credited);
-        // In a mesh, the peer must also remember the ids that it has received over other links.
-        var room = state.Peers.Count > 1 ? Math.Min(RetainedCount, peer.DeduplicationDepth) : RetainedCount;
-        var storable = state.StoredLog.Serves(acked) ? (long)(room / 4.0 / weight) : 0;
+        var storable = state.StoredLog.Serves(acked) ? (long)(StorableCountOf(peer) / weight) : 0;
         return Math.Max(credited, acked + storable);
     }
+
+    /// <summary>
+    /// Returns how many messages can safely wait in the store for a peer: a quarter of the retention. In a mesh, the
+    /// peer's deduplication window also limits the room, because the peer receives the same ids over other links.
+    /// </summary>
+    private long StorableCountOf(Peer peer) =>
+        (state.Peers.Count > 1 ? Math.Min(RetainedCount, peer.DeduplicationDepth) : RetainedCount) / 4;
 
     private static long BytesOf(RetentionUnit unit, long limit) => unit switch
     {

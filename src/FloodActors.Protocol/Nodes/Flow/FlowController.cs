@@ -84,7 +84,7 @@ internal sealed class FlowController
         (_node, _state) = (node, node.State);
         _blockingReaders = new BlockingReaderMonitor(node);
         Requests = new PauseRequests(_state);
-        Overload = new OverloadController(_state, Requests, new BacklogSampler(node.Settings, _state));
+        Overload = new OverloadController(node.Settings, _state, Requests);
         Delays = new LogDelayDetector(_state.Log, _state.Shared);
         _state.Deadlines.TickWhile(() => !IsIdle);
     }

@@ -10,7 +10,7 @@ namespace FloodActors.Nodes;
 /// readers achieve. The controller finds each reader's <see cref="StarvationState"/>, combines these states and the
 /// peers' reports into an <see cref="OverloadState"/>, and applies the rate that <see cref="PacingPolicy"/> decides.
 /// </summary>
-internal sealed class OverloadController(FloodState state, PauseRequests requests, BacklogSampler sampler)
+internal sealed class OverloadController(FloodSettings settings, FloodState state, PauseRequests requests)
 {
     /// <summary>A reader without progress for this long is frozen or cut off, and not starved.</summary>
     internal const long FrozenAfterMs = 3000;
@@ -54,6 +54,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         _ => Now < _lossThreatensUntil,
     };
 
+    private BacklogSampler Sampler => field ??= new(settings, state, Rates);
+
     private FlowThresholds Limits => new(state.Shared.MaxLag);
 
     private long Now => state.Shared.Now;
@@ -93,14 +95,8 @@ internal sealed class OverloadController(FloodState state, PauseRequests request
         _hasBacklog = false;
         foreach (var (reader, progress) in readers)
         {
-            // A reader that the store can serve is never far behind, because max-lag does not limit its backlog.
-            var lag = progress.MayLoseMessages ? progress.Lag : Math.Min(progress.Lag, Limits.Tolerated);
-            var starvation = sampler.Sample(reader, progress, weight) is { } sample
-                ? progress.Starvation.Classify(sample, Math.Min(lag, sample.Backlog), weight, Limits)
-                : progress.Starvation.Reset();
-            // The backlog of the last remaining publisher may wait in the store, like that of a single one.
-            if (starvation == StarvationState.Delayed && !progress.MayLoseMessages && !Rates.IsShared
-                && !state.Keys.HasSeenGroups) starvation = StarvationState.Starved;
+            var starvation = Sampler.Sample(reader, progress, weight) is { } sample
+                ? progress.Starvation.Classify(sample, weight, Limits) : progress.Starvation.Reset();
             ref var worst = ref WorstIn(starvation);
             if (progress.Starvation.Backlog > worst.Backlog)
                 (worst, _hasBacklog) = ((reader, progress.Starvation.Backlog), true);

@@ -45,6 +45,12 @@ internal sealed class PublisherRates
     public bool IsShared { get; private set; }
 
     /// <summary>
+    /// True if all nodes but the busiest one have almost stopped publishing. Unlike <see cref="IsShared"/>, the value
+    /// does not change when the busiest node sends a burst.
+    /// </summary>
+    public bool AreOthersQuiet => _total - _highest < MinBulkCost / 4;
+
+    /// <summary>
     /// Counts the other origins that may have a backlog, because they publish much or their messages arrive in bursts.
     /// The rate alone says too little, since a starved node receives only a small part of what is published.
     /// </summary>

@@ -27,6 +27,9 @@ internal sealed class ReaderProgress(long initialLag)
     /// <summary>The accounted bytes that wait, or <see cref="long.MaxValue"/> if that is unknown.</summary>
     public long Lag { get; private set; }
 
+    /// <summary>True if <see cref="Lag"/> has reached <see cref="FlowThresholds.FarBehind"/>.</summary>
+    public bool IsFarBehind { get; private set; }
+
     /// <summary>
     /// For a peer that is catching up, the number of messages exchanged with it, its estimated position, and the
     /// position that it would have reached if it had begun without a backlog; otherwise null.
@@ -85,8 +88,8 @@ internal sealed class ReaderProgress(long initialLag)
         if (lag < limits.NearLoss || lag == long.MaxValue) NearLossSince = null;
         else if (NearLossSince is null) (NearLossSince, _skippedBeforeNearLoss) = (now, skipped);
         else if (frames != _frames && skipped == _skippedBeforeNearLoss) NearLossSince = now;
-        (_handled, _frames, Lag) = (handled, frames, lag);
-        var isIgnored = now - ActiveAt >= StallTimeoutMs || lag >= limits.FarBehind;
+        (_handled, _frames, Lag, IsFarBehind) = (handled, frames, lag, lag >= limits.FarBehind);
+        var isIgnored = now - ActiveAt >= StallTimeoutMs || IsFarBehind;
         _toleratedLag = Math.Min(limits.Tolerated, isIgnored ? lag : Math.Min(lag, _toleratedLag));
         var threshold = limits.Behind / sources / (BehindSince is null ? 1 : 2);
         if (isIgnored || lag - _toleratedLag <= threshold)

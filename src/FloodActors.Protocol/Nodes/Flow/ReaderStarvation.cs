@@ -9,6 +9,12 @@ namespace FloodActors.Nodes;
 /// <param name="Backlog">The accounted size of the log from that position on.</param>
 internal readonly record struct ReaderSample(long At, long Position, long Bytes, long Backlog)
 {
+    /// <summary>The part of the backlog that is not in flight.</summary>
+    public long Lag { get; init; }
+
+    /// <summary>True if the reader lags by <see cref="FlowThresholds.FarBehind"/>, and no store can serve it.</summary>
+    public bool IsFarBehind { get; init; }
+
     /// <summary>The time that a subscriber has spent in the application's code.</summary>
     public long HandlerMs { get; init; }
 
@@ -53,21 +59,21 @@ internal sealed class ReaderStarvation
     }
 
     /// <param name="sample">The reader's progress.</param>
-    /// <param name="lag">The part of the backlog that is not in flight.</param>
     /// <param name="weight">The reader's estimated backlog on all nodes, as a multiple of the sample's.</param>
     /// <param name="limits">The thresholds.</param>
     [MethodImpl(Compilation.Untiered)]
-    public StarvationState Classify(ReaderSample sample, long lag, double weight, FlowThresholds limits)
+    public StarvationState Classify(ReaderSample sample, double weight, FlowThresholds limits)
     {
         // A link's window does not limit how much a peer lacks, because a few ids can stand for many bytes.
-        if (sample.Backlog <= limits.AtRisk && lag <= limits.Measured / (_periodStart is null ? 1 : 2)) return Reset();
+        if (sample.Backlog <= limits.AtRisk && sample.Lag <= limits.Measured / (_periodStart is null ? 1 : 2))
+            return Reset();
         Measure(_periodStart ??= sample, sample, weight, limits);
         // The pause itself stops the growth, so only a smaller backlog ends the risk.
         if (State >= StarvationState.AtRisk) _growingUntil = sample.At + StarvedNodes.MemoryMs;
         if (sample.At >= _slowUntil) return State = StarvationState.None;
         var safeBytes = Math.Max(limits.AtRisk, sample.StorableBytes) / weight;
         if (sample.Backlog > Math.Max(safeBytes, _targetBytes) && sample.At < _growingUntil)
-            return State = lag < limits.FarBehind ? StarvationState.AtRisk : StarvationState.FarBehind;
+            return State = sample.IsFarBehind ? StarvationState.FarBehind : StarvationState.AtRisk;
         var isDelayed = sample.Backlog > Math.Max(sample.ShortBytes, _targetBytes);
         return State = isDelayed ? StarvationState.Delayed : StarvationState.Starved;
     }
