@@ -137,7 +137,7 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
     /// </summary>
     private bool RetainsMuch(PeerCursor cursor) =>
         node.State.Log.BytesBetween(Math.Max(cursor.Acked, node.State.Log.First), cursor.Sent)
-            >= MessageIdAnnouncer.MaxRetainedBytes;
+            >= MessageIdAnnouncer.MinRetainedBytes;
 
     [MethodImpl(Compilation.Untiered)]
     private void DispatchToLinks()

@@ -45,10 +45,14 @@ internal sealed class MessageIdAnnouncer(
     internal const long CoalesceMs = 50;
 
     /// <summary>
-    /// How many bytes beyond <c>capacity</c> a peer's pending ids may keep in the log; twice as many at the end of the
-    /// link that yields. Payloads that stay longer outlive garbage collections, which costs more than announcing them.
+    /// A peer's pending ids may keep a sixteenth of <c>max-lag</c> in the log beyond <c>capacity</c>, within these
+    /// bounds, and twice as much at the end of the link that yields. With less, ids overtake their messages in a busy
+    /// mesh. With more, payloads outlive garbage collections, which costs more than announcing them.
     /// </summary>
-    internal const long MaxRetainedBytes = 1 << 20;
+    private const long MaxRetainedBytes = 2 << 20;
+
+    /// <summary>The lower bound that goes with <see cref="MaxRetainedBytes"/>.</summary>
+    internal const long MinRetainedBytes = 1 << 20;
 
     private long _urgentBefore; // ids before this position are announced without delay
 
@@ -168,7 +172,7 @@ internal sealed class MessageIdAnnouncer(
     private void LimitRetainedBytes(OutboundBatchBuilder builder)
     {
         var (pending, inFlight) = (builder.Peer.Cursor.PendingAnnouncements, builder.Peer.Cursor.InFlight);
-        var limit = Yields(builder.Peer) ? 2 * MaxRetainedBytes : MaxRetainedBytes;
+        var limit = Math.Clamp(shared.MaxLag / 16, MinRetainedBytes, MaxRetainedBytes) * (Yields(builder.Peer) ? 2 : 1);
         if (pending.Count == 0 || log.BytesBetween(pending[0].Position, log.DataStart) <= limit) return;
         if (builder.HasCapacity && inFlight.HasCapacity)
             AnnounceOldest(builder, Math.Min((pending.Count + 1) / 2, LinkRecord.MaxIds));
