@@ -14,10 +14,10 @@ internal sealed class AppendProcessor(
     private const int MaxConsecutivePasses = 16;
 
     /// <summary>
-    /// The most that callers may publish ahead of the node, in accounted bytes. This is enough to fill a link's default
-    /// window, and little enough to stay in the processor's cache.
+    /// The most that callers may publish ahead of the node, in accounted bytes. This is several hundred small messages,
+    /// enough to fill a frame, and little enough to stay in the processor's cache.
     /// </summary>
-    private const long MaxAcceptedBytes = 512 * 1024;
+    private const long MaxAcceptedBytes = 256 * 1024;
 
     private readonly Action<FloodEvent> _raise = node.Raise;
     private Predicate<AppendRequest>? _tryProcessOutOfTurn;
