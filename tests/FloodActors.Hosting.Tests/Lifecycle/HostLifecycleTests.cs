@@ -49,7 +49,9 @@ public sealed class HostLifecycleTests : InFolder
     {
         var (output, error) = await RunWithDescriptorLimit();
         // Rarely, the runtime itself needs a descriptor at that moment and aborts the process. Retry in that case.
-        for (var i = 0; i < 5 && error == "Out of memory.\n"; i++) (output, error) = await RunWithDescriptorLimit();
+        // Each thread that fails prints the line.
+        for (var i = 0; i < 5 && error.StartsWith("Out of memory.\n", StringComparison.Ordinal); i++)
+            (output, error) = await RunWithDescriptorLimit();
         Assert.Equal("", error);
         Assert.StartsWith("begins\nrefused: ", output, StringComparison.Ordinal);
         Assert.EndsWith("\nstarted\n", output, StringComparison.Ordinal);
