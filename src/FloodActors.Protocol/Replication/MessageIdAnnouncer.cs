@@ -45,9 +45,9 @@ internal sealed class MessageIdAnnouncer(
     internal const long CoalesceMs = 50;
 
     /// <summary>
-    /// A peer's pending ids may keep a sixteenth of <c>max-lag</c> in the log beyond <c>capacity</c>, within these
-    /// bounds, and twice as much at the end of the link that yields. With less, ids overtake their messages in a busy
-    /// mesh. With more, payloads outlive garbage collections, which costs more than announcing them.
+    /// The upper bound on the bytes beyond <c>capacity</c> that a peer's pending ids may keep in the log. The limit is
+    /// a sixteenth of <c>max-lag</c>, and the node that lets its peer announce first doubles it. With a lower limit,
+    /// ids overtake their messages in a busy mesh. With a much higher one, payloads outlive garbage collections.
     /// </summary>
     private const long MaxRetainedBytes = 2 << 20;
 

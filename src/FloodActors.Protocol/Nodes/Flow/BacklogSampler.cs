@@ -73,7 +73,7 @@ internal sealed class BacklogSampler(FloodSettings settings, FloodState state, P
         return new ReaderSample(state.Shared.Now, position, log.TotalBytes - backlog, backlog)
         {
             Lag = Math.Min(progress.Lag, backlog),
-            IsFarBehind = progress.IsFarBehind && progress.MayLoseMessages,
+            IsFarBehindWithoutStore = progress.IsFarBehind && progress.MayLoseMessages,
         };
     }
 

@@ -208,7 +208,7 @@ internal sealed class FlowController
             if (Now - (progress.AtRiskSince ?? progress.BehindSince) < LinkTimeoutMs)
             {
                 var until = progress.ActiveAt + ReaderProgress.StallTimeoutMs;
-                // With many publishers, even a small lag counts as behind. Adapters do not pause for that.
+                // With many publishers, even a small lag counts as behind, so adapters have their own threshold.
                 var briefMs = progress.Lag > Limits.Behind / 2 ? BriefLinkPauseMs : 0;
                 if (progress.AtRiskSince is null) until = Math.Min(until, Now + briefMs);
                 linkBoundUntil = Math.Max(linkBoundUntil, until);

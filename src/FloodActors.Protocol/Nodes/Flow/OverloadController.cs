@@ -25,7 +25,7 @@ internal sealed class OverloadController(FloodSettings settings, FloodState stat
     private bool _hasBacklog;
     private bool _awaitsStore;
     private int _ownRoute;
-    private long _lastCost; // of the latest appends
+    private long _lastCost; // PacingFloor.CostOf the latest appends
     private OverloadState _overload;
     private long _overloadedUntil; // renewed while a quorum is starved
     private long _recoveredAt; // renewed while a reader is awaited

@@ -13,7 +13,7 @@ internal readonly record struct ReaderSample(long At, long Position, long Bytes,
     public long Lag { get; init; }
 
     /// <summary>True if the reader lags by <see cref="FlowThresholds.FarBehind"/>, and no store can serve it.</summary>
-    public bool IsFarBehind { get; init; }
+    public bool IsFarBehindWithoutStore { get; init; }
 
     /// <summary>The time that a subscriber has spent in the application's code.</summary>
     public long HandlerMs { get; init; }
@@ -73,7 +73,7 @@ internal sealed class ReaderStarvation
         if (sample.At >= _slowUntil) return State = StarvationState.None;
         var safeBytes = Math.Max(limits.AtRisk, sample.StorableBytes) / weight;
         if (sample.Backlog > Math.Max(safeBytes, _targetBytes) && sample.At < _growingUntil)
-            return State = sample.IsFarBehind ? StarvationState.FarBehind : StarvationState.AtRisk;
+            return State = sample.IsFarBehindWithoutStore ? StarvationState.FarBehind : StarvationState.AtRisk;
         var isDelayed = sample.Backlog > Math.Max(sample.ShortBytes, _targetBytes);
         return State = isDelayed ? StarvationState.Delayed : StarvationState.Starved;
     }
