@@ -66,14 +66,13 @@ internal sealed class FlowController
     private readonly NodeServices _node;
     private readonly FloodState _state;
     private readonly BlockingReaderMonitor _blockingReaders;
+    private readonly TokenBucket _floor = new();
     private Dictionary<ILogReader, ReaderProgress> _readers = [];
     private Dictionary<ILogReader, ReaderProgress> _previousReaders = [];
     private long _scannedBytes; // the log's TotalBytes at the last scan
     private long _nextScanAt;
     private bool _isAnyBehind;
     private ILogReader? _pacedFor; // a reader on this node that needs pacing
-    private long _tokens; // in bytes; negative during a pause
-    private long _refilledAt = int.MinValue; // the bucket starts full
     private long _pacedUntil;
     private long _linkBoundUntil;
     private long _bulkUntil;
@@ -84,7 +83,7 @@ internal sealed class FlowController
         (_node, _state) = (node, node.State);
         _blockingReaders = new BlockingReaderMonitor(node);
         Requests = new PauseRequests(_state);
-        Overload = new OverloadController(node.Settings, _state, Requests);
+        Overload = new OverloadController(node.Settings, _state, Requests, new PublisherRates());
         Delays = new LogDelayDetector(_state.Log, _state.Shared);
         _state.Deadlines.TickWhile(() => !IsIdle);
     }
@@ -156,13 +155,11 @@ internal sealed class FlowController
 
     private void Pace(int count, long bytes)
     {
-        var (cost, bucket) = (PacingFloor.CostOf(count, bytes), PacingFloor.BurstOf(count, bytes, Limits));
-        _tokens = Math.Min(bucket, _tokens + ((Now - _refilledAt) * PacingFloor.CostPerMs));
-        _refilledAt = Now;
+        _floor.SetRate(divisor: 1, Now);
         // A caller can miss the start of a pause, and then pays for two large messages at once.
         var maxDebt = (BriefPauseMs * PacingFloor.CostPerMs) + (2 * bytes / count);
-        _tokens = Math.Max(-maxDebt, _tokens - cost);
-        Pause(PublisherKind.Paced, ref _pacedUntil, Now - (_tokens / PacingFloor.CostPerMs));
+        _floor.Take(PacingFloor.CostOf(count, bytes), PacingFloor.BurstOf(count, bytes, Limits), maxDebt);
+        Pause(PublisherKind.Paced, ref _pacedUntil, _floor.PausedUntil);
     }
 
     /// <summary>Starts and ends pauses after the log or a reader has advanced, or time has passed.</summary>
@@ -173,8 +170,8 @@ internal sealed class FlowController
         // Readers that keep up are examined only as the log grows, so a message's cost is independent of their number.
         if (_state.Log.TotalBytes - _scannedBytes >= Limits.ScanInterval || (Now >= _nextScanAt && !IsIdle)) Scan();
         var hasRecords = Requests.Update(_pacedFor is not null) | Overload.Reports.Send();
-        if (Requests.MustPace || _tokens >= 0) return hasRecords;
-        _tokens = 0;
+        if (Requests.MustPace || !_floor.HasDebt) return hasRecords;
+        _floor.ForgiveDebt();
         Pause(PublisherKind.Paced, ref _pacedUntil, Now);
         return hasRecords;
     }

@@ -10,13 +10,15 @@ namespace FloodActors.Nodes;
 /// readers achieve. The controller finds each reader's <see cref="StarvationState"/>, combines these states and the
 /// peers' reports into an <see cref="OverloadState"/>, and applies the rate that <see cref="PacingPolicy"/> decides.
 /// </summary>
-internal sealed class OverloadController(FloodSettings settings, FloodState state, PauseRequests requests)
+internal sealed class OverloadController(
+    FloodSettings settings, FloodState state, PauseRequests requests, PublisherRates rates)
 {
     /// <summary>A reader without progress for this long is frozen or cut off, and not starved.</summary>
     internal const long FrozenAfterMs = 3000;
 
     private readonly StarvedNodes _starved = new();
-    private readonly BulkRateLimiter _limiter = new();
+    private readonly BacklogSampler _sampler = new(settings, state, rates);
+    private readonly TokenBucket _limiter = new();
     private readonly Dictionary<ulong, bool> _foundHere = []; // the nodes measured as starved; true if at risk
     private readonly HashSet<ulong> _congested = []; // the nodes measured as delayed or worse
 
@@ -31,7 +33,7 @@ internal sealed class OverloadController(FloodSettings settings, FloodState stat
     private long _recoveredAt; // renewed while a reader is awaited
     private long _lossThreatensUntil; // renewed while that reader is at risk
 
-    public PublisherRates Rates { get; } = new();
+    public PublisherRates Rates { get; } = rates;
 
     public StarvationReports Reports { get; } = new(state);
 
@@ -53,8 +55,6 @@ internal sealed class OverloadController(FloodSettings settings, FloodState stat
         PacingReason.SharedFloor => PausedUntil - Now > Limits.AtRisk / PacingFloor.CostPerMs,
         _ => Now < _lossThreatensUntil,
     };
-
-    private BacklogSampler Sampler => field ??= new(settings, state, Rates);
 
     private FlowThresholds Limits => new(state.Shared.MaxLag);
 
@@ -95,7 +95,7 @@ internal sealed class OverloadController(FloodSettings settings, FloodState stat
         _hasBacklog = false;
         foreach (var (reader, progress) in readers)
         {
-            var starvation = Sampler.Sample(reader, progress, weight) is { } sample
+            var starvation = _sampler.Sample(reader, progress, weight) is { } sample
                 ? progress.Starvation.Classify(sample, weight, Limits) : progress.Starvation.Reset();
             ref var worst = ref WorstIn(starvation);
             if (progress.Starvation.Backlog > worst.Backlog)
