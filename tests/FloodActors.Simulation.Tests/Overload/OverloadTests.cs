@@ -47,21 +47,15 @@ public sealed class OverloadTests
     [Fact]
     public void Backlogs_of_many_publishers_together_stay_well_below_max_lag()
     {
-        var peak = 0.0;
         var scenario = new OverloadScenario("complete", Nodes: 5, Publishers: 5)
         {
             MessageBytes = 16_000, Cores = node => 0.01 + (0.012 * node.Index), DecodingFactor = 2,
         };
 
-        AssertLossless(scenario.Run(Watch));
-        Assert.InRange(peak, 0.25, 0.75);
+        var (result, peakBytes) = RunWithPeakLag(scenario, sampleMicros: 20_000);
 
-        void Watch(SimWorld world) => world.Later(20_000, () =>
-        {
-            foreach (var node in world.Alive)
-                peak = Math.Max(peak, (double)node.Node.State.Retention.LagBytes / node.Settings.MaxLag);
-            Watch(world);
-        });
+        AssertLossless(result);
+        Assert.InRange(peakBytes, 2 << 20, 6 << 20); // max-lag is 8 MiB
     }
 
     [Fact]
@@ -239,16 +233,11 @@ public sealed class OverloadTests
                 Keys = [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = ConsumerGroupKeyFormat.Topic }],
             },
         };
-        var peak = 0L;
 
-        Assert.Equal(0, scenario.Run(Watch).Lost);
-        Assert.InRange(peak, 1, 20 << 20);
+        var (result, peakBytes) = RunWithPeakLag(scenario, sampleMicros: 100_000);
 
-        void Watch(SimWorld world) => world.Later(100_000, () =>
-        {
-            peak = Math.Max(peak, world.Alive.Max(node => node.Node.State.Retention.LagBytes));
-            Watch(world);
-        });
+        Assert.Equal(0, result.Lost);
+        Assert.InRange(peakBytes, 1, 20 << 20);
     }
 
     [Fact]
@@ -265,6 +254,19 @@ public sealed class OverloadTests
         void Watch(SimWorld world) => world.Later(10_000, () =>
         {
             wasHeld |= world.Alive.Any(node => node.Node.State.Retention.IsStoreBehind);
+            Watch(world);
+        });
+    }
+
+    private static (OverloadResult Result, long PeakBytes) RunWithPeakLag(OverloadScenario scenario, long sampleMicros)
+    {
+        var peak = 0L;
+        var result = scenario.Run(Watch);
+        return (result, peak);
+
+        void Watch(SimWorld world) => world.Later(sampleMicros, () =>
+        {
+            peak = Math.Max(peak, world.Alive.Max(node => node.Node.State.Retention.LagBytes));
             Watch(world);
         });
     }

@@ -52,6 +52,36 @@ public sealed class ReturningPeerTests
             longestMs = Math.Max(longestMs, world.Alive.Max(node => node.Publisher.PauseOf(PublisherKind.Bulk)));
     }
 
+    [Fact]
+    public void Peer_that_catches_up_from_a_large_store_is_no_evidence_of_an_overload()
+    {
+        // Two publishers offer slightly more than their links carry for 40 s, while the third node restarts.
+        var world = new SimWorld(new SimulationOptions
+        {
+            Topology = Topology.Parse("complete", 3, seed: 1),
+            Settings = new() { Capacity = 4, MaxLag = 2 << 20, MaxMessageSize = 100_000, Window = 128 << 10 },
+            Disks = new HashSet<int> { 0, 1, 2 },
+            Network = new() { Latency = TimeSpan.FromMicroseconds(100), BytesPerSecond = 400_000 },
+            Keys = [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = ConsumerGroupKeyFormat.Topic }],
+            Faults = [new LeaveFault(TimeSpan.FromSeconds(4), TimeSpan.FromSeconds(15), 2, true)],
+            Appends =
+            [
+                .. Enumerable.Range(0, 2400).Select(i =>
+                    new SimulatedAppend(TimeSpan.FromSeconds(3 + (i / 60.0)), i % 2, Size: 16_000, i)
+                    {
+                        Publisher = PublisherKind.Paced,
+                    }),
+            ],
+            Uses = [new FlushUse(TimeSpan.FromSeconds(110), TimeSpan.Zero, 0)],
+        });
+        var published = 0L;
+        world.Later(48_000_000, () => published = world.Alive.Sum(node => node.Node.State.Counters.Appended));
+
+        world.Run().Verify();
+
+        Assert.InRange(published, 2400, long.MaxValue);
+    }
+
     /// <summary>Returns the lost deliveries, and the waits after the outage. 0 MiB to keep means no stores.</summary>
     private static (long Lost, long PausedMs) Run(int maxLagMiB, int keepMiB)
     {
