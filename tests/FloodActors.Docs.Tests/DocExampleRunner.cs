@@ -49,13 +49,14 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
 
     void IObserver<DiagnosticListener>.OnNext(DiagnosticListener listener)
     {
-        if (s_current.Value == this && listener.Name == "Microsoft.Extensions.Hosting") listener.Subscribe(this);
+        if (listener.Name == "Microsoft.Extensions.Hosting") listener.Subscribe(this);
     }
 
     /// <summary>Captures the example's host from the event that WebApplicationFactory also uses.</summary>
     void IObserver<KeyValuePair<string, object?>>.OnNext(KeyValuePair<string, object?> hostingEvent)
     {
-        if (hostingEvent is not { Key: "HostBuilt", Value: IHost host }) return;
+        // Examples run concurrently. Only the context of the event tells which of them has built the host.
+        if (s_current.Value != this || hostingEvent is not { Key: "HostBuilt", Value: IHost host }) return;
         (_host, _lifetime) = (host, host.Services.GetRequiredService<IHostApplicationLifetime>());
         if (RunCall().IsMatch(_example.Source)) _lifetime.ApplicationStarted.Register(() => _ready.TrySetResult());
     }

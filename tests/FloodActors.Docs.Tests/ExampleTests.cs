@@ -1,4 +1,6 @@
+using System.Diagnostics;
 using System.Text.RegularExpressions;
+using Microsoft.AspNetCore.Builder;
 
 namespace FloodActors.Docs.Tests;
 
@@ -101,6 +103,27 @@ public sealed partial class ExampleTests
             () => DocExampleRunner.RunAsync(DocExampleProgram.Assemble(page)[^1]));
 
         Assert.Contains(error, failure?.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Runner_does_not_stop_a_host_that_was_being_built_when_its_example_began()
+    {
+        await using var otherHost = WebApplication.Create();
+        using var otherBuild = new DiagnosticListener("Microsoft.Extensions.Hosting");
+        var (started, otherBuilt) = (new TaskCompletionSource(), new TaskCompletionSource());
+        var example = DocExampleProgram.Assemble([new("csharp", "WebApplication.Create(args).Run();", Line: 1)])[0];
+        var run = DocExampleRunner.RunAsync(example, _ =>
+        {
+            started.SetResult();
+            return otherBuilt.Task;
+        });
+        await Task.WhenAny(started.Task, run);
+
+        otherBuild.Write("HostBuilt", otherHost);
+        otherBuilt.SetResult();
+
+        await run.WaitAsync(otherHost.Lifetime.ApplicationStopping);
+        Assert.False(otherHost.Lifetime.ApplicationStopping.IsCancellationRequested);
     }
 
     /// <summary>Returns a page's blocks, without the C# that it quotes from another test or from a sample.</summary>
