@@ -28,6 +28,13 @@ internal sealed partial class Node
         return Outbound.Subscribe(driver, wantsDrops, replay, topic, name, pattern);
     }
 
+    /// <summary>
+    /// Reports when the driver has finished adding a subscriber. <c>Subscribe</c> uses the time of the previous call to
+    /// the node, which can be seconds old in a busy process. That delay must not shorten the application's startup.
+    /// </summary>
+    public void OnSubscribed(Subscriber subscriber, MonotonicAndWallTime at) =>
+        State.Subscribers.Positions.ExtendStartup(subscriber.Claim, at.Now);
+
     public void Unsubscribe(Subscriber subscriber, MonotonicAndWallTime at)
     {
         if (!Begin(at) || subscriber.HasEnded) return;

@@ -83,6 +83,7 @@ public sealed partial class FloodActor
         if (description.Pattern is { } pattern) _diagnostics.TopicCase.CheckPattern(pattern);
         else if (sink.IsListed) _diagnostics.TopicCase.CheckTopic(description.Subject);
         sink.OnStarted(Self, state.Counters, _subscriptionLog);
+        _node.OnSubscribed(added, Now);
     }
 
     /// <summary>

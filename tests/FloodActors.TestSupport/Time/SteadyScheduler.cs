@@ -21,6 +21,9 @@ public sealed class SteadyScheduler(Config config, ILoggingAdapter log) : Schedu
     public static string Hocon { get; } =
         $"akka.scheduler.implementation = \"{typeof(SteadyScheduler).AssemblyQualifiedName}\"";
 
+    /// <summary>If true, periodic messages that are scheduled from now on are never sent.</summary>
+    public bool IgnoresPeriodicMessages { get; set; }
+
     public override TimeSpan MonotonicClock
     {
         get
@@ -81,8 +84,11 @@ public sealed class SteadyScheduler(Config config, ILoggingAdapter log) : Schedu
 
     protected override void InternalScheduleTellRepeatedly(
         TimeSpan initialDelay, TimeSpan interval, ICanTell receiver, object message, IActorRef sender,
-        ICancelable cancelable) =>
+        ICancelable cancelable)
+    {
+        if (IgnoresPeriodicMessages) return;
         _timers.ScheduleTellRepeatedly(initialDelay, interval, receiver, message, sender, cancelable);
+    }
 
     protected override void InternalScheduleOnce(TimeSpan delay, Action action, ICancelable cancelable) =>
         _timers.Advanced.ScheduleOnce(delay, action, cancelable);

@@ -98,7 +98,11 @@ internal sealed partial class RestartPositions
         SetPrevious(positions.Select(position => position with { Point = point }));
         foreach (var message in log.Read(0, log.Next))
             foreach (var topic in topics.Matching(message).Append(topics.WholeLog)) MarkUnhandled(topic, message);
-        foreach (var claim in running) Match(claim);
+        foreach (var claim in running)
+        {
+            Match(claim);
+            ExtendStartup(claim, shared.Now);
+        }
         foreach (var stopped in _stopped.Values) Match(stopped);
         return true;
     }

@@ -82,14 +82,21 @@ internal sealed partial class RestartPositions(
         claim.MayResume = description.Resumes && IsStarting && !HasAwaitedSync
             && !_endedDuringStartup.Contains(claim.Previous?.Key ?? (description.Subject, SubscriberIdentity.Any))
             && !_stopped.ContainsKey((description.Subject, description.Identity!));
-        if (claim is { HasReturned: true, MayResume: true })
-        {
-            // The last claim of a position cannot be part of a trickle, because no further client can take it.
-            var limit = claim.IsCertain || claim.Previous!.AbsentCount == 0 || _openStartups > 0
-                ? long.MaxValue : _unextendedEndMs + MaxUncertainExtensionMs;
-            _startupEndMs = Math.Max(_startupEndMs, Math.Min(limit, shared.UptimeMs + StartupGraceMs));
-        }
+        ExtendStartup(claim, shared.Now);
         return (claim, description.IsRegistered || ShouldResume(claim) ? ResumePointOf(claim) : null);
+    }
+
+    /// <summary>
+    /// If the subscriber has resumed, gives the next one <see cref="StartupGraceMs"/> from now. A startup that has
+    /// ended does not reopen, because the node has released the messages that it kept.
+    /// </summary>
+    public void ExtendStartup(RestartClaim? claim, long now)
+    {
+        if (!IsStarting || claim is not { HasReturned: true, MayResume: true }) return;
+        // The last claim of a position cannot be part of a trickle, because no further client can take it.
+        var limit = claim.IsCertain || claim.Previous!.AbsentCount == 0 || _openStartups > 0
+            ? long.MaxValue : _unextendedEndMs + MaxUncertainExtensionMs;
+        _startupEndMs = Math.Max(_startupEndMs, Math.Min(limit, now - shared.StartedAt + StartupGraceMs));
     }
 
     /// <summary>Records that a peer knows an earlier run of this node. Returns false if that was known.</summary>

@@ -35,6 +35,23 @@ public sealed class StartupBoundTests
         }
     }
 
+    [Theory, InlineData(1900, 3800, true), InlineData(1900, 3900, false), InlineData(2000, 2100, false)]
+    public void Subscriber_that_resumes_when_a_peer_sends_its_position_extends_a_startup_that_has_not_ended(
+        int positionsAtMs, int nextAtMs, bool resumes)
+    {
+        var (first, second) = (new NodeRun(), new NodeRun());
+        first.Subscribe(topic: "early");
+        first.Subscribe();
+        second.Subscribe(topic: "early");
+        second.State.Now = positionsAtMs;
+        second.State.Subscribers.OnPreviousPositions(first.Stop());
+        second.Receive(1);
+
+        second.State.Now = nextAtMs;
+
+        Assert.Equal([resumes ? 1L : new SubscriberLagged(1)], second.Pull(second.Subscribe()));
+    }
+
     private static List<object> Trickle(Func<int, string> identityOf, int hostSeconds)
     {
         var first = new NodeRun();
