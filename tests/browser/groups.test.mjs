@@ -81,10 +81,12 @@ await withNodes(180, async () => {
   const advice = await page.locator("#alone").boundingBox();
   assert.ok(advice.y + advice.height <= desktop.height, `the advice ends at ${advice.y + advice.height}`);
 
-  await page.setViewportSize(phone);
-  for (const name of pageNames) {
-    await visit(page, name);
-    await assertFits(page);
+  for (const size of [phone, { width: 390, height: 844 }]) {
+    await page.setViewportSize(size);
+    for (const name of pageNames) {
+      await visit(page, name);
+      await assertFits(page);
+    }
   }
   await page.setViewportSize(desktop);
 
@@ -97,14 +99,17 @@ await withNodes(180, async () => {
     await queue.getByRole("heading", { name: `Dead letters of ${name}` }).waitFor();
     // The reason is text, not markup.
     await row("order 3").getByText("The <b>customer</b> is unknown.").click();
-    assert.match(await details.innerText(), /tenant: <i>acme<\/i>.*DeadLetterException.* at Consumers/s);
+    const headersAndTrace = /tenant: <i>acme<\/i>.*DeadLetterException.* at Consumers/s;
+    assert.match(await details.innerText(), headersAndTrace);
     await screenshot(name);
 
     // The details stay open while the list is reloaded.
     await Promise.all([page.waitForResponse(/api\/dead-letters/), page.evaluate(() => openQueue.poller.expire())]);
-    await press(details, "Close");
+    assert.match(await details.innerText(), headersAndTrace);
 
     await page.setViewportSize(phone);
+    await assertFits(page);
+    await press(details, "Close");
     await assertFits(page);
     await page.setViewportSize(desktop);
 

@@ -63,10 +63,11 @@ await withNodes(180, async () => {
   await page.keyboard.press("Escape");
 
   // The details are ready to copy: JSON is formatted, a 64-bit number is exact, and headers are text.
-  await post(url, `{"topic": "ids", "key": "first", "json": {"id": 9007199254740993}, "headers": {"tenant": "<b>"}}`);
+  await post(url,
+    `{"topic": "ids", "key": "first", "json": {"id": 9007199254740993}, "headers": {"tenant": "<b>", "id": "7"}}`);
   await log.getByRole("cell", { name: "ids", exact: true }).click();
   await page.context().grantPermissions(["clipboard-read", "clipboard-write"]);
-  const copies = { key: "first", payload: "{\n  \"id\": 9007199254740993\n}", headers: "tenant: <b>" };
+  const copies = { key: "first", payload: "{\n  \"id\": 9007199254740993\n}", headers: "tenant: <b>\nid: 7" };
   assert.deepEqual(await details.locator("pre").allInnerTexts(), Object.values(copies));
   for (const [part, expected] of Object.entries(copies)) {
     const button = details.getByRole("button", { name: `Copy ${part}` });
@@ -172,7 +173,6 @@ await withNodes(180, async () => {
   await visit(second, "Topics");
   await second.getByRole("row", { name: /^\(no topic\).* [\d,]+ [1-9][\d,.]*\/s/ }).waitFor();
   await second.close();
-  clearInterval(load);
 
   // Nothing is clipped, at any width.
   const assertLegibleGraph = async () => {
@@ -200,6 +200,7 @@ await withNodes(180, async () => {
       if (name === "Messages") await assertWholeFilter(width);
     }
   }
+  clearInterval(load);
 
   // A disconnected peer appears in the header, the table and the graph until it reconnects.
   b.child.kill("SIGKILL");

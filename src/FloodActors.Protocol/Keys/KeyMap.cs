@@ -73,6 +73,9 @@ internal sealed partial class KeyMap(
     /// <inheritdoc cref="KeyTable.Bytes"/>
     public long Bytes => _table.Bytes;
 
+    /// <inheritdoc cref="KeyTable.ReservedBytes"/>
+    public long ReservedBytes => _table.ReservedBytes;
+
     /// <inheritdoc cref="KeyTable.DescribeQuota"/>
     public string DescribeQuota(ReadOnlySpan<byte> header) => _table.DescribeQuota(header);
 

@@ -51,6 +51,9 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     /// <summary>The bytes that the application's keys count against <c>keys.max-bytes</c>.</summary>
     public long Bytes => _users.Bytes;
 
+    /// <summary>The bytes of the library's own keys, which have a separate quota.</summary>
+    public long ReservedBytes => _reserved.Bytes;
+
     /// <summary>
     /// True if live values use much of the node's quota or of a topic's quota (see <see cref="KeyQuota.IsCrowded"/>).
     /// A peer with the same limits may then need each tombstone to make room for the next key.

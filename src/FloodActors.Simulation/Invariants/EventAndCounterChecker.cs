@@ -108,6 +108,8 @@ internal sealed class EventAndCounterChecker(SimWorld world, Oracle oracle) : In
         CheckCounter("bytes of keys", state.Keys.Bytes, record.Keys
             .Where(key => !key.Key.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal))
             .Sum(key => key.Value.SizeInBytes));
+        CheckCounter("bytes of keys, including reserved keys", state.Keys.Bytes + state.Keys.ReservedBytes,
+            record.Keys.Values.Sum(key => key.SizeInBytes));
         CheckCounter("messages given up", counters.GivenUp, record.GivenUpReported);
         CheckCounter("dropped messages", counters.Dropped, state.Log.Next - state.Log.Count - record.FirstDropped);
         CheckCounter("appended and delivered messages", counters.Appended + counters.Delivered,

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text.RegularExpressions;
 using Akka.Hosting;
 using FloodActors;
 using FloodActors.Hosting;
@@ -50,7 +51,7 @@ public sealed class HostLifecycleTests : InFolder
         var (output, error) = await RunWithDescriptorLimit();
         // Rarely, the runtime itself needs a descriptor at that moment and aborts the process. Retry in that case.
         // Each thread that fails prints the line.
-        for (var i = 0; i < 5 && error.StartsWith("Out of memory.\n", StringComparison.Ordinal); i++)
+        for (var i = 0; i < 5 && Regex.IsMatch(error, @"\A(Out of memory\.\n*)+\z"); i++)
             (output, error) = await RunWithDescriptorLimit();
         Assert.Equal("", error);
         Assert.StartsWith("begins\nrefused: ", output, StringComparison.Ordinal);
