@@ -29,8 +29,8 @@ internal sealed partial class Node
     }
 
     /// <summary>
-    /// Reports when the driver has finished adding a subscriber. <c>Subscribe</c> uses the time of the previous call to
-    /// the node, which can be seconds old in a busy process. That delay must not shorten the application's startup.
+    /// Extends the startup from the time at which the driver has finished adding a resuming subscriber.
+    /// <c>Subscribe</c> knows only the time of the node's previous call, which can be seconds old in a busy process.
     /// </summary>
     public void OnSubscribed(Subscriber subscriber, MonotonicAndWallTime at) =>
         State.Subscribers.Positions.ExtendStartup(subscriber.Claim, at.Now);

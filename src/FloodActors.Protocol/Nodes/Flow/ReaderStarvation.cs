@@ -36,8 +36,8 @@ internal sealed class ReaderStarvation
     private const long HorizonMs = 10_000;
 
     /// <summary>
-    /// A backlog at risk exceeds what its reader reads in this time, or <see cref="FlowThresholds.Behind"/> if that is
-    /// less. A backlog of that size keeps the reader busy until paused publishers resume.
+    /// A reader is at risk only if its backlog exceeds the smaller of what it reads in this time and
+    /// <see cref="FlowThresholds.Behind"/>. That backlog keeps the reader busy until paused publishers resume.
     /// </summary>
     private const long TargetBacklogMs = 500;
 

@@ -87,8 +87,9 @@ internal sealed partial class RestartPositions(
     }
 
     /// <summary>
-    /// If the subscriber has resumed, gives the next one <see cref="StartupGraceMs"/> from now. A startup that has
-    /// ended does not reopen, because the node has released the messages that it kept.
+    /// If the subscriber has resumed, gives the next one <see cref="StartupGraceMs"/> from now, subject to
+    /// <see cref="MaxUncertainExtensionMs"/>. A startup that has ended does not reopen, because the node has released
+    /// the messages that it kept.
     /// </summary>
     public void ExtendStartup(RestartClaim? claim, long now)
     {
