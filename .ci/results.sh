@@ -2,6 +2,7 @@
 results=$PWD/artifacts/ci
 mkdir -p "$results"
 passed=0 retried=0
+timeout_minutes=30
 project_count=$(ls tests/*/*.Tests.csproj | wc -l) # each writes one result file in a run
 failed=() # the names of failed tests and checks
 skipped=() # the checks that could not run, each with its reason
@@ -33,22 +34,31 @@ class_durations() {
     | sort -rn
 }
 
-# run_tests RUN [OPTION...]: runs 'dotnet test' and counts its passed tests. A test that hangs is named after ten
-# minutes, and its project is stopped after thirty. --blame-hang would cost 2.5 s of CPU time for each project.
+# run_tests RUN [OPTION...]: runs tests and counts those that pass.
 run_tests() {
-  local run=$1 status=0 count
-  shift
-  rm -rf "${results:?}/$run" "$results/$run-retry"
-  dotnet test "$@" --no-build --logger trx --results-directory "$results/$run" -- \
-    xUnit.DiagnosticMessages=true xUnit.LongRunningTestSeconds=600 RunConfiguration.TestSessionTimeout=1800000 \
-    || status=$?
+  dotnet_test "$@"
+  count_passes "$1" $?
+}
+
+# dotnet_test RUN [OPTION...]: runs 'dotnet test'. A test that hangs is named after ten minutes, and its project is
+# stopped after $timeout_minutes. --blame-hang would cost 2.5 s of CPU time for each project.
+dotnet_test() {
+  rm -rf "${results:?}/$1" "$results/$1-retry"
+  dotnet test "${@:2}" --no-build --logger trx --results-directory "$results/$1" -- xUnit.DiagnosticMessages=true \
+    xUnit.LongRunningTestSeconds=600 RunConfiguration.TestSessionTimeout=$((timeout_minutes * 60000))
+}
+
+# count_passes RUN STATUS: counts the passed tests of a run that ended with that exit status, and checks that the run
+# is complete.
+count_passes() {
+  local run=$1 status=$2 count
   count=$(outcomes "$run" Passed | wc -l)
   passed=$((passed + count))
   if aborted "$run" || [ "$count" -eq 0 ] || { [ "$status" -ne 0 ] && [ -z "$(outcomes "$run" Failed)" ]; }; then
     failed+=("the $run tests did not complete")
   fi
   class_durations "$run" >"$results/$run.txt"
-  echo "The slowest classes of the $run stage:"
+  echo "The slowest classes of the $run tests:"
   head -n 10 "$results/$run.txt"
 }
 
