@@ -91,6 +91,14 @@ public sealed class IndependentCallerTests
         Assert.True((s_stores with { Settings = settings, HasGroups = limit == "groups" }).Run().LongestWaitMs > 1000);
     }
 
+    [Theory, InlineData(2, false), InlineData(3, true)]
+    public void Deduplication_window_limits_the_room_in_the_stores_only_in_a_mesh(int nodes, bool holds)
+    {
+        var result = (s_stores with { Nodes = nodes, Settings = s_stores.Settings with { SeenMaxCount = 2000 } }).Run();
+
+        Assert.Equal((holds, 0), (result.LongestWaitMs > FlowController.BriefPauseMs, result.Lost));
+    }
+
     private static void AssertHoldsNobody(CallerResult result)
     {
         Assert.InRange(result.LongestWaitMs, 0, FlowController.BriefPauseMs);

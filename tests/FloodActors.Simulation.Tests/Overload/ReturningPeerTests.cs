@@ -82,6 +82,38 @@ public sealed class ReturningPeerTests
         Assert.InRange(published, 2400, long.MaxValue);
     }
 
+    [Theory, InlineData(6, false), InlineData(14, true)]
+    public void Messages_of_an_outage_are_no_backlog_but_can_leave_a_peer_far_behind(int missedMiB, bool isFarBehind)
+    {
+        var settings = new FloodSettings { Capacity = 4, MaxLag = 16 << 20 };
+        var world = new SimWorld(new SimulationOptions
+        {
+            Topology = Topology.Parse("complete", 2, seed: 1),
+            Settings = settings,
+            Network = new() { BytesPerSecond = 300_000 },
+            Faults = [new PartitionFault(TimeSpan.FromSeconds(2), TimeSpan.FromSeconds(13), 1)],
+            Appends =
+            [
+                .. Enumerable.Range(0, (missedMiB << 20) / MessageBytes).Select(i =>
+                    new SimulatedAppend(TimeSpan.FromSeconds(10), Node: 0, MessageBytes, i)),
+            ],
+        });
+        ReaderSample? sample = null;
+        world.Later(19_000_000, () =>
+        {
+            var state = world.Nodes[0]!.Node.State;
+            var (peer, limits) = (state.Peers.Single(), new FlowThresholds(settings.MaxLag));
+            var lag = state.Log.BytesBetween(peer.Cursor.Acked, state.Log.Next);
+            var progress = new ReaderProgress(lag) { MayLoseMessages = true, SlowsPublishers = true };
+            progress.Update(lag, handled: default, frames: 0, skipped: 0, sources: 1, limits, state.Shared.Now);
+            sample = new BacklogSampler(settings, state, new PublisherRates()).Sample(peer, progress, weight: 1);
+        });
+
+        world.Run().Verify();
+
+        Assert.Equal((0, isFarBehind), (sample?.Backlog, sample?.IsFarBehindWithoutStore));
+    }
+
     /// <summary>Returns the lost deliveries, and the waits after the outage. 0 MiB to keep means no stores.</summary>
     private static (long Lost, long PausedMs) Run(int maxLagMiB, int keepMiB)
     {
