@@ -100,6 +100,13 @@ internal interface INodeDriver : INodeLogger
     void Pause(PublisherKind publishers, long durationMs);
 
     /// <summary>
+    /// Like <see cref="Pause"/>, but each call waits for at most <paramref name="maxWaitMs"/>. A driver without callers
+    /// records only the wait of a call that arrives now.
+    /// </summary>
+    void DelayCalls(PublisherKind publishers, long durationMs, long maxWaitMs) =>
+        Pause(publishers, Math.Min(durationMs, maxWaitMs));
+
+    /// <summary>
     /// Starts a store write, whose result is passed back to the node as a <see cref="StoreResponse"/>. At most one
     /// write is in flight.
     /// </summary>

@@ -359,10 +359,12 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
 
     void INodeDriver.Received(long from) => World.Oracle.Delivery.OnReceived(this, from);
 
-    void INodeDriver.Pause(PublisherKind publishers, long durationMs)
+    void INodeDriver.Pause(PublisherKind publishers, long durationMs) => DelayCalls(publishers, durationMs, durationMs);
+
+    public void DelayCalls(PublisherKind publishers, long durationMs, long maxWaitMs)
     {
         World.Oracle.Promptness.CheckPause(this, durationMs);
-        Publisher.Pause(publishers, durationMs);
+        Publisher.Pause(publishers, durationMs, maxWaitMs);
     }
 
     void INodeDriver.WakeAt(long time)

@@ -10,7 +10,7 @@ internal sealed class SimPublisher(SimNode node)
 
     private readonly Queue<SimulatedAppend> _waiting = new();
     private readonly Dictionary<PublisherKind, long> _pausedUntil = [];
-    private readonly Dictionary<PublisherKind, long> _durationsMs = [];
+    private readonly Dictionary<PublisherKind, long> _waitsMs = [];
     private readonly Dictionary<PublisherKind, long> _waitsUntil = []; // the limits of the current call
     private readonly LightPublisherFilter _lightPublishers = new();
     private bool _isBulkPaused;
@@ -18,12 +18,12 @@ internal sealed class SimPublisher(SimNode node)
     /// <summary>The total time for which a message has waited for a pause to end.</summary>
     public long PausedMs { get; private set; }
 
-    public void Pause(PublisherKind publishers, long durationMs) =>
-        (_pausedUntil[publishers], _durationsMs[publishers]) = (node.Now + durationMs, durationMs);
+    public void Pause(PublisherKind publishers, long durationMs, long maxWaitMs) =>
+        (_pausedUntil[publishers], _waitsMs[publishers]) = (node.Now + durationMs, Math.Min(durationMs, maxWaitMs));
 
     /// <summary>How long a caller that arrives now waits at most, if the node keeps extending the pause.</summary>
     public long WaitLimitOf(PublisherKind publishers) =>
-        _durationsMs.GetValueOrDefault(publishers) is <= FlowController.BriefPauseMs and var ms ? ms : int.MaxValue;
+        _waitsMs.GetValueOrDefault(publishers) is <= FlowController.BriefPauseMs and var ms ? ms : int.MaxValue;
 
     /// <summary>The remaining milliseconds of a pause, or 0.</summary>
     public long PauseOf(PublisherKind publishers) => Math.Max(0, _pausedUntil.GetValueOrDefault(publishers) - node.Now);

@@ -74,6 +74,9 @@ public sealed partial class FloodActor
     void INodeDriver.Pause(PublisherKind publishers, long durationMs) =>
         _shared.Throttle.GateOf(publishers).CloseFor(durationMs);
 
+    void INodeDriver.DelayCalls(PublisherKind publishers, long durationMs, long maxWaitMs) =>
+        _shared.Throttle.GateOf(publishers).CloseFor(durationMs, maxWaitMs);
+
     [MethodImpl(Compilation.Untiered)]
     void INodeDriver.WakeAt(long time) => _timer.Set(time - Now.Now);
 

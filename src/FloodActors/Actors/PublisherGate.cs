@@ -9,7 +9,7 @@ namespace FloodActors.Actors;
 internal sealed class PublisherGate
 {
     private TaskCompletionSource? _opened;
-    private long _durationMs;
+    private long _waitMs; // the duration of the latest pause, or its limit for one call
 
     /// <summary>Completes when the current pause ends. The task never fails.</summary>
     public Task Opened => Volatile.Read(ref _opened)?.Task ?? Task.CompletedTask;
@@ -21,24 +21,27 @@ internal sealed class PublisherGate
     /// task fails at that limit, and on cancellation.
     /// </summary>
     public Task WaitOnePauseAsync(CancellationToken cancellation) => Volatile.Read(ref _opened) is { } opened
-        ? opened.Task.WaitAsync(TimeSpan.FromMilliseconds(Volatile.Read(ref _durationMs)), cancellation)
+        ? opened.Task.WaitAsync(TimeSpan.FromMilliseconds(Volatile.Read(ref _waitMs)), cancellation)
         : Task.CompletedTask;
 
     /// <summary>
-    /// Waits until the gate opens, or for one pause if that is brief (see <see cref="FlowController.BriefPauseMs"/>).
-    /// The task never fails.
+    /// Waits until the gate opens, or only briefly if the pause or its limit for one call is at most
+    /// <see cref="FlowController.BriefPauseMs"/>. The task never fails.
     /// </summary>
     public Task WaitAsync()
     {
-        var (opened, durationMs) = (Opened, Volatile.Read(ref _durationMs));
-        return opened.IsCompleted || durationMs > FlowController.BriefPauseMs
-            ? opened : Task.WhenAny(opened, Task.Delay((int)durationMs));
+        var (opened, waitMs) = (Opened, Volatile.Read(ref _waitMs));
+        return opened.IsCompleted || waitMs > FlowController.BriefPauseMs
+            ? opened : Task.WhenAny(opened, Task.Delay((int)waitMs));
     }
 
     /// <summary>Replaces the current pause; 0 opens the gate. Only the node's actor calls this method.</summary>
-    public void CloseFor(long durationMs)
+    public void CloseFor(long durationMs) => CloseFor(durationMs, maxWaitMs: durationMs);
+
+    /// <summary>Replaces the current pause with one that can outlast the wait of each call.</summary>
+    public void CloseFor(long durationMs, long maxWaitMs)
     {
-        Volatile.Write(ref _durationMs, durationMs);
+        Volatile.Write(ref _waitMs, Math.Min(durationMs, maxWaitMs));
         if (durationMs == 0) Open();
         else _opened ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Timer.Change(durationMs == 0 ? Timeout.Infinite : durationMs, Timeout.Infinite);

@@ -71,6 +71,13 @@ public sealed class OverloadTests
     }
 
     [Fact]
+    public void Loops_stay_slowed_while_their_nodes_lack_the_CPU_time_to_renew_a_pause() =>
+        AssertLossless(new OverloadScenario("complete", Nodes: 10, Publishers: 10)
+        {
+            MessageBytes = 30_000, Scale = 2, Cores = _ => 0.01,
+        }.Run());
+
+    [Fact]
     public void Publisher_keeps_waiting_although_the_other_one_seems_to_have_stopped() =>
         AssertLossless(new OverloadScenario("complete", Nodes: 2, Publishers: 2)
         {

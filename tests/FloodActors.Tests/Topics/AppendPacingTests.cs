@@ -56,6 +56,26 @@ public sealed class AppendPacingTests
     }
 
     [Fact]
+    public async Task Pause_with_a_limit_for_each_call_outlasts_the_calls_that_it_delays()
+    {
+        await using var local = new LocalOnlyActorSystem();
+        var flood = Flood.Get(local.System);
+        var (topic, gate) = (flood.Topic<string>("t"), flood.Throttle.GateOf(PublisherKind.Bulk));
+        gate.CloseFor(3_600_000, maxWaitMs: FlowController.BriefPauseMs);
+
+        // The first message uses up the topic's allowance. Without the limit, each further call would wait for 10 s.
+        await topic.PublishAsync(new string('x', 3 << 20)).Soon();
+        var loop = Task.Run(async () =>
+        {
+            for (var i = 0; i < 15; i++) await topic.PublishAsync(new string('x', 8000));
+        });
+
+        await loop.Soon();
+        Assert.False(gate.Opened.IsCompleted);
+        Assert.True(flood.Throttle.Waited >= TimeSpan.FromMilliseconds(FlowController.BriefPauseMs));
+    }
+
+    [Fact]
     public async Task Adapter_waits_for_the_end_of_a_long_pause_but_not_for_the_extension_of_a_brief_one()
     {
         await using var local = new LocalOnlyActorSystem();

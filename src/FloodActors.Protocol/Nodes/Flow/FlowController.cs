@@ -76,6 +76,7 @@ internal sealed class FlowController
     private long _pacedUntil;
     private long _linkBoundUntil;
     private long _bulkUntil;
+    private bool _mayHoldCallers;
     private long _nextPauseLogAt;
 
     public FlowController(NodeServices node)
@@ -224,10 +225,16 @@ internal sealed class FlowController
         (_scannedBytes, _nextScanAt) = (_state.Log.TotalBytes, Now + intervalMs);
     }
 
+    /// <summary>
+    /// Gives the driver the whole pause, even if each call may wait only briefly. A node that lacks CPU time could not
+    /// renew a brief pause, so a loop of publishes would run at full speed between the renewals.
+    /// </summary>
     private void PauseBulk()
     {
-        var latest = Now + (Overload.MayHoldCallers ? MaxBulkPauseMs : BriefPauseMs);
-        Pause(PublisherKind.Bulk, ref _bulkUntil, Math.Min(Overload.PausedUntil, latest));
+        var (until, mayHold) = (Math.Clamp(Overload.PausedUntil, Now, Now + MaxBulkPauseMs), Overload.MayHoldCallers);
+        if (until == Math.Max(_bulkUntil, Now) && (until == Now || mayHold == _mayHoldCallers)) return;
+        (_bulkUntil, _mayHoldCallers) = (until, mayHold);
+        _node.Driver.DelayCalls(PublisherKind.Bulk, until - Now, mayHold ? MaxBulkPauseMs : BriefPauseMs);
     }
 
     [MethodImpl(Compilation.Untiered)]
