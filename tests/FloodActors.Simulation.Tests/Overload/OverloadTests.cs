@@ -209,6 +209,29 @@ public sealed class OverloadTests
         Assert.Equal(0, result.Lost);
     }
 
+    [Fact]
+    public void Import_into_stores_without_groups_regains_its_rate_beside_a_light_publisher()
+    {
+        var result = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
+        {
+            Cores = _ => 1, Scale = 4, MessageBytes = 16_000, OfferedPerSecond = 200,
+            Adjust = options => options with
+            {
+                Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 60_000,
+                Network = options.Network with { BytesPerSecond = 1_000_000 },
+                // After ten seconds, the second node publishes four messages a second.
+                Appends =
+                [
+                    .. options.Appends.Select((one, i) => i > 2000 && i % 50 != 1 ? one with { Node = 0 } : one),
+                ],
+            },
+        }.Run();
+
+        // The offered rate takes 42 s. An import that is slowed until the light publisher has finished takes 47 s.
+        Assert.InRange(result.PublishSeconds, 0, 44);
+        Assert.Equal(0, result.Lost);
+    }
+
     [Theory, InlineData(ConsumerGroupKeyFormat.Topic, 0, 5), InlineData("map", 10, 60)]
     public void Backlog_between_stores_stays_short_only_if_groups_depend_on_it(string topic, int least, int most)
     {

@@ -110,6 +110,47 @@ public sealed class OverloadControllerTests
         Assert.Equal(!hasRead, IsWaiting);
     }
 
+    [Theory, InlineData(0, true), InlineData(1, false)]
+    public void Growing_backlog_holds_publishers_unless_the_peers_still_read_the_history(int historyMiB, bool waits)
+    {
+        Publish(historyMiB);
+        for (var i = 0; i < 2; i++) _node.Link($"peer {i}", 2 + (ulong)i).IsStuck = true;
+        Publish(mebibytes: 10);
+        Advance(500);
+        Publish(mebibytes: 1);
+
+        Assert.Equal(waits, IsWaiting);
+    }
+
+    [Fact]
+    public void Wait_for_a_reader_at_risk_starts_before_the_next_publish()
+    {
+        for (var i = 0; i < 2; i++) _node.Link($"peer {i}", 2 + (ulong)i).IsStuck = true;
+        Publish(mebibytes: 10);
+        Assert.Equal(0, _node.PauseOf(PublisherKind.Bulk));
+
+        Advance(500);
+
+        Assert.NotEqual(0, _node.PauseOf(PublisherKind.Bulk));
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Silent_publisher_still_counts_while_a_peer_with_a_small_backlog_is_starved(bool isStarved)
+    {
+        var (overload, peer) = (_node.Node.Flow.Overload, _node.Link("peer", 2));
+        peer.IsStuck = isStarved;
+        overload.Rates.Add(route: 100, cost: 1 << 20, _node.Time.Now);
+
+        for (var second = 0; second < 6; second++)
+        {
+            Publish(mebibytes: 1);
+            peer.Link.ArrivedFrames.Value++;
+            Advance(1000);
+        }
+
+        Assert.Equal((false, isStarved), (overload.Rates.IsShared, overload.Rates.HasSeveralPublishers));
+    }
+
     [Fact]
     public void Node_whose_peers_are_all_far_behind_waits_although_another_node_publishes_more()
     {

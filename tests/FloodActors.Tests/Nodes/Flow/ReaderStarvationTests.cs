@@ -2,7 +2,7 @@ using FloodActors.Nodes;
 
 namespace FloodActors.Tests.Nodes;
 
-/// <summary>Classifies a reader that reads 4 MiB a second, with the default <c>max-lag</c> of 32 MiB.</summary>
+/// <summary>Classifies a reader that usually reads 4 MiB a second, with the default <c>max-lag</c> of 32 MiB.</summary>
 public sealed class ReaderStarvationTests
 {
     private readonly ReaderStarvation _reader = new();
@@ -45,10 +45,18 @@ public sealed class ReaderStarvationTests
         Assert.Equal(state, ClassifyNextSecond(backlogMiB: 9));
     }
 
-    private StarvationState ClassifyNextSecond(long backlogMiB, long roomMiB = 32)
+    [Theory, InlineData(12, StarvationState.AtRisk), InlineData(13, StarvationState.None)]
+    internal void Reader_that_keeps_up_with_the_floor_is_not_starved(int readMiB, StarvationState state)
+    {
+        ClassifyNextSecond(backlogMiB: 8, readMiB: readMiB);
+
+        Assert.Equal(state, ClassifyNextSecond(backlogMiB: 17, readMiB: readMiB));
+    }
+
+    private StarvationState ClassifyNextSecond(long backlogMiB, long roomMiB = 32, long readMiB = 4)
     {
         _seconds++;
-        var sample = new ReaderSample(At: _seconds * 1000, Position: _seconds, _seconds * (4 << 20), backlogMiB << 20)
+        var sample = new ReaderSample(_seconds * 1000, Position: _seconds, _seconds * (readMiB << 20), backlogMiB << 20)
         {
             Lag = backlogMiB << 20, StorableBytes = (roomMiB << 20) / 4,
         };
