@@ -192,17 +192,7 @@ public sealed class OverloadTests
     [Theory, InlineData("map"), InlineData(ConsumerGroupKeyFormat.Topic)]
     public void Import_into_stores_regains_its_rate_when_the_other_publisher_finishes(string topic)
     {
-        var result = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
-        {
-            Cores = _ => 1, Scale = 4, MessageBytes = 16_000, OfferedPerSecond = 200,
-            Adjust = options => options with
-            {
-                Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 60_000,
-                Network = options.Network with { BytesPerSecond = 1_000_000 },
-                Appends = [.. options.Appends.Select((one, i) => i > 2000 ? one with { Node = 0 } : one)],
-                Keys = [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = topic }],
-            },
-        }.Run();
+        var result = ImportIntoStores(topic, movesToImporter: i => i > 2000).Run();
 
         // The offered rate takes 42 s, and the link's rate over 100 s.
         Assert.InRange(result.PublishSeconds, 0, 50);
@@ -212,20 +202,8 @@ public sealed class OverloadTests
     [Fact]
     public void Import_into_stores_without_groups_regains_its_rate_beside_a_light_publisher()
     {
-        var result = new OverloadScenario("complete", Nodes: 2, Publishers: 2)
-        {
-            Cores = _ => 1, Scale = 4, MessageBytes = 16_000, OfferedPerSecond = 200,
-            Adjust = options => options with
-            {
-                Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 60_000,
-                Network = options.Network with { BytesPerSecond = 1_000_000 },
-                // After ten seconds, the second node publishes four messages a second.
-                Appends =
-                [
-                    .. options.Appends.Select((one, i) => i > 2000 && i % 50 != 1 ? one with { Node = 0 } : one),
-                ],
-            },
-        }.Run();
+        // After ten seconds, the second node publishes four messages a second.
+        var result = ImportIntoStores("map", movesToImporter: i => i > 2000 && i % 50 != 1).Run();
 
         // The offered rate takes 42 s. An import that is slowed until the light publisher has finished takes 47 s.
         Assert.InRange(result.PublishSeconds, 0, 44);
@@ -300,6 +278,20 @@ public sealed class OverloadTests
             Watch(world);
         });
     }
+
+    /// <summary>Two stores on a narrow line. The first node publishes the selected messages of the second.</summary>
+    private static OverloadScenario ImportIntoStores(string keyTopic, Func<int, bool> movesToImporter) =>
+        new("complete", Nodes: 2, Publishers: 2)
+        {
+            Cores = _ => 1, Scale = 4, MessageBytes = 16_000, OfferedPerSecond = 200,
+            Adjust = options => options with
+            {
+                Disks = new HashSet<int> { 0, 1 }, DiskKeeps = 60_000,
+                Network = options.Network with { BytesPerSecond = 1_000_000 },
+                Appends = [.. options.Appends.Select((one, i) => movesToImporter(i) ? one with { Node = 0 } : one)],
+                Keys = [new(TimeSpan.FromSeconds(1), 0, 0, 100) { Topic = keyTopic }],
+            },
+        };
 
     private static OverloadScenario WithShortRetention(int nodes, ulong seed) => new("complete", nodes, nodes)
     {
