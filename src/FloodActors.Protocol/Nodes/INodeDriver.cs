@@ -100,11 +100,11 @@ internal interface INodeDriver : INodeLogger
     void Pause(PublisherKind publishers, long durationMs);
 
     /// <summary>
-    /// Like <see cref="Pause"/>, but each call waits for at most <paramref name="maxWaitMs"/>. A driver without callers
-    /// records only the wait of a call that arrives now.
+    /// Like <see cref="Pause"/>, but each call waits for at most <see cref="FlowController.BriefPauseMs"/>, and the
+    /// callers that a longer pause holds are released. The default implementation suits a driver without callers.
     /// </summary>
-    void DelayCalls(PublisherKind publishers, long durationMs, long maxWaitMs) =>
-        Pause(publishers, Math.Min(durationMs, maxWaitMs));
+    void DelayCalls(PublisherKind publishers, long durationMs) =>
+        Pause(publishers, Math.Min(durationMs, FlowController.BriefPauseMs));
 
     /// <summary>
     /// Starts a store write, whose result is passed back to the node as a <see cref="StoreResponse"/>. At most one

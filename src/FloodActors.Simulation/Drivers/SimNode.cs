@@ -359,12 +359,16 @@ internal sealed class SimNode : SimActorMailbox, INodeDriver
 
     void INodeDriver.Received(long from) => World.Oracle.Delivery.OnReceived(this, from);
 
-    void INodeDriver.Pause(PublisherKind publishers, long durationMs) => DelayCalls(publishers, durationMs, durationMs);
-
-    public void DelayCalls(PublisherKind publishers, long durationMs, long maxWaitMs)
+    void INodeDriver.Pause(PublisherKind publishers, long durationMs)
     {
         World.Oracle.Promptness.CheckPause(this, durationMs);
-        Publisher.Pause(publishers, durationMs, maxWaitMs);
+        Publisher.Pause(publishers, durationMs);
+    }
+
+    void INodeDriver.DelayCalls(PublisherKind publishers, long durationMs)
+    {
+        World.Oracle.Promptness.CheckPause(this, durationMs);
+        Publisher.DelayCalls(publishers, durationMs);
     }
 
     void INodeDriver.WakeAt(long time)

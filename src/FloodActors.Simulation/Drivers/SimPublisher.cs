@@ -18,8 +18,17 @@ internal sealed class SimPublisher(SimNode node)
     /// <summary>The total time for which a message has waited for a pause to end.</summary>
     public long PausedMs { get; private set; }
 
-    public void Pause(PublisherKind publishers, long durationMs, long maxWaitMs) =>
-        (_pausedUntil[publishers], _waitsMs[publishers]) = (node.Now + durationMs, Math.Min(durationMs, maxWaitMs));
+    public void Pause(PublisherKind publishers, long durationMs) =>
+        (_pausedUntil[publishers], _waitsMs[publishers]) = (node.Now + durationMs, durationMs);
+
+    /// <inheritdoc cref="INodeDriver.DelayCalls"/>
+    public void DelayCalls(PublisherKind publishers, long durationMs)
+    {
+        if (_waitsUntil.GetValueOrDefault(publishers) > node.Now + FlowController.BriefPauseMs)
+            _waitsUntil[publishers] = node.Now;
+        _pausedUntil[publishers] = node.Now + durationMs;
+        _waitsMs[publishers] = Math.Min(durationMs, FlowController.BriefPauseMs);
+    }
 
     /// <summary>How long a caller that arrives now waits at most, if the node keeps extending the pause.</summary>
     public long WaitLimitOf(PublisherKind publishers) =>

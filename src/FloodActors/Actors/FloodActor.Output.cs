@@ -74,8 +74,8 @@ public sealed partial class FloodActor
     void INodeDriver.Pause(PublisherKind publishers, long durationMs) =>
         _shared.Throttle.GateOf(publishers).CloseFor(durationMs);
 
-    void INodeDriver.DelayCalls(PublisherKind publishers, long durationMs, long maxWaitMs) =>
-        _shared.Throttle.GateOf(publishers).CloseFor(durationMs, maxWaitMs);
+    void INodeDriver.DelayCalls(PublisherKind publishers, long durationMs) =>
+        _shared.Throttle.GateOf(publishers).DelayCallsFor(durationMs);
 
     [MethodImpl(Compilation.Untiered)]
     void INodeDriver.WakeAt(long time) => _timer.Set(time - Now.Now);

@@ -25,8 +25,8 @@ internal sealed class PublisherGate
         : Task.CompletedTask;
 
     /// <summary>
-    /// Waits until the gate opens, or only briefly if the pause or its limit for one call is at most
-    /// <see cref="FlowController.BriefPauseMs"/>. The task never fails.
+    /// Waits until the gate opens. After <see cref="DelayCallsFor"/> or a brief pause, the wait lasts at most
+    /// <see cref="FlowController.BriefPauseMs"/>, even if the node extends the pause. The task never fails.
     /// </summary>
     public Task WaitAsync()
     {
@@ -36,12 +36,18 @@ internal sealed class PublisherGate
     }
 
     /// <summary>Replaces the current pause; 0 opens the gate. Only the node's actor calls this method.</summary>
-    public void CloseFor(long durationMs) => CloseFor(durationMs, maxWaitMs: durationMs);
+    public void CloseFor(long durationMs) => Close(durationMs, waitMs: durationMs);
 
-    /// <summary>Replaces the current pause with one that can outlast the wait of each call.</summary>
-    public void CloseFor(long durationMs, long maxWaitMs)
+    /// <summary>Like <see cref="CloseFor"/>, but each call waits only briefly, and held callers are released.</summary>
+    public void DelayCallsFor(long durationMs)
     {
-        Volatile.Write(ref _waitMs, Math.Min(durationMs, maxWaitMs));
+        if (_waitMs > FlowController.BriefPauseMs) CloseFor(0);
+        Close(durationMs, Math.Min(durationMs, FlowController.BriefPauseMs));
+    }
+
+    private void Close(long durationMs, long waitMs)
+    {
+        Volatile.Write(ref _waitMs, waitMs);
         if (durationMs == 0) Open();
         else _opened ??= new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Timer.Change(durationMs == 0 ? Timeout.Infinite : durationMs, Timeout.Infinite);

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.Diagnostics;
+using FloodActors.Actors;
 using FloodActors.Nodes;
 using FloodActors.Subscriptions;
 
@@ -61,7 +62,7 @@ public sealed class AppendPacingTests
         await using var local = new LocalOnlyActorSystem();
         var flood = Flood.Get(local.System);
         var (topic, gate) = (flood.Topic<string>("t"), flood.Throttle.GateOf(PublisherKind.Bulk));
-        gate.CloseFor(3_600_000, maxWaitMs: FlowController.BriefPauseMs);
+        gate.DelayCallsFor(3_600_000);
 
         // The first message uses up the topic's allowance. Without the limit, each further call would wait for 10 s.
         await topic.PublishAsync(new string('x', 3 << 20)).Soon();
@@ -73,6 +74,22 @@ public sealed class AppendPacingTests
         await loop.Soon();
         Assert.False(gate.Opened.IsCompleted);
         Assert.True(flood.Throttle.Waited >= TimeSpan.FromMilliseconds(FlowController.BriefPauseMs));
+    }
+
+    [Fact]
+    public void Held_caller_is_released_when_the_pause_becomes_a_delay_but_not_when_it_is_extended()
+    {
+        var gate = new PublisherGate();
+        gate.CloseFor(3_600_000);
+        var held = gate.WaitAsync();
+        gate.CloseFor(7_200_000);
+        Assert.False(held.IsCompleted);
+
+        gate.DelayCallsFor(3_600_000);
+        var delay = gate.Opened;
+        gate.DelayCallsFor(7_200_000);
+
+        Assert.Equal((true, false), (held.IsCompleted, delay.IsCompleted));
     }
 
     [Fact]

@@ -46,14 +46,14 @@ internal sealed class FlowController
     /// </summary>
     internal const long LinkTimeoutMs = 15_000;
 
-    /// <summary>The longest <see cref="PublisherKind.Bulk"/> pause of one call.</summary>
+    /// <summary>The longest <see cref="PublisherKind.Bulk"/> pause, and the longest wait of one call.</summary>
     internal const long MaxBulkPauseMs = 10_000;
 
     internal const long PauseLogIntervalMs = 60_000;
 
     /// <summary>
-    /// The longest pause for small messages while no loss threatens. Appends that are not paced must not add to it
-    /// forever. A caller waits for one such pause, even if the node extends it.
+    /// The longest wait of a call with a small message while no loss threatens, even if the node extends its pause.
+    /// This value also limits the pause at the floor, which appends that are not paced would otherwise extend forever.
     /// </summary>
     internal const long BriefPauseMs = 100;
 
@@ -226,15 +226,16 @@ internal sealed class FlowController
     }
 
     /// <summary>
-    /// Gives the driver the whole pause, even if each call may wait only briefly. A node that lacks CPU time could not
-    /// renew a brief pause, so a loop of publishes would run at full speed between the renewals.
+    /// Pauses bulk publishers for up to <see cref="MaxBulkPauseMs"/>, even if each call may wait only briefly. A node
+    /// that lacks CPU time could not renew a short pause in time, so a loop would run at full speed between renewals.
     /// </summary>
     private void PauseBulk()
     {
         var (until, mayHold) = (Math.Clamp(Overload.PausedUntil, Now, Now + MaxBulkPauseMs), Overload.MayHoldCallers);
         if (until == Math.Max(_bulkUntil, Now) && (until == Now || mayHold == _mayHoldCallers)) return;
         (_bulkUntil, _mayHoldCallers) = (until, mayHold);
-        _node.Driver.DelayCalls(PublisherKind.Bulk, until - Now, mayHold ? MaxBulkPauseMs : BriefPauseMs);
+        if (mayHold) _node.Driver.Pause(PublisherKind.Bulk, until - Now);
+        else _node.Driver.DelayCalls(PublisherKind.Bulk, until - Now);
     }
 
     [MethodImpl(Compilation.Untiered)]
