@@ -15,14 +15,7 @@ public sealed partial record IntendedDifference(string[] Releases, string Probes
     private const string Main8 = "0.2.0-main.8";
 
     /// <summary>Remove the entries of a release when it is no longer one of the last three.</summary>
-    public static IReadOnlyList<IntendedDifference> All { get; } =
-    [
-        new([Main6], "(upgrade/)?codec/cents", "[9.95, null]", "The registered converter reads 995 cents."),
-        new([Main6], "(upgrade/)?codec/newtonsoft", "[c17, null]", "The registered codec reads its own names."),
-        new([Main6], "codec/unsigned", "undecodable", "A codec's refusal of a current node's message stands."),
-        new([Main6], "json/case-sensitive-web", "[1, 0]", "Web options can be made case-sensitive."),
-        new([Main6], "configuration/empty-peer/warns", "True", "An empty element erases no value silently."),
-    ];
+    public static IReadOnlyList<IntendedDifference> All { get; } = [];
 
     public bool Covers(string probe) => Regex.IsMatch(probe, $"^({Probes})");
 
