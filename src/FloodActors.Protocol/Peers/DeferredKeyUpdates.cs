@@ -17,6 +17,8 @@ internal sealed class DeferredKeyUpdates
         (one, other) => (one.Since, one.Number).CompareTo((other.Since, other.Number))));
     private readonly SortedSet<DeferredKeySend> _byTime = new(Comparer<DeferredKeySend>.Create(
         (one, other) => (one.DueAt, one.Number).CompareTo((other.DueAt, other.Number))));
+    private readonly SortedSet<DeferredKeySend> _byWriter = new(Comparer<DeferredKeySend>.Create(
+        (one, other) => (one.Writer, one.Since, one.Number).CompareTo((other.Writer, other.Since, other.Number))));
     private readonly HashSet<KeyEntry> _toAnnounce = [];
     private long _number;
     private long _expeditedUpTo; // entries up to this number are due immediately
@@ -51,15 +53,17 @@ internal sealed class DeferredKeyUpdates
     /// <summary>Defers a key's new value. Returns true if it replaces a deferred value.</summary>
     /// <param name="entry">The key.</param>
     /// <param name="dueAt">The deadline for sending the value.</param>
-    public bool Add(KeyEntry entry, long dueAt)
+    /// <param name="writer">The incarnation whose messages the value must precede; 0 for none.</param>
+    public bool Add(KeyEntry entry, long dueAt, ulong writer = 0)
     {
         if (_deferrals.TryGetValue(entry, out var deferral))
         {
-            if (dueAt < deferral.DueAt) Move(deferral, deferral with { DueAt = dueAt });
+            if (dueAt < deferral.DueAt || writer != deferral.Writer)
+                Move(deferral, deferral with { DueAt = Math.Min(dueAt, deferral.DueAt), Writer = writer });
             ConflatedCount++;
             return true;
         }
-        Put(new DeferredKeySend(entry.Change, ++_number, entry, dueAt));
+        Put(new DeferredKeySend(entry.Change, ++_number, entry, dueAt, writer));
         return false;
     }
 
@@ -69,8 +73,7 @@ internal sealed class DeferredKeyUpdates
     public bool Remove(KeyEntry entry, bool isConflated)
     {
         if (!_deferrals.Remove(entry, out var deferral)) return false;
-        _bySince.Remove(deferral);
-        _byTime.Remove(deferral);
+        Unindex(deferral);
         if (_deferrals.Capacity >= TrimThreshold && _deferrals.Count <= _deferrals.Capacity / 4)
             _deferrals.TrimExcess();
         if (isConflated) ConflatedCount++;
@@ -103,6 +106,15 @@ internal sealed class DeferredKeyUpdates
         if (!IsDue(deferral, now)) return false;
         entry = deferral.Entry;
         return Remove(entry, isConflated: false);
+    }
+
+    /// <summary>Removes and returns a key that a writer has set, up to the given change.</summary>
+    public bool TryTake(ulong writer, long change, out KeyEntry entry)
+    {
+        var first = new DeferredKeySend(Since: 0, Number: 0, null!, DueAt: 0, writer);
+        var last = first with { Since = change, Number = _number };
+        entry = _byWriter.Count == 0 ? null! : _byWriter.GetViewBetween(first, last).Min.Entry;
+        return entry is not null && Remove(entry, isConflated: false);
     }
 
     /// <summary>
@@ -145,9 +157,15 @@ internal sealed class DeferredKeyUpdates
 
     private void Move(DeferredKeySend from, DeferredKeySend to)
     {
-        _bySince.Remove(from);
-        _byTime.Remove(from);
+        Unindex(from);
         Put(to);
+    }
+
+    private void Unindex(DeferredKeySend deferral)
+    {
+        _bySince.Remove(deferral);
+        _byTime.Remove(deferral);
+        _byWriter.Remove(deferral);
     }
 
     private void Put(DeferredKeySend deferral)
@@ -155,6 +173,7 @@ internal sealed class DeferredKeyUpdates
         _deferrals[deferral.Entry] = deferral;
         _bySince.Add(deferral);
         _byTime.Add(deferral);
+        if (deferral.Writer != 0) _byWriter.Add(deferral);
     }
 
     /// <summary>A key whose value is being held back.</summary>
@@ -162,5 +181,6 @@ internal sealed class DeferredKeyUpdates
     /// <param name="Number">A unique, increasing number.</param>
     /// <param name="Entry">The key.</param>
     /// <param name="DueAt">The deadline for sending the value.</param>
-    private readonly record struct DeferredKeySend(long Since, long Number, KeyEntry Entry, long DueAt);
+    /// <param name="Writer">The incarnation whose messages the value must precede, or 0.</param>
+    private readonly record struct DeferredKeySend(long Since, long Number, KeyEntry Entry, long DueAt, ulong Writer);
 }

@@ -21,6 +21,9 @@ internal sealed class PeerControlOutbox
     /// </summary>
     public bool MustAnnounce { get; set; }
 
+    /// <summary>Null until an application's value is queued for the peer.</summary>
+    public ValueBarriers? ValueBarriers { get; set; }
+
     /// <summary>The ids to request from the peer.</summary>
     public List<MessageId> Wants { get; } = [];
 

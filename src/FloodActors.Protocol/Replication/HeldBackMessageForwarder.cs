@@ -4,6 +4,7 @@ using FloodActors.Ingest;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Routing;
+using FloodActors.Scheduling;
 using FloodActors.Wire;
 
 namespace FloodActors.Replication;
@@ -15,7 +16,8 @@ namespace FloodActors.Replication;
 /// </summary>
 internal sealed class HeldBackMessageForwarder(
     FloodSettings settings, SeenSet seen, FloodLog log, SharedNodeContext shared, LogIngest ingest,
-    BroadcastTrees routes, PendingMessageTracker pending, CausalOrderer orderer, IPayloadDecoder? decoder)
+    BroadcastTrees routes, PendingMessageTracker pending, CausalOrderer orderer, KeyReplicator keys,
+    IPayloadDecoder? decoder)
 {
     /// <summary>
     /// Handles a message that a peer forwarded while still holding it back for causal order, before adding it to its
@@ -50,15 +52,17 @@ internal sealed class HeldBackMessageForwarder(
     /// <summary>
     /// Gets the next message that this node is holding back for causal order but can already forward to the peer.
     /// </summary>
-    public bool TryNext(Peer peer, [MaybeNullWhen(false)] out FloodMessage next)
+    public bool TryNext(OutboundBatchBuilder builder, [MaybeNullWhen(false)] out FloodMessage next)
     {
         next = null;
+        var peer = builder.Peer;
         var number = Math.Max(peer.Outbox.EarlyNext, pending.NextHeld - PendingMessageTracker.MaxRecentHeld);
-        while (next is null && number < pending.NextHeld)
+        for (; next is null && number < pending.NextHeld; number++)
         {
-            if (pending.HeldAt(number++) is not { } message || !ShouldForward(message, peer)) continue;
+            if (pending.HeldAt(number) is not { } message || !ShouldForward(message, peer)) continue;
+            if (!keys.TrySendValuesBefore(builder, message.Copy.Message ??= MessageOf(message.Copy))) break;
             message.Copy.HaveEarly.Add(peer.Slot);
-            next = message.Copy.Message ??= MessageOf(message.Copy);
+            next = message.Copy.Message;
             shared.Counters.Early++;
         }
         peer.Outbox.EarlyNext = number;

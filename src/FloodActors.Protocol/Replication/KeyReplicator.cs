@@ -144,14 +144,7 @@ internal sealed partial class KeyReplicator
         var left = builder.RemainingBytes - maxBytes;
         while (builder.RemainingBytes >= left
             && (deferred?.TryTake(_shared.Now, out var entry) == true || due?.TryDequeue(out entry) == true))
-        {
-            if (!builder.CheckSendable(entry.Message)) continue;
-            var message = _keys.ToSend(entry, _shared.Now);
-            builder.Add(new LinkRecord(CannotReissue(builder.Peer) ? ValueReissues.ToLegacy(message) : message));
-            builder.Peer.Cursor.InFlight.Add(entry);
-            _shared.Counters.KeysForwarded++;
-            _shared.Counters.ForwardedBytes += entry.Message.Encoded.Length;
-        }
+            Send(builder, entry);
     }
 
     /// <summary>Handles a <c>KeyDigest</c> record. The values that the digest covers need not be sent.</summary>
@@ -185,6 +178,16 @@ internal sealed partial class KeyReplicator
         Reconciler.Forget(peer);
         if (peer.IsStream) return; // streams are never sent keys
         foreach (var entry in _keys) entry.ClearKnown(peer.Slot);
+    }
+
+    private void Send(OutboundBatchBuilder builder, KeyEntry entry)
+    {
+        if (!builder.CheckSendable(entry.Message)) return;
+        var message = _keys.ToSend(entry, _shared.Now);
+        builder.Add(new LinkRecord(CannotReissue(builder.Peer) ? ValueReissues.ToLegacy(message) : message));
+        builder.Peer.Cursor.InFlight.Add(entry);
+        _shared.Counters.KeysForwarded++;
+        _shared.Counters.ForwardedBytes += entry.Message.Encoded.Length;
     }
 
     /// <summary>
@@ -253,10 +256,14 @@ internal sealed partial class KeyReplicator
         KeyEntry entry, Peer peer, in KeyRouter.KeyedValueRoutingInfo valueRoute, bool isUrgent)
     {
         var isDirect = Router.IsDirect(peer, valueRoute) || isUrgent;
+        // No message has to wait for an expiry, or for one of the library's own values.
+        var value = entry.Message;
+        var writer = valueRoute.IsExpected || ReservedTopics.Has(value.Header) ? 0 : value.Author.Incarnation;
+        if (writer != 0) (peer.Outbox.ValueBarriers ??= new()).OnQueued(writer, _keys.Changes, peer);
         // A key that is already waiting to be sent stays in the same queue (immediate or deferred), at the same
         // position.
         if (peer.DirtyKeys?.Contains(entry) != true && (!isDirect || peer.DeferredKeys?.Contains(entry) == true))
-            peer.EnsureDeferredKeys().Add(entry, isDirect ? 0 : Router.DueAt(entry, peer, valueRoute));
+            peer.EnsureDeferredKeys().Add(entry, isDirect ? 0 : Router.DueAt(entry, peer, valueRoute), writer);
         else peer.EnsureDirtyKeys().Add(entry, _keys.Changes);
         if (valueRoute.Have.Contains(peer.Slot))
         {

@@ -15,7 +15,7 @@ namespace FloodActors.Replication;
 /// </summary>
 internal sealed class LogSender(
     FloodRule rule, FloodLog log, StoredLog storedLog, MessageIdAnnouncer announcer,
-    LogRetention retention, SharedNodeContext shared)
+    LogRetention retention, KeyReplicator keys, SharedNodeContext shared)
 {
     /// <summary>
     /// After this many failed reads, a peer without a store skips the stored messages from before its link. It would
@@ -51,6 +51,7 @@ internal sealed class LogSender(
                 announcer.Add(builder, position, size);
                 continue;
             }
+            if (!keys.TrySendValuesBefore(builder, message)) break;
             // Send the queued message ids before this payload, so that the peer sees all entries in log order.
             if (cursor.PendingAnnouncements.Count > 0 && !announcer.Announce(builder)) break;
             builder.AddMessage(message);

@@ -16,7 +16,7 @@ namespace FloodActors.Replication;
 /// </summary>
 internal sealed class MessageRequestResponder(
     SeenSet seen, FloodLog log, StoredLog storedLog, BroadcastTrees routes, LogRetention retention,
-    SharedNodeContext shared)
+    KeyReplicator keys, SharedNodeContext shared)
 {
     /// <summary>
     /// Queues a peer's requests for specific messages. A request also switches the link to eager push for the message's
@@ -54,10 +54,12 @@ internal sealed class MessageRequestResponder(
     private void RespondFromMemory(OutboundBatchBuilder builder)
     {
         var (peer, outbox) = (builder.Peer, builder.Peer.Outbox);
-        while (builder.HasCapacity && outbox.PendingResponses.TryDequeue(out var wanted))
+        while (builder.HasCapacity && outbox.PendingResponses.TryPeek(out var wanted))
         {
-            if ((log.Find(wanted.Position) ?? outbox.Offered?.GetValueOrDefault(wanted.Id)) is { } message
-                && peer.Accepts(message))
+            var message = log.Find(wanted.Position) ?? outbox.Offered?.GetValueOrDefault(wanted.Id);
+            if (message is not null && !keys.TrySendValuesBefore(builder, message)) return;
+            outbox.PendingResponses.Dequeue();
+            if (message is not null && peer.Accepts(message))
             {
                 builder.AddMessage(message, RecordType.Answer);
                 shared.Counters.Answered++;

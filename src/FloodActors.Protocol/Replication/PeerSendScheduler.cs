@@ -81,14 +81,13 @@ internal sealed class PeerSendScheduler(
 
     private void SendEarly(OutboundBatchBuilder builder)
     {
-        while (builder.HasCapacity && early.TryNext(builder.Peer, out var next))
-            builder.AddMessage(next, RecordType.Early);
+        while (builder.HasCapacity && early.TryNext(builder, out var next)) builder.AddMessage(next, RecordType.Early);
     }
 
     /// <summary>
     /// Fills the batch with equal shares of keyed values and log messages. Responses count towards the log's share.
-    /// Either side may use the space that the other leaves. If a large value exceeds the keys' share, later batches
-    /// compensate.
+    /// Either side may use the space that the other leaves, as the log does while a message waits for its publisher's
+    /// values. If a large value exceeds the keys' share, later batches compensate.
     /// </summary>
     [MethodImpl(Compilation.Untiered)]
     private void SendLogAndKeys(OutboundBatchBuilder builder)
