@@ -35,8 +35,11 @@ function topicRow(topic, view) {
 }
 
 function subscriberRows({ topic, subscribers, subscriberCount }) {
-  const rows = subscribers.map(({ name, kind, handled, failed, waiting }) => [
-    [toned(handled + failed + waiting ? "" : "warn", name), " ", toned("soft", kind, topic === null && ", all topics")],
+  const rows = subscribers.map(({ name, kind, handled, failed, waiting, passedOver }) => [
+    [
+      toned(handled + failed + waiting ? "" : "warn", name), " ",
+      toned("soft", kind, topic === null && ", all topics", passedOver > 0 && `, ${number(passedOver)} passed over`),
+    ],
     "", "", "", number(handled), toned(failed ? "bad" : "", number(failed)), number(waiting),
   ]);
   const omitted = subscriberCount - subscribers.length;

@@ -32,7 +32,7 @@ internal sealed record TopicView(int Total, long Untracked, IReadOnlyList<TopicJ
         foreach (var member in GroupRunner.All.Where(member => member.Flood.Actor.Equals(flood.Actor)))
         {
             if (member.Definition.Topic is { } topic)
-                RowOf(topic).Subscribers.Add(member.Telemetry.Statistics(member.Status.Lag));
+                RowOf(topic).Subscribers.Add(member.Telemetry.Statistics(member.Status.Lag, member.PassedOver));
         }
         var hasAllTopicSubscriber = rows.ContainsKey("");
         foreach (var topic in traffic)

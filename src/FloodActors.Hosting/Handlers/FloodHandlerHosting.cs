@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using FloodActors.Together.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 using Microsoft.Extensions.Hosting;
@@ -25,10 +26,6 @@ public static class FloodHandlerHosting
 {
     internal const string Reflects = "The default codec uses the reflection of System.Text.Json.";
 
-    private delegate Task<StopHandler> StartHandler<T>(
-        IServiceProvider provider, FloodTopic<T> source, Func<MessageContext<T>, Task> handler,
-        CancellationToken cancellation);
-
     /// <summary>
     /// Adds a handler that receives every message of a topic on every instance. A handler that implements
     /// <see cref="IFloodLossHandler"/> also receives the loss notices.
@@ -44,25 +41,34 @@ public static class FloodHandlerHosting
     public static IServiceCollection AddFloodSubscriber<THandler, T>(
         this IServiceCollection services, string topic, SubscriptionOptions? options = null,
         string flood = Flood.DefaultName)
-        where THandler : class, IFloodHandler<T> =>
-        services.AddHandler<THandler, T>(
-            topic, flood, options?.DurableName,
-            async (provider, source, handler, cancellation) =>
+        where THandler : class, IFloodHandler<T>
+    {
+        return services.AddHandler<THandler>(new(typeof(THandler), topic, flood, options?.DurableName, StartAsync));
+
+        async Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken cancellation)
+        {
+            var registered = (options ?? new SubscriptionOptions()) with { HandlerClass = typeof(THandler) };
+            if (typeof(THandler).IsAssignableTo(typeof(IFloodLossHandler)))
             {
-                var registered = (options ?? new SubscriptionOptions()) with { HandlerClass = typeof(THandler) };
-                if (typeof(THandler).IsAssignableTo(typeof(IFloodLossHandler)))
-                {
-                    Action<FloodEvent> notify = loss => NotifyInScope(provider, typeof(THandler), loss);
-                    registered = registered with { OnMessagesLost = notify + registered.OnMessagesLost };
-                }
-                var subscription = await source.SubscribeAsync(handler, registered, cancellation).ConfigureAwait(false);
-                return subscription.DrainAsync;
-            });
+                Action<FloodEvent> notify = loss => NotifyInScope(provider, typeof(THandler), loss);
+                registered = registered with { OnMessagesLost = notify + registered.OnMessagesLost };
+            }
+            var subscription = await TopicOf<T>(provider, node, topic).SubscribeAsync(
+                context => HandleInScopeAsync<THandler, T>(provider, context, group: null), registered, cancellation)
+                .ConfigureAwait(false);
+            return subscription.DrainAsync;
+        }
+    }
 
     /// <summary>
     /// Adds a handler as a member of a consumer group, in which one instance handles each message. The host starts
     /// without waiting for the member to join, because its peers may not be running yet.
     /// </summary>
+    /// <remarks>
+    /// Call this method once for each type that the group handles. The types must be listed on one base type, and all
+    /// options except <see cref="ConsumerOptions{T}.OrderingKey"/> must be equal. Each message goes to the handler of
+    /// its most specific type, and an ordering key has one order across the types.
+    /// </remarks>
     /// <param name="services">The services. They must include a flood with a store.</param>
     /// <param name="topic">The topic.</param>
     /// <param name="group">The name of the group.</param>
@@ -79,12 +85,22 @@ public static class FloodHandlerHosting
     {
         ArgumentException.ThrowIfNullOrWhiteSpace(group);
         options = (options ?? new ConsumerOptions<T>()) with { HandlerClass = typeof(THandler) };
-        return services.AddHandler<THandler, T>(
-            topic, flood, durableName: group,
-            (provider, source, handler, _) => ConsumerGroupStarter.StartAsync(
-                cancellation => source.ConsumeAsync(group, handler, options, cancellation), $"{topic}/{group}",
-                provider.GetRequiredService<ILogger<GroupConsumer>>()),
-            group);
+        return services.AddHandler<THandler>(new(typeof(THandler), topic, flood, group, StartAsync)
+        {
+            IsConsumer = true, Consumer = new(typeof(T), options.MemberOptions, CreateHandler),
+        });
+
+        TopicGroupHandler CreateHandler(IServiceProvider provider, Flood node) => options.ToHandler(
+            TopicOf<T>(provider, node, topic), context => HandleInScopeAsync<THandler, T>(provider, context, group));
+
+        Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken _)
+        {
+            var handler = GroupRegistrations.CreateHandler(provider, node, flood, topic, group);
+            var source = TopicOf<T>(provider, node, topic);
+            return ConsumerGroupStarter.StartAsync(
+                cancellation => FloodTogether.JoinAsync(source, group, handler, options, cancellation),
+                $"{topic}/{group}", provider.GetRequiredService<ILogger<GroupConsumer>>());
+        }
     }
 
     /// <summary>
@@ -116,24 +132,19 @@ public static class FloodHandlerHosting
 
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
-    private static IServiceCollection AddHandler<THandler, T>(
-        this IServiceCollection services, string topic, string flood, string? durableName, StartHandler<T> start,
-        string? group = null)
-        where THandler : class, IFloodHandler<T>
+    private static FloodTopic<T> TopicOf<T>(IServiceProvider provider, Flood node, string topic) =>
+        // Without a named codec, a topic also reads the default JSON. Other formats accept only their own.
+        provider.GetService<IFloodCodec<T>>() is { Name: not "json" } codec
+            ? node.Topic(topic, codec) : node.Topic<T>(topic);
+
+    [RequiresUnreferencedCode(Reflects)]
+    private static IServiceCollection AddHandler<THandler>(
+        this IServiceCollection services, HandlerRegistration registration)
+        where THandler : class
     {
         ArgumentNullException.ThrowIfNull(services);
-        ArgumentException.ThrowIfNullOrEmpty(topic);
+        ArgumentException.ThrowIfNullOrEmpty(registration.Topic, "topic");
         services.TryAddScoped<THandler>();
-        var registration = new HandlerRegistration(
-            typeof(THandler), topic, flood, durableName, (provider, node, cancellation) =>
-            {
-                // Without a named codec, a topic also reads the default JSON. Other formats accept only their own.
-                var source = provider.GetService<IFloodCodec<T>>() is { Name: not "json" } codec
-                    ? node.Topic(topic, codec) : node.Topic<T>(topic);
-                return start(
-                    provider, source, context => HandleInScopeAsync<THandler, T>(provider, context, group),
-                    cancellation);
-            }) { IsConsumer = group is not null };
         return services.AddRegistration(registration);
     }
 

@@ -24,6 +24,9 @@ internal sealed record HandlerRegistration(
 {
     public bool IsConsumer { get; init; }
 
+    /// <summary>Null for subscribers and singleton tasks.</summary>
+    public ConsumerRegistration? Consumer { get; init; }
+
     public bool IsDurable => DurableName is not null;
 
     public bool IsSingleton => Topic.Length == 0;
@@ -108,6 +111,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
                 if (registration.IsSingleton || !scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Any())
                     scope.ServiceProvider.GetRequiredService(registration.Handler);
             }
+            if (GroupRegistrations.IsStartedLater(services, registration)) return;
             var stop = await registration.StartAsync(services, flood, cancellation).ConfigureAwait(false);
             lock (_gate) _running.Add(new RunningHandler(registration, stop));
         }
@@ -194,6 +198,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     {
         var floods = registrations.ToDictionary(registration => registration, FloodOf);
         ThrowIfNameIsShared();
+        foreach (var (registration, flood) in floods) GroupRegistrations.Check(services, registration, flood);
         // The host stops the actor system first if the handlers were registered before it.
         if (services.GetService<ActorSystem>() is { } system && HostedFloodRegistry.Of(system) is not null)
             CoordinatedShutdown.Get(system).AddTask(HostShutdownConfig.DrainPhase, "stop handler classes", async () =>
@@ -211,7 +216,9 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     private void ThrowIfNameIsShared()
     {
         var shared = registrations.Where(handler => handler.IsDurable)
-            .GroupBy(each => (each.FloodName, each.Topic, each.DurableName, each.IsConsumer), each => each.Handler)
+            .GroupBy(
+                each => (each.FloodName, each.Topic, each.DurableName, each.IsConsumer, each.Consumer?.Type),
+                each => each.Handler)
             .FirstOrDefault(classes => classes.Count() > 1);
         if (shared is null) return;
         if (shared.Key.Topic.Length == 0)
@@ -221,7 +228,8 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         var kind = shared.Key.IsConsumer ? "group" : nameof(SubscriptionOptions.DurableName);
         throw new InvalidOperationException(
             $"The handlers {string.Join(" and ", shared)} share the {kind} '{shared.Key.DurableName}' of the topic "
-            + $"'{shared.Key.Topic}'. Give each handler its own {kind}, or register only one of them.");
+            + $"'{shared.Key.Topic}'{(shared.Key.IsConsumer ? ", and have the same type" : "")}. Give each handler its "
+            + $"own {kind}, or register only one of them.");
     }
 
     private Flood FloodOf(HandlerRegistration registration)

@@ -79,6 +79,19 @@ public sealed record ConsumerOptions<T>
     /// <summary>The registered handler class, which names the member in the log; otherwise null.</summary>
     internal Type? HandlerClass { get; init; }
 
+    /// <summary>The options that belong to the member, and so must be equal for all its handlers.</summary>
+    internal (string Name, object? Value)[] MemberOptions =>
+    [
+        (nameof(OrderingKeyVersion), OrderingKeyVersion), (nameof(MaxConcurrency), MaxConcurrency),
+        (nameof(MaxAttempts), MaxAttempts), (nameof(RetryDeadLettersAfterSuccess), RetryDeadLettersAfterSuccess),
+        (nameof(Backoff), Backoff), (nameof(HandlerTimeout), HandlerTimeout),
+        (nameof(PauseAfterFailures), PauseAfterFailures), (nameof(StartFrom), StartFrom),
+        (nameof(Quorum), string.Join(", ", Quorum.Distinct().Order(StringComparer.Ordinal))),
+    ];
+
+    internal TopicGroupHandler ToHandler(FloodTopic<T> topic, Func<MessageContext<T>, Task> handler) =>
+        new FunctionHandler<T>(topic, OrderingKey, StartFrom, handler) { Source = HandlerClass };
+
     internal DeliveryPolicy ToPolicy() => new()
     {
         MaxConcurrency = MaxConcurrency, MaxAttempts = MaxAttempts, Backoff = Backoff,

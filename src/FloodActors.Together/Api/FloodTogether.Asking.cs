@@ -140,7 +140,8 @@ public static partial class FloodTogether
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
         return await service.RegisterAsync(
-            name, async body => answers.Encode(await answer(questions.Decode(body)).ConfigureAwait(false), flood))
+            name, async request =>
+                answers.Encode(await answer(questions.Decode(request.Body, request.Type)).ConfigureAwait(false), flood))
             .ConfigureAwait(false);
     }
 
@@ -174,7 +175,7 @@ public static partial class FloodTogether
         (answer, failure) = (default!, response.Failure);
         try
         {
-            if (failure is null) answer = answers.Decode(response.Body);
+            if (failure is null) answer = answers.Decode(response.Body, response.Type);
         }
         // Catch everything, because decoding runs the application's constructors and converters on another node's data.
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -39,15 +39,8 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(topic);
         ArgumentNullException.ThrowIfNull(handler);
         options ??= new ConsumerOptions<T>();
-        ThrowIfPattern(topic);
-        var function = new FunctionHandler<T>(topic, options.OrderingKey, options.StartFrom, handler)
-        {
-            Source = options.HandlerClass,
-        };
-        var runner = await GroupRunner.StartAsync(
-            topic.Flood, Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum),
-            options.ToPolicy(), function, cancellation).ConfigureAwait(false);
-        return new GroupConsumer(runner);
+        return await JoinAsync(topic, group, options.ToHandler(topic, handler), options, cancellation)
+            .ConfigureAwait(false);
     }
 
     /// <summary>
@@ -149,6 +142,18 @@ public static partial class FloodTogether
         ArgumentException.ThrowIfNullOrEmpty(topic);
         ArgumentException.ThrowIfNullOrEmpty(group);
         return new GroupDeadLetterQueue(flood, topic, group);
+    }
+
+    /// <summary>Joins a group with a handler for one or several of the topic's types.</summary>
+    internal static async Task<GroupConsumer> JoinAsync<T>(
+        FloodTopic<T> topic, string group, GroupHandler handler, ConsumerOptions<T> options,
+        CancellationToken cancellation)
+    {
+        ThrowIfPattern(topic);
+        var definition = Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum);
+        return new GroupConsumer(
+            await GroupRunner.StartAsync(topic.Flood, definition, options.ToPolicy(), handler, cancellation)
+                .ConfigureAwait(false));
     }
 
     private static void ThrowIfPattern<T>(FloodTopic<T> topic)

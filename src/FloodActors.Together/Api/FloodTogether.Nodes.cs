@@ -105,7 +105,7 @@ public static partial class FloodTogether
     {
         ArgumentNullException.ThrowIfNull(flood);
         var description =
-            JsonElement.Parse(codec.Encode(about, flood, text => new ArgumentException(text, nameof(about))));
+            JsonElement.Parse(codec.Encode(about, flood, text => new ArgumentException(text, nameof(about))).Body);
         var maxBytes = Math.Min(NodeDescriptionLimits.MaxBytes, flood.Settings.MaxMessageSize / 2);
         if (NodeDescriptionLimits.FindProblem(description, maxBytes) is { } problem)
             throw new ArgumentException(

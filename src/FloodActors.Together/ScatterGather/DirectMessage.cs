@@ -37,6 +37,10 @@ internal sealed record DirectMessage(
     [JsonConverter(typeof(RawJsonConverter))]
     public byte[]? Body { get; init; }
 
+    /// <summary>The value's encoded <see cref="MessageTypeName"/>; null if its type has no family.</summary>
+    [JsonPropertyName("type")]
+    public byte[]? Type { get; init; }
+
     /// <summary>In a response, the reason why the responder failed.</summary>
     [JsonPropertyName("failure")]
     public string? Failure { get; init; }

@@ -36,6 +36,7 @@ internal sealed class DirectMessageCodec : IFloodCodec<DirectMessage>
             json.WritePropertyName("body"u8);
             json.WriteRawValue(body, skipInputValidation: true);
         }
+        if (value.Type is { } type) json.WriteBase64String("type"u8, type);
         if (value.Failure is { } failure) json.WriteString("failure"u8, failure);
         json.WriteEndObject();
         json.Flush();
@@ -66,7 +67,7 @@ internal sealed class DirectMessageCodec : IFloodCodec<DirectMessage>
         Guid? id = null, request = null;
         string? from = null, name = null, failure = null;
         string[]? to = null;
-        byte[]? body = null;
+        byte[]? body = null, type = null;
         var timeoutMs = -1L;
         var json = new Utf8JsonReader(bytes);
         json.Read();
@@ -82,6 +83,7 @@ internal sealed class DirectMessageCodec : IFloodCodec<DirectMessage>
             else if (property.SequenceEqual("within"u8)) timeoutMs = json.GetInt64();
             else if (property.SequenceEqual("question"u8)) request = json.GetGuid();
             else if (property.SequenceEqual("body"u8)) body = bytes[SkipValue(ref json)].ToArray();
+            else if (property.SequenceEqual("type"u8)) type = json.GetBytesFromBase64();
             else if (property.SequenceEqual("failure"u8)) failure = json.GetString();
             else json.Skip();
         }
@@ -89,7 +91,7 @@ internal sealed class DirectMessageCodec : IFloodCodec<DirectMessage>
             throw new JsonException("The record needs 'id', 'from', 'to', 'name', and a 'within' of at least 0.");
         return new DirectMessage(id.Value, from, to, name)
         {
-            TimeoutMs = timeoutMs, RequestId = request, Body = body, Failure = failure,
+            TimeoutMs = timeoutMs, RequestId = request, Body = body, Type = type, Failure = failure,
         };
     }
 

@@ -9,6 +9,9 @@ using FloodActors.Topics;
 
 namespace FloodActors.Together.ScatterGather;
 
+/// <summary>An application's value as JSON, and its <see cref="DirectMessage.Type"/>.</summary>
+internal readonly record struct EmbeddedValue(byte[] Body, byte[]? Type);
+
 /// <summary>
 /// Converts application values that are embedded in records: requests, responses and node descriptions. It uses the
 /// JSON codec of topics, which preserves fields, tuples and non-public setters.
@@ -62,7 +65,7 @@ internal sealed class EmbeddedJsonValueCodec<T>
     /// <param name="value">The value.</param>
     /// <param name="flood">The flood, whose <c>max-message-size</c> limits the encoding.</param>
     /// <param name="tooLarge">Creates the exception at that limit; by default an InvalidOperationException.</param>
-    public byte[] Encode(T value, Flood flood, Func<string, Exception>? tooLarge = null)
+    public EmbeddedValue Encode(T value, Flood flood, Func<string, Exception>? tooLarge = null)
     {
         var limit = Math.Max(flood.Settings.MaxMessageSize, MinLimitBytes);
         var problem = _problem;
@@ -71,7 +74,7 @@ internal sealed class EmbeddedJsonValueCodec<T>
             flood.WarnIfAmbiguous(_lossless);
             try
             {
-                return EncodeWith(_lossless);
+                return EncodeWith(_lossless, value.GetType());
             }
             catch (NotSupportedException e)
             {
@@ -80,14 +83,18 @@ internal sealed class EmbeddedJsonValueCodec<T>
         }
         if (problem is not null && Interlocked.Exchange(ref s_hasWarned, 1) == 0)
             BackgroundWork.LogOf(flood).Warning("Other nodes may receive incomplete values: {Reason}", problem);
-        return EncodeWith(_plain);
+        return EncodeWith(_plain, typeof(T));
 
-        byte[] EncodeWith(IFloodCodec<T> codec)
+        EmbeddedValue EncodeWith(IFloodCodec<T> codec, Type writtenAs)
         {
             using var buffer = EncodeBuffer.Rent(limit);
             try
             {
-                return buffer.Encode(codec, value).ToArray();
+                var body = buffer.Encode(codec, value).ToArray();
+                if (value is null || _lossless is null) return new(body, Type: null);
+                var (_, type, unlisted) = TypedValueWriter<T>.Of(_lossless).Describe(writtenAs, body);
+                if (unlisted is not null) flood.WarnOfUnlistedType(unlisted);
+                return new(body, type);
             }
             catch (FloodRejectedException)
             {
@@ -99,10 +106,11 @@ internal sealed class EmbeddedJsonValueCodec<T>
 
     /// <summary>Decodes a value. A missing body stands for the JSON value <c>null</c>.</summary>
     /// <exception cref="JsonException">The JSON does not match the type.</exception>
-    public T Decode(byte[]? body)
+    public T Decode(byte[]? body, byte[]? type = null)
     {
         body ??= "null"u8.ToArray();
-        return _lossless is JsonCodec<T> codec ? codec.Reader.Decode(body) : _plain.Decode(body);
+        return _lossless is JsonCodec<T> codec
+            ? codec.Reader.Decode(body, MessageTypeName.Parse(type)) : _plain.Decode(body);
     }
 
     private sealed class PlainCodec(JsonTypeInfo<T> type) : IFloodCodec<T>

@@ -14,9 +14,10 @@ namespace FloodActors.Together.ScatterGather;
 /// that asks another one could wait for a turn that its own calls hold.
 /// </remarks>
 /// <param name="flood">The flood.</param>
-/// <param name="answer">Maps a question to its answer, both as JSON.</param>
+/// <param name="answer">Maps a request to its answer.</param>
 /// <param name="waitingBytes">The total size of the node's queues, which share one memory limit.</param>
-internal sealed class QueryResponder(Flood flood, Func<byte[]?, Task<byte[]>> answer, StrongBox<long> waitingBytes)
+internal sealed class QueryResponder(
+    Flood flood, Func<DirectMessage, Task<EmbeddedValue>> answer, StrongBox<long> waitingBytes)
 {
     /// <summary>The failure of a request whose responder has been removed.</summary>
     public const string Removed = "The node no longer answers this query.";
@@ -39,13 +40,13 @@ internal sealed class QueryResponder(Flood flood, Func<byte[]?, Task<byte[]>> an
     /// <exception cref="InvalidOperationException">
     /// The queue is full, or the responder has stopped. The application's responder may throw any exception.
     /// </exception>
-    public async Task<byte[]?> AnswerAsync(DirectMessage request)
+    public async Task<EmbeddedValue?> AnswerAsync(DirectMessage request)
     {
         // Always yield, so that a responder that blocks before its first await does not delay other messages.
         if (!await TakeTurnAsync(request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding)) return null;
         try
         {
-            return await answer(request.Body).ConfigureAwait(false);
+            return await answer(request).ConfigureAwait(false);
         }
         finally
         {

@@ -42,7 +42,7 @@ internal sealed class ScatterGatherService
     /// advertisement that announces it.
     /// </summary>
     /// <exception cref="InvalidOperationException">The query already has a responder on this node.</exception>
-    public async Task<IAsyncDisposable> RegisterAsync(string name, Func<byte[]?, Task<byte[]>> answer)
+    public async Task<IAsyncDisposable> RegisterAsync(string name, Func<DirectMessage, Task<EmbeddedValue>> answer)
     {
         var responder = new QueryResponder(_flood, answer, _waitingBytes);
         lock (_gate)
@@ -72,7 +72,7 @@ internal sealed class ScatterGatherService
     /// </summary>
     /// <exception cref="InvalidOperationException">The request cannot be sent.</exception>
     public async Task<(FloodNode[] Nodes, DirectMessage?[] Responses)> QueryAsync(
-        string name, string? only, byte[] body, TimeSpan timeout, CancellationToken cancellation)
+        string name, string? only, EmbeddedValue question, TimeSpan timeout, CancellationToken cancellation)
     {
         var start = Stopwatch.GetTimestamp();
         var nodes = KnownResponder(name, only) is { } known ? [known] : await FindRespondersAsync(
@@ -82,7 +82,7 @@ internal sealed class ScatterGatherService
         var (self, asked) = (_presence.Address, Array.ConvertAll(nodes, node => node.Address));
         var request = new DirectMessage(DirectMessage.NewId(), self, Array.FindAll(asked, one => one != self), name)
         {
-            TimeoutMs = (long)timeout.TotalMilliseconds, Body = body,
+            TimeoutMs = (long)timeout.TotalMilliseconds, Body = question.Body, Type = question.Type,
         };
         using var query = _queries.Expect(request.Id, asked);
         try
@@ -176,7 +176,7 @@ internal sealed class ScatterGatherService
             QueryResponder? responder;
             lock (_gate) responder = _responders.GetValueOrDefault(request.Name);
             if (responder is null) Reply(null, QueryResponder.Removed);
-            else if (await responder.AnswerAsync(request).ConfigureAwait(false) is { } body) Reply(body, null);
+            else if (await responder.AnswerAsync(request).ConfigureAwait(false) is { } answer) Reply(answer, null);
             else if (!isLocal) _router.Release(request);
         }
         // The responder is application code and may throw any exception.
@@ -185,11 +185,12 @@ internal sealed class ScatterGatherService
             Reply(null, e.Message[..Math.Min(e.Message.Length, MaxFailureLength)]);
         }
 
-        void Reply(byte[]? body, string? failure)
+        void Reply(EmbeddedValue? answer, string? failure)
         {
             var response = new DirectMessage(DirectMessage.NewId(), _presence.Address, [request.From], request.Name)
             {
-                TimeoutMs = request.TimeoutMs, RequestId = request.Id, Body = body, Failure = failure,
+                TimeoutMs = request.TimeoutMs, RequestId = request.Id, Body = answer?.Body, Type = answer?.Type,
+                Failure = failure,
             };
             if (isLocal) OnMessage(response, null);
             else Send(response, replyPath);

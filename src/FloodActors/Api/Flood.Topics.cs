@@ -12,6 +12,7 @@ public sealed partial class Flood
 {
     private readonly ConcurrentDictionary<Type, object> _defaultCodecs = new();
     private readonly ConcurrentDictionary<Type, bool> _ambiguousBaseTypes = new();
+    private readonly ConcurrentDictionary<Type, bool> _unlistedTypes = new();
 
     /// <summary>The administration of this node's store: backups, durable subscriptions and dead letters.</summary>
     public NodeStore Store => new(this);
@@ -78,6 +79,17 @@ public sealed partial class Flood
                     + "that reads it as the base type cannot restore the derived type and its members. Add a "
                     + "discriminator, as in [JsonDerivedType(typeof(Card), \"card\")]",
                 type);
+    }
+
+    /// <summary>Warns once for each type that is sent although its base type does not list it.</summary>
+    internal void WarnOfUnlistedType(TypeFamily family)
+    {
+        if (_unlistedTypes.ContainsKey(family.Type) || !_unlistedTypes.TryAdd(family.Type, true)) return;
+        Log.Warning(
+            "{Type} is published, but {BaseType} does not list it with a discriminator. Its messages are identified "
+                + "by the class name, and readers of the base type cannot restore it. Add {Attribute} to the base type",
+            family.Type, family.BaseName,
+            $"[JsonDerivedType(typeof({TypeFamily.SimpleNameOf(family.Type)}), \"{family.Name}\")]");
     }
 
     /// <summary>

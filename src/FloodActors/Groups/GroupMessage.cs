@@ -37,6 +37,9 @@ internal abstract record GroupMessage;
 /// </summary>
 internal sealed record MemberStarting : GroupMessage;
 
+/// <summary>Names the types that a starting member receives, so that other members do not pass over them.</summary>
+internal sealed record TypesAnnounced(TypeSet Types) : GroupMessage;
+
 /// <summary>
 /// Announces a new member through the log, for members that do not receive its presence advertisement.
 /// </summary>

@@ -58,6 +58,7 @@ internal static class GroupMessageCodec
         Require(record.ResumePosition >= 0 && record.ViewPosition >= -1, "a log position is negative");
         GroupMessage? payload = null;
         if (record.IsStarting == true) Set(new MemberStarting());
+        if (record.Types is { } types) Set(new TypesAnnounced(TypeSet.Decode(types)));
         if (record.Rule is { } rule) Set(new MemberJoined(rule));
         if (record.View is { } view) Set(Decode(view, record.Member));
         if (record.Ack is { } ack)
@@ -98,6 +99,7 @@ internal static class GroupMessageCodec
     public static GroupMessageDto Encode(GroupMessageDto envelope, GroupMessage? payload) => payload switch
     {
         MemberStarting => envelope with { IsStarting = true },
+        TypesAnnounced announced => envelope with { Types = announced.Types.Encode() },
         MemberJoined joined => envelope with { Rule = joined.Rule },
         View view => envelope with
         {

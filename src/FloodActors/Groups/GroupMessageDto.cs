@@ -36,6 +36,10 @@ internal sealed record GroupMessageDto(
     [JsonPropertyName("starting")]
     public bool? IsStarting { get; init; }
 
+    /// <summary>The encoded <see cref="TypesAnnounced.Types"/>.</summary>
+    [JsonPropertyName("types")]
+    public byte[]? Types { get; init; }
+
     [JsonPropertyName("rule")]
     public string? Rule { get; init; }
 

@@ -106,9 +106,13 @@ internal sealed record CheckpointDto(
     [property: JsonPropertyName("voters")] IReadOnlyList<string> Voters,
     [property: JsonPropertyName("problems")] IReadOnlyList<string> Problems)
 {
-    /// <summary>Identifies the author's message type. Null for a singleton task and for earlier releases.</summary>
+    /// <summary>Names the types of the author's handlers. Null for a singleton task and earlier releases.</summary>
     [JsonPropertyName("type")]
     public string? TypeName { get; init; }
+
+    /// <summary>The encoded <see cref="TypeSet"/> that the author receives. Null if it is empty or unknown.</summary>
+    [JsonPropertyName("types")]
+    public byte[]? Types { get; init; }
 
     /// <summary>The member that wrote this checkpoint skips messages published before this time.</summary>
     [JsonPropertyName("startFrom")]

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using FloodActors.Actors;
 using FloodActors.Payloads;
+using FloodActors.Topics;
 
 namespace FloodActors;
 
@@ -24,15 +25,17 @@ public static class TestMessageContext
         ArgumentNullException.ThrowIfNull(value);
         codec ??= FloodCodec.DefaultOf<T>();
         var (now, origin) = (DateTime.UtcNow.Ticks, new Origin(RandomId.Next(), "test", ""));
-        var header = MessageHeader.Create(default, TopicCodecAndKey.Of(topic, codec.Name));
+        var subject = TopicCodecAndKey.Of(topic, codec.Name);
+        using var buffer = EncodeBuffer.Rent(int.MaxValue);
+        var (body, type, _) = TypedValueWriter<T>.Of(codec).Write(codec, value, buffer, addsDiscriminator: false);
+        var header = MessageHeader.Create(default, subject.WithType(type));
         MessageHeader.Stamp(header, now);
         if (headers is not null)
             header = MessageHeader.WithHeaders(header, headers) ?? throw new ArgumentException(
                 MessageHeader.DescribeHeadersLimit(hasKey: false), nameof(headers));
-        using var buffer = EncodeBuffer.Rent(int.MaxValue);
         var message = new FloodMessage(
             new MessageId(origin.Incarnation, 1), TopicValueEncoder.KindOf(codec.Name),
-            buffer.Encode(codec, value).ToArray(), origin, position: 0, now, from: null, hops: 0,
+            body.ToArray(), origin, position: 0, now, from: null, hops: 0,
             new PayloadCodec(PayloadOptions.Of(new FloodSettings())))
         {
             Header = header,

@@ -113,7 +113,7 @@ internal sealed class CodecFallback<T>(IFloodCodec<T> configured, Func<IFloodCod
             // A value without member names, such as a list of numbers, has a second reading only after a refusal.
             if ((earlier.IsObject || !isRefused) && !earlier.Reader.Scan(body.Span).HasExactName)
                 return Writer.Configured;
-            var unfiltered = earlier.DeclaredTypeReader.Read(body.Span, out _);
+            var unfiltered = earlier.Reader.Read(body.Span, out _);
             var earlierJson = Encode(earlier, unfiltered);
             var readJson = isRefused ? NullJson : EncodeOrNull(earlier, read);
             if (earlierJson.Span.SequenceEqual(readJson.Span)) return Writer.Configured;

@@ -32,7 +32,7 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
             ? type : (JsonTypeInfo<T>)LosslessJsonOptions.Complete(type.Options).GetTypeInfo(typeof(T));
         _isCaseSensitive = isCaseSensitive ?? HasContextWithCaseRule(type.Options);
         _risks = JsonRoundTripValidator.Check(_type, checksValues: !_isHandBuilt);
-        Hierarchy = JsonTypeHierarchy.Of(_type);
+        Router = TypeFamily.Of(typeof(T), _type) is { } family ? new TypeRouter(family) : null;
     }
 
     public string Name => "json";
@@ -40,21 +40,16 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     /// <inheritdoc cref="JsonRoundTripRisks.AmbiguousBaseType"/>
     public Type? AmbiguousBaseType => _risks.AmbiguousBaseType;
 
-    /// <summary>Reads the type that a message's discriminator names.</summary>
-    public JsonValueReader<T> Reader => field ??= CreateReader(Hierarchy);
+    public JsonValueReader<T> Reader => field ??=
+        new(_type, _isCaseSensitive || HasWebOptions, _isHandBuilt, _hasApplicationOptions)
+        {
+            AllowsRenaming = !_isCaseSensitive, Router = Router,
+        };
 
-    /// <summary>Ignores inherited discriminators, as System.Text.Json does.</summary>
-    public JsonValueReader<T> DeclaredTypeReader => field ??= Hierarchy is null ? Reader : CreateReader(null);
+    public TypedValueWriter<T> Writer => field ??= new(_type, Router?.Family);
 
-    /// <summary>The discriminators that the type inherits; null if there are none.</summary>
-    public JsonTypeHierarchy? Hierarchy { get; }
-
-    /// <inheritdoc cref="IMessageTypeFilter.RelatedTypes"/>
-    public IReadOnlyList<Type> RelatedTypes => !IsObject ? [] :
-    [
-        typeof(T), .. Hierarchy?.Types ?? _type.PolymorphismOptions?.DerivedTypes
-            .Where(derived => derived.TypeDiscriminator is not null).Select(derived => derived.DerivedType) ?? [],
-    ];
+    /// <summary>Null if the type has no family.</summary>
+    public TypeRouter? Router { get; }
 
     /// <summary>True if the type is written as an object with named members.</summary>
     public bool IsObject => _type.Kind == JsonTypeInfoKind.Object;
@@ -132,11 +127,16 @@ internal sealed class JsonCodec<T> : IFloodCodec<T>
     }
 
     /// <summary>Does not refuse siblings, because a validator or a wrapping codec cannot pass over a message.</summary>
-    public T Decode(ReadOnlyMemory<byte> body) => DeclaredTypeReader.Decode(body.Span);
-
-    private JsonValueReader<T> CreateReader(JsonTypeHierarchy? hierarchy) =>
-        new(_type, _isCaseSensitive || HasWebOptions, _isHandBuilt, _hasApplicationOptions)
+    public T Decode(ReadOnlyMemory<byte> body)
+    {
+        try
         {
-            AllowsRenaming = !_isCaseSensitive, Hierarchy = hierarchy,
-        };
+            return Reader.Decode(body.Span, default(TypeDecision));
+        }
+        catch (JsonException) when (
+            _type.PolymorphismOptions is null && JsonDiscriminator.RemoveAdded(body.Span, type: null) is { } plain)
+        {
+            return Reader.Decode(plain, default(TypeDecision));
+        }
+    }
 }

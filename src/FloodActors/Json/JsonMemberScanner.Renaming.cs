@@ -47,7 +47,7 @@ internal sealed partial class JsonMemberScanner
     }
 
     /// <summary>Leading underscores stay, because they mark metadata such as "_id", and separate no words.</summary>
-    private static string Normalize(ReadOnlySpan<char> name)
+    public static string Normalize(ReadOnlySpan<char> name)
     {
         var words = name.TrimStart('_').ToString();
         return string.Concat(name[..^words.Length], words.Replace("_", "").Replace("-", "").ToUpperInvariant());

@@ -42,6 +42,9 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
         contract.Kind == JsonTypeInfoKind.Object && Nullable.GetUnderlyingType(contract.Type) is not null
             ? [] : new() { [contract.Type] = new Shape(contract) };
 
+    /// <summary>The serializer's defaults. Unlike its own instance, they can be created without reflection.</summary>
+    public static JsonSerializerOptions DefaultOptions { get; } = new();
+
     public JsonTypeInfo Contract => contract;
 
     public static bool HasDeclaredName(JsonPropertyInfo member) =>

@@ -42,8 +42,8 @@ internal sealed class JsonValueReader<T>
     /// <summary>False if the application has asked for exact names.</summary>
     public bool AllowsRenaming { get; init; }
 
-    /// <inheritdoc cref="JsonCodec{T}.Hierarchy"/>
-    public JsonTypeHierarchy? Hierarchy { get; init; }
+    /// <inheritdoc cref="JsonCodec{T}.Router"/>
+    public TypeRouter? Router { get; init; }
 
     private ConcurrentDictionary<Type, JsonValueReader<T>> DerivedReaders => field ??= [];
 
@@ -69,32 +69,69 @@ internal sealed class JsonValueReader<T>
     /// <summary>Deserializes a value.</summary>
     /// <param name="json">The message's body.</param>
     /// <param name="scan">How the message differs from the type; the default if it needed no scan.</param>
-    public T Read(ReadOnlySpan<byte> json, out JsonMemberScan scan) =>
-        ReaderFor(ref json).ReadMembers(json, out scan);
+    /// <param name="decision">The message's type; by default, inherited discriminators are ignored.</param>
+    public T Read(ReadOnlySpan<byte> json, out JsonMemberScan scan, in TypeDecision decision = default) =>
+        ReaderFor(ref json, decision).ReadMembers(json, out scan);
+
+    /// <summary>Deserializes a value that has no fallback, and that cannot be passed over.</summary>
+    /// <param name="json">The value.</param>
+    /// <param name="recorded">The type that the writer has recorded, or null.</param>
+    /// <exception cref="JsonException">The value is invalid, or has another type.</exception>
+    public T Decode(ReadOnlySpan<byte> json, MessageTypeName? recorded = null)
+    {
+        var decision = TypeRouter.Decide(Router, recorded, json);
+        return decision.Outcome == TypeOutcome.Deliver
+            ? Decode(json, decision) : throw new JsonException(Router!.Explain(decision));
+    }
 
     /// <summary>Deserializes a value that has no fallback, also if it uses another naming policy.</summary>
-    public T Decode(ReadOnlySpan<byte> json)
+    public T Decode(ReadOnlySpan<byte> json, in TypeDecision decision)
     {
-        var value = Read(json, out var scan);
-        ReadRenamed(json, ref value, ref scan);
+        var value = Read(json, out var scan, decision);
+        ReadRenamed(json, ref value, ref scan, decision);
         return value;
     }
 
     /// <summary>Deserializes text, which counts as a value of the type only if it sets one of its members.</summary>
     /// <inheritdoc cref="Read"/>
-    public T ReadText(ReadOnlySpan<byte> json, out JsonMemberScan scan)
+    public T ReadText(ReadOnlySpan<byte> json, out JsonMemberScan scan, in TypeDecision decision)
     {
-        var reader = ReaderFor(ref json);
+        var reader = ReaderFor(ref json, decision);
         scan = reader.Scan(json);
         var value = reader.Deserialize(scan.Rewritten ?? json);
-        reader.ReadRenamed(json, ref value, ref scan);
+        reader.ReadRenamed(json, ref value, ref scan, default);
         return scan.BindsNoMember ? throw new JsonException("it has none of the type's members.") : value;
     }
 
-    /// <summary>Removes an inherited discriminator, and returns the reader of the type that it names.</summary>
-    private JsonValueReader<T> ReaderFor(ref ReadOnlySpan<byte> json) =>
-        Hierarchy?.Resolve(ref json) is { } type && type != typeof(T)
+    /// <summary>
+    /// Returns the reader of the message's type, and removes a discriminator that is not data. A type without members
+    /// or keys, such as <see cref="JsonElement"/>, gets the JSON as it was sent.
+    /// </summary>
+    private JsonValueReader<T> ReaderFor(ref ReadOnlySpan<byte> json, in TypeDecision decision)
+    {
+        var isAdded = decision.Recorded is { HasAddedDiscriminator: true };
+        if ((decision.TypeName is null && !isAdded) || _type.Kind == JsonTypeInfoKind.None) return this;
+        var found = isAdded
+            ? JsonDiscriminator.Find(json, properties: null, _type.Options) : Router!.Family.FindDiscriminator(json);
+        if (found is not null && IsReadBySerializer(found.Value)) return this;
+        var reader = decision.ValueType is { } type && type != typeof(T)
             ? DerivedReaders.GetOrAdd(type, CreateDerivedReader) : this;
+        if (found is not { } discriminator) return reader;
+        // An added discriminator sets only a member that has exactly its name, and was thus declared to receive it.
+        if (discriminator.MemberIn(reader._type, json) is not { } member
+            || (isAdded && member.Name != discriminator.Property))
+            json = discriminator.RemoveFrom(json, _type.Options);
+        return reader;
+    }
+
+    private bool IsReadBySerializer(JsonDiscriminator discriminator)
+    {
+        if (_type.PolymorphismOptions is not { } own || own.TypeDiscriminatorPropertyName != discriminator.Property)
+            return false;
+        for (var i = 0; i < own.DerivedTypes.Count; i++)
+            if (Equals(own.DerivedTypes[i].TypeDiscriminator, discriminator.Value)) return true;
+        return false;
+    }
 
     /// <summary>A derived type that the options' context does not list is read as <typeparamref name="T"/>.</summary>
     private JsonValueReader<T> CreateDerivedReader(Type type) => _type.Options.TryGetTypeInfo(type, out var derived)
@@ -125,12 +162,12 @@ internal sealed class JsonValueReader<T>
     /// Replaces the results of <see cref="Read"/> if the message uses another naming policy. This is a separate step,
     /// because a <see cref="CodecFallback{T}"/>, which knows the writer's converters, takes precedence.
     /// </summary>
-    public void ReadRenamed(ReadOnlySpan<byte> json, ref T value, ref JsonMemberScan scan)
+    public void ReadRenamed(ReadOnlySpan<byte> json, ref T value, ref JsonMemberScan scan, in TypeDecision decision)
     {
         if (!scan.MayNeedRenaming || !AllowsRenaming) return;
         try
         {
-            var reader = ReaderFor(ref json);
+            var reader = ReaderFor(ref json, decision);
             if (reader.Scanner.Rename(json, out var mismatch) is not { } renamed) return;
             value = reader.Deserialize(renamed);
             (scan.Mismatch, scan.BindsNoMember) = (mismatch, false);

@@ -3,12 +3,15 @@ namespace FloodActors.Topics;
 /// <summary>Selects the messages of a subscriber's type, in a topic that carries several types.</summary>
 internal interface IMessageTypeFilter
 {
+    /// <summary>The subscriber's type.</summary>
+    Type Type { get; }
+
     /// <summary>
     /// The subscriber's type, followed by the types that discriminators tell apart from it. Empty unless the type is a
     /// JSON object with named members.
     /// </summary>
     IReadOnlyList<Type> RelatedTypes { get; }
 
-    /// <summary>True if the message has another known type of the hierarchy, so the subscriber skips it.</summary>
-    bool IsSibling(FloodMessage message);
+    /// <inheritdoc cref="TypeRouter.Decide"/>
+    TypeDecision Decide(FloodMessage message);
 }

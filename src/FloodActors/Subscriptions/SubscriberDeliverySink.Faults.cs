@@ -1,13 +1,15 @@
 using Akka.Event;
+using FloodActors.Topics;
 
 namespace FloodActors.Subscriptions;
 
-/// <content>Reports losses, the application's exceptions and undecodable messages.</content>
+/// <content>Reports losses, the application's exceptions, and messages that are undecodable or passed over.</content>
 internal abstract partial class SubscriberDeliverySink
 {
     private const string Continues = "delivery continues";
 
     private readonly HandlerFailureLog _failures = new();
+    private TypeWarningLog? _typeWarnings;
     private FloodCounters _counters = null!;
     private bool _hasWarned;
     private bool _hasLoggedLoss;
@@ -44,6 +46,18 @@ internal abstract partial class SubscriberDeliverySink
         _counters.CountCallbackFailure();
         CountFailure(message);
         _failures.Write(_log, e, this, message, consequence);
+    }
+
+    /// <summary>Returns true, and counts the message, if it is meant for the readers of another type.</summary>
+    protected bool PassesOver(IMessageTypeFilter? reader, FloodMessage message)
+    {
+        if (reader?.Decide(message) is not { } decision) return false;
+        if (decision.Warning != TypeWarning.None && (_typeWarnings ??= new()).IsDue(decision))
+            _typeWarnings.Write(_log, decision, message, DisplayName, reader.Type);
+        if (decision.Outcome != TypeOutcome.PassOver) return false;
+        _passedOver++;
+        _countsAsHandled = false;
+        return true;
     }
 
     /// <summary>Counts an undecodable message and notifies the subscriber.</summary>

@@ -1,12 +1,14 @@
 namespace FloodActors.Subscriptions;
 
 /// <summary>A subscriber's figures since it subscribed. Scripts read them as JSON, so the names must stay.</summary>
-internal sealed record SubscriberStatistics(string Name, string Kind, long Handled, long Failed, long Waiting);
+internal sealed record SubscriberStatistics(
+    string Name, string Kind, long Handled, long Failed, long Waiting, long PassedOver);
 
 /// <content>Describes the subscriber for the view of topics.</content>
 internal abstract partial class SubscriberDeliverySink
 {
     private long _failedCalls;
+    private long _passedOver;
     private bool _countsAsHandled; // the current message was passed to the subscriber, and has not failed
 
     /// <summary>False for the library's own subscribers, and for those that take no messages.</summary>
@@ -31,7 +33,9 @@ internal abstract partial class SubscriberDeliverySink
     {
         var (kind, name) = Name is null ? Label : ("durable", Name);
         var (handled, finished) = Progress;
-        return new(name, kind, Math.Max(0, handled), Volatile.Read(ref _failedCalls), Math.Max(0, due - finished));
+        return new(
+            name, kind, Math.Max(0, handled), Volatile.Read(ref _failedCalls), Math.Max(0, due - finished),
+            Volatile.Read(ref _passedOver));
     }
 
     /// <summary>Counts a failed call or an undecodable message. The message is null if it is unknown.</summary>

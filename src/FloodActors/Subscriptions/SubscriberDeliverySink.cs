@@ -281,7 +281,7 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
                 // Only a subscription to an exact topic receives the library's internal topics.
                 if (Topic is null && ReservedTopics.Has(message.Header)) return;
                 if (Filter?.Accepts(message) == false) OnFilteredOut(notice, isSibling: false);
-                else if (TypeFilter?.IsSibling(message) == true) OnFilteredOut(notice, isSibling: true);
+                else if (PassesOver(TypeFilter, message)) OnFilteredOut(notice, isSibling: true);
                 else Deliver(notice, message);
             }
             else if (notice.Event is ReplayCompleted) _replayed.TrySetResult(true);

@@ -37,7 +37,7 @@ public sealed partial class FloodTopic<T>
         cancellation.ThrowIfCancellationRequested();
         var append = Prepare(
             value, _subject, new() { MayRepeat = true, Headers = options?.Headers, Until = options?.Durability },
-            _publishedHierarchy);
+            _publishesDiscriminator);
         var id = append.Request.ContentId;
         if (Flood.TrySubmit(append)) return id;
         var result = await Flood.SubmitAsync(append, mayAccept: true, cancellation).ConfigureAwait(false);
@@ -58,27 +58,24 @@ public sealed partial class FloodTopic<T>
 
     [MethodImpl(Compilation.Untiered)]
     private PreparedAppend Prepare(
-        T value, TopicCodecAndKey subject, in AppendOptions options, JsonTypeHierarchy? hierarchy = null)
+        T value, TopicCodecAndKey subject, in AppendOptions options, bool addsDiscriminator = false)
     {
         if (value is null) throw new ArgumentNullException(nameof(value));
         using var buffer = EncodeBuffer.Rent(Flood.Settings.MaxMessageSize);
+        TypedValue written;
         EncodedPayload encoded;
         try
         {
-            encoded = Codec switch
-            {
-                HyperionMarkerCodec<T> => Flood.EncodeObject(value),
-                JsonCodec<T> { Hierarchy: { } types } when types.TryWriteDerived(value, out var json) =>
-                    new(_kind, json),
-                _ => new(_kind, buffer.Encode(Codec, value)),
-            };
-            if (hierarchy is not null) encoded = new(_kind, hierarchy.AddDiscriminator(encoded.Body, value.GetType()));
+            written = _writer.Write(Codec, value, buffer, addsDiscriminator);
+            encoded = Codec is HyperionMarkerCodec<T> ? Flood.EncodeObject(value) : new(_kind, written.Body);
         }
         // A codec is application code and may throw any exception.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             return new(subject, default, RejectUnencodable(e));
         }
-        return Flood.Prepare(encoded, subject, options, mustCopy: Codec is not HyperionMarkerCodec<T>);
+        if (written.Unlisted is { } family) Flood.WarnOfUnlistedType(family);
+        return Flood.Prepare(
+            encoded, subject.WithType(written.Type), options, mustCopy: Codec is not HyperionMarkerCodec<T>);
     }
 }

@@ -22,9 +22,8 @@ public sealed partial class FloodTopic<T>
     private readonly PayloadKind _kind;
     private readonly bool _mayRepeat;
     private readonly bool _isPattern;
-
-    // Supplies the discriminators that PublishAsync adds. AppendAsync adds none, because a value's bytes are its id.
-    private readonly JsonTypeHierarchy? _publishedHierarchy;
+    private readonly TypedValueWriter<T> _writer;
+    private readonly bool _publishesDiscriminator;
 
     // The two readers differ only for the removal of a key: reading Value returns the type's default with _reader, and
     // throws with _strictReader.
@@ -43,8 +42,9 @@ public sealed partial class FloodTopic<T>
         _isPattern = TopicPattern.HasWildcard(name);
         _reader = new TopicMessageDecoder<T>(codec, flood: flood) { Fallback = fallback };
         _strictReader = new TopicMessageDecoder<T>(codec, removalsThrow: true, flood) { Fallback = fallback };
+        _writer = TypedValueWriter<T>.Of(codec);
         // A registered codec, which comes with a fallback of the node's, alone decides what is written.
-        if (codec is JsonCodec<T> json && Fallback == json.Fallback) _publishedHierarchy = json.Hierarchy;
+        _publishesDiscriminator = codec is JsonCodec<T> json && Fallback == json.Fallback;
         flood.WarnIfAmbiguous(codec);
     }
 
@@ -61,7 +61,8 @@ public sealed partial class FloodTopic<T>
     public IFloodCodec<T> Codec { get; }
 
     /// <summary>
-    /// Appends a value to this topic, like <see cref="Flood.AppendAsync(FloodPayload)"/>.
+    /// Appends a value to this topic, like <see cref="Flood.AppendAsync(FloodPayload)"/>. The value's type is not part
+    /// of its content id, so equal bytes of two types are one append.
     /// <para>
     /// With a key, the value replaces that key's previous value on every node. Nodes that are behind or join later
     /// receive only the latest value.

@@ -17,9 +17,9 @@ namespace FloodActors.Actors;
 internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removalsThrow = false, Flood? flood = null)
     : IMessageTypeFilter
 {
-    private readonly JsonTypeHierarchy? _hierarchy = (codec as JsonCodec<T>)?.Hierarchy;
+    private readonly TypeRouter? _router = TypeRouter.Of(codec);
 
-    // A header that names this codec and is no tombstone's. Consecutive messages share their header.
+    // A header that names this codec, and has neither a type nor a tombstone. Consecutive messages share their header.
     private byte[] _checkedHeader = [];
 
     public IFloodCodec<T> Codec => codec;
@@ -30,10 +30,18 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <summary>The fallback of a registered codec, or else that of the codec's own options; or null.</summary>
     public CodecFallback<T>? Fallback { get; init => field = value ?? field; } = (codec as JsonCodec<T>)?.Fallback;
 
-    public IReadOnlyList<Type> RelatedTypes => (codec as JsonCodec<T>)?.RelatedTypes ?? [];
+    public Type Type => typeof(T);
 
-    public bool IsSibling(FloodMessage message) => _hierarchy is not null && !message.IsRemoval
-        && (HasCodec(message) || message.Codec == FloodCodec.Text.Name) && _hierarchy.IsSibling(message.Body.Span);
+    /// <summary>The family of <typeparamref name="T"/>, or null.</summary>
+    public TypeFamily? Family => _router?.Family;
+
+    public IReadOnlyList<Type> RelatedTypes => codec is JsonCodec<T> { IsObject: true }
+        ? [typeof(T), .. Family?.Listed.Select(listed => listed.Type) ?? []] : [];
+
+    public TypeDecision Decide(FloodMessage message) =>
+        _router is null || message.IsRemoval ? default : DecideForValue(message);
+
+    public bool IsSibling(FloodMessage message) => Decide(message).Outcome == TypeOutcome.PassOver;
 
     /// <summary>Decodes a message, or reports why it is undecodable.</summary>
     public bool TryRead(
@@ -72,59 +80,85 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     [MethodImpl(Compilation.Untiered)]
     private T DecodeUntimed(FloodMessage message)
     {
-        var writer = codec;
-        if (message.Header != _checkedHeader)
+        var (writer, decision) = (codec, default(TypeDecision));
+        if (message.Header != _checkedHeader || _router is not null)
         {
+            var isRemoval = message.IsRemoval;
+            if (!isRemoval && (decision = DecideForValue(message)).Outcome != TypeOutcome.Deliver)
+                throw Unreadable(_router!.Explain(decision));
             if (!HasCodec(message))
             {
                 // A topic of strings is exempt, because reading its text as JSON would strip quotation marks.
                 if (codec is JsonCodec<T> json && typeof(T) != typeof(string) && message.Codec == FloodCodec.Text.Name)
-                    return message.IsRemoval ? default! : DecodeText(message, json.Reader);
+                    return isRemoval ? default! : DecodeText(message, json.Reader, decision);
                 writer = Fallback?.CodecNamedBy(message) ?? throw OtherCodec(message, Fallback?.AdviceFor(message));
             }
-            if (message.IsRemoval) return default!;
+            if (isRemoval) return default!;
             // Remember the header only for these kinds, because the others can name their codec in the body.
-            if (writer == codec && message.Kind is PayloadKind.Json or PayloadKind.Text)
+            if (writer == codec && decision.Recorded is null && message.Kind is PayloadKind.Json or PayloadKind.Text)
                 _checkedHeader = message.Header!;
         }
-        T value = default!;
-        JsonMemberScan scan = default;
-        Exception? refusal = null;
-        try
-        {
-            value = writer switch
-            {
-                JsonCodec<T> json => json.Reader.Read(message.Body.Span, out scan),
-                HyperionMarkerCodec<T> => (T)message.AsObject(),
-                _ => writer.Decode(message.Body),
-            };
-        }
-        // A codec is application code and may throw any exception.
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            refusal = e;
-        }
-        if (Fallback is { } fallback && refusal is not JsonDiscriminatorException)
+        var body = message.Body;
+        var refusal = TryDecode(writer, message, body, decision, out var value, out var scan);
+        if (refusal is not null && WithoutAddedDiscriminator(message, decision) is { } plain
+            && TryDecode(writer, message, plain, default, out value, out scan) is null)
+            (refusal, body, decision) = (null, plain, default);
+        if (Fallback is { } fallback)
         {
             var (reporter, isRefused) = (flood?.NodeDiagnostics?.CodecFallbacks, refusal is not null || value is null);
             if (writer != codec && !isRefused) value = fallback.WithoutRemovedMembers(message, value, reporter);
             else if (fallback.TryRead(message, isRefused, value, reporter, out var earlier)) return earlier;
         }
         if (refusal is not null) throw Unreadable(refusal.Message, refusal);
-        if (scan.MayNeedRenaming) (codec as JsonCodec<T>)?.Reader.ReadRenamed(message.Body.Span, ref value, ref scan);
+        if (scan.MayNeedRenaming) (codec as JsonCodec<T>)?.Reader.ReadRenamed(body.Span, ref value, ref scan, decision);
         if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
         return value is not null || AllowsNull ? value : throw Unreadable("it is null");
     }
+
+    /// <summary>Returns the codec's exception, or null if the codec has decoded the body.</summary>
+    private static Exception? TryDecode(
+        IFloodCodec<T> writer, FloodMessage message, ReadOnlyMemory<byte> body, in TypeDecision decision, out T value,
+        out JsonMemberScan scan)
+    {
+        (value, scan) = (default!, default);
+        try
+        {
+            value = writer switch
+            {
+                JsonCodec<T> json => json.Reader.Read(body.Span, out scan, decision),
+                HyperionMarkerCodec<T> => (T)message.AsObject(),
+                _ => writer.Decode(body),
+            };
+            return null;
+        }
+        // A codec is application code and may throw any exception.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return e;
+        }
+    }
+
+    private TypeDecision DecideForValue(FloodMessage message) => TypeRouter.Decide(
+        _router, MessageTypeName.Parse(MessageHeader.TypeOf(message.Header)),
+        _router is not null && message.Kind is PayloadKind.Json or PayloadKind.Text ? message.Body.Span : default);
+
+    /// <summary>
+    /// Returns a refused body without the discriminator that the library has added, or null. The application's codecs
+    /// and converters get the discriminator first, because they may need it.
+    /// </summary>
+    private byte[]? WithoutAddedDiscriminator(FloodMessage message, in TypeDecision decision) =>
+        message.Kind == PayloadKind.Json && Family is null or { Contract: null, IsBase: false }
+            ? JsonDiscriminator.RemoveAdded(message.Body.Span, decision.Recorded) : null;
 
     /// <summary>
     /// Reads text as JSON. The CLI and the dashboard do not know a topic's codec, so they send text unless the operator
     /// asks for JSON. The codec's refusal is final: no <see cref="Fallback"/> applies.
     /// </summary>
-    private T DecodeText(FloodMessage message, JsonValueReader<T> reader)
+    private T DecodeText(FloodMessage message, JsonValueReader<T> reader, in TypeDecision decision)
     {
         try
         {
-            var value = reader.ReadText(message.Body.Span, out var scan);
+            var value = reader.ReadText(message.Body.Span, out var scan, decision);
             if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
             return value ?? throw new JsonException("it is null");
         }

@@ -10,12 +10,11 @@ internal static class TopicValueEncoder
     public static FloodPayload Write<T>(
         IFloodCodec<T> codec, T value, TopicCodecAndKey subject, bool addsDiscriminator = false)
     {
-        if (codec is HyperionMarkerCodec<T>) return FloodPayload.Object(value!).WithSubject(subject);
         using var buffer = EncodeBuffer.Rent(int.MaxValue);
-        var body = buffer.Encode(codec, value);
-        if (addsDiscriminator && value is not null && codec is JsonCodec<T> { Hierarchy: { } hierarchy })
-            body = hierarchy.AddDiscriminator(body, value.GetType());
-        return FloodPayload.Encoded(KindOf(codec.Name), body.ToArray(), subject);
+        var (body, type, _) = TypedValueWriter<T>.Of(codec).Write(codec, value, buffer, addsDiscriminator);
+        return codec is HyperionMarkerCodec<T>
+            ? FloodPayload.Object(value!).WithSubject(subject.WithType(type))
+            : FloodPayload.Encoded(KindOf(codec.Name), body.ToArray(), subject.WithType(type));
     }
 
     /// <summary>Creates a tombstone for a key.</summary>

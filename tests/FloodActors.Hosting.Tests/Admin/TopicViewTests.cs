@@ -56,6 +56,26 @@ public sealed class TopicViewTests
     }
 
     [Fact]
+    public async Task Subscribers_count_the_messages_of_other_types_as_passed_over()
+    {
+        await using var node = await DashboardTestApp.StartAsync();
+        var placed = node.Flood.Topic<Shop.Placed>("events");
+        await placed.SubscribeAsync(_ => Task.CompletedTask);
+        await placed.SubscribeAsync(_ => Task.CompletedTask, s_durable);
+        await using var consumer = await placed.ConsumeAsync("billing", _ => Task.CompletedTask);
+
+        await placed.PublishAsync(new(1, "Ann"));
+        for (var id = 1; id <= 2; id++) await node.Flood.Topic<Shop.Cancelled>("events").PublishAsync(new(id));
+
+        await Eventually.HoldsAsync(
+            async () => await node.ListAsync("topics", "topics") is [var topic]
+                && topic.GetProperty("subscribers").EnumerateArray()
+                    .Select(one => Fields(one, "handled", "failed", "passedOver")).ToList()
+                    is ["1 0 2", "1 0 2", "1 0 2"],
+            "each subscriber has passed over two messages");
+    }
+
+    [Fact]
     public async Task Group_call_that_times_out_counts_as_failed()
     {
         await using var node = await DashboardTestApp.StartAsync();

@@ -43,10 +43,11 @@ public sealed partial class EventTypeFormatTests : EventTypeTest
     [InlineData("""{ "\u0024type" : "p\u0061id" , "id":1}""")]
     [InlineData("""{"Id":1 , "$type":"paid" }""")]
     [InlineData("""{"X":[1],"$type":"paid","Id":1}""")]
+    [InlineData("""{"$type":"Paid","Id":1}""")]
     public void Own_or_missing_discriminator_is_read(string json) => Assert.Equal(new Paid(1), Decode<Paid>(json));
 
     [Theory]
-    [InlineData("\"refunded\""), InlineData("\"Paid\""), InlineData("1"), InlineData("{}")]
+    [InlineData("\"refunded\""), InlineData("\"Pay\""), InlineData("1"), InlineData("{}")]
     public void Other_discriminator_is_refused_unless_the_type_is_outside_the_hierarchy(string discriminator)
     {
         var json = $$"""{"Id":1,"$type":{{discriminator}}}""";

@@ -50,6 +50,8 @@ public sealed partial record IntendedDifference
             "Durable handlers stopped, with a warning, while the web server still took requests."),
         new([Main6, Main7, Main8], "SeedTests.Seed_that_is_listed_under_another_host_name", "write that",
             "A seed that worked was logged as a warning about a missing link."),
+        new([Main9], "EventTypeFormatTests.Other_discriminator_is_refused.*Paid", "No exception",
+            "A discriminator that differed only in case was refused, although main.8 had read the message."),
 
         // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
         new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",

@@ -13,6 +13,7 @@ public sealed partial record IntendedDifference(string[] Releases, string Probes
     private const string Main6 = "0.2.0-main.6";
     private const string Main7 = "0.2.0-main.7";
     private const string Main8 = "0.2.0-main.8";
+    private const string Main9 = "0.2.0-main.9";
 
     /// <summary>Remove the entries of a release when it is no longer one of the last three.</summary>
     public static IReadOnlyList<IntendedDifference> All { get; } = [];

@@ -44,7 +44,9 @@ internal static class TopicsCommand
         var subscribers = topic.GetProperty("subscribers");
         foreach (var each in subscribers.EnumerateArray())
             yield return $"  {Text(each, "kind"),-7}  {Text(each, "name")}: {Number(each, "handled")} handled, "
-                + $"{Number(each, "failed")} failed, {Number(each, "waiting")} waiting";
+                + $"{Number(each, "failed")} failed, {Number(each, "waiting")} waiting"
+                + (each.TryGetProperty("passedOver", out var count) && count.GetInt64() > 0
+                    ? $", {Number(each, "passedOver")} passed over" : "");
         if (topic.GetProperty("subscriberCount").GetInt32() > subscribers.GetArrayLength())
             yield return $"  {Count(topic, "subscriberCount", "subscriber")} in all";
         foreach (var pattern in Texts(topic, "patterns")) yield return $"  pattern  {pattern}";

@@ -51,7 +51,7 @@ internal static partial class MessageHeader
             foreach (var (name, value) in encoded)
                 added.AddRange(
                     [HeaderTag, (byte)(1 + name.Length + value.Length), (byte)name.Length, .. name, .. value]);
-            return [.. header, .. added];
+            return FitType([.. header, .. added]);
         }
         foreach (var (name, value) in encoded) added.AddRange([.. name, 0, .. value, 0]);
         return KeyOf(header).IsEmpty ? WithExtension(header, LargeHeadersTag, [.. added]) : null;

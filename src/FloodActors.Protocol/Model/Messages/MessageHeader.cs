@@ -31,6 +31,7 @@ namespace FloodActors;
 ///            14 variant  1, only with a codec: see CodecVariant; not part of the message's identity
 ///            15 headers  extension, instead of 12: each name and each value in UTF-8, followed by a zero byte
 ///            16 baggage  extension: the whole baggage, if 13 lacks members
+///            17 type     only with a codec: see MessageTypeName; not part of the message's identity
 /// </code>
 /// Of these fields, only the subject is part of the message's identity.
 /// </summary>
@@ -67,6 +68,7 @@ internal static partial class MessageHeader
     private const byte HeaderTag = 12;
     private const byte BaggageTag = 13;
     private const int TimeField = 2 + 8;
+    private const int TraceField = 2 + 25;
     private const int PaddingField = 2 + 1;
 
     /// <summary>The flags "sampled" and "random". W3C Trace Context requires a reader to clear all others.</summary>
@@ -84,7 +86,7 @@ internal static partial class MessageHeader
         (header[0], header[1]) = (TimeTag, 8);
         subject?.WriteTo(header.AsSpan(TimeField));
         if (blanks > 0) (header[^3], header[^2], header[^1]) = (PaddingTag, 1, blanks);
-        return WithTrace(header, trace);
+        return WithTrace(FitType(header), trace);
     }
 
     /// <summary>Writes the time of the append into a header from <see cref="Create"/>.</summary>

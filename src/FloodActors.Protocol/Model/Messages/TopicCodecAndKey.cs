@@ -6,7 +6,8 @@ using System.Text.Unicode;
 namespace FloodActors;
 
 /// <summary>
-/// The topic, codec and optional key in a message's header. Nodes can forward a message without knowing any of them.
+/// The topic, codec, optional key and optional type in a message's header. Nodes can forward a message without knowing
+/// any of them.
 /// </summary>
 internal sealed class TopicCodecAndKey
 {
@@ -32,6 +33,7 @@ internal sealed class TopicCodecAndKey
     private readonly long _lifetimeMs; // TTL in milliseconds; 0 for no expiry
     private byte[]? _header;
     private byte[]? _paddedHeader;
+    private TopicCodecAndKey? _lastTyped; // reused, so that consecutive messages of one type share their header
 
     private TopicCodecAndKey(
         byte[] topic, byte[] codec, CodecVariant variant, byte[]? key, bool removes, long lifetime = 0) =>
@@ -68,6 +70,12 @@ internal sealed class TopicCodecAndKey
             _topic, _codec, _variant, Checked("key", key, MaxKey), removes: false, milliseconds);
     }
 
+    /// <summary>Returns this subject with a type. Add the type last, because <c>WithKey</c> does not keep it.</summary>
+    /// <param name="type">An encoded <see cref="MessageTypeName"/>; null for none.</param>
+    public TopicCodecAndKey WithType(byte[]? type) => type is null ? this
+        : _lastTyped is { } last && last.Type == type ? last
+        : _lastTyped = new(_topic, _codec, _variant, _key, _removes, _lifetimeMs) { Type = type };
+
     /// <summary>The topic's name. Each access decodes it from UTF-8.</summary>
     public string Topic => Strict.GetString(_topic);
 
@@ -81,12 +89,16 @@ internal sealed class TopicCodecAndKey
     /// A copy of this subject for messages that are wrapped in a <see cref="NonceEnvelope"/>. It has the same topic and
     /// the envelope's codec name.
     /// </summary>
-    public TopicCodecAndKey Enveloped => field ??= new(_topic, NonceEnvelope.Codec.ToArray(), _variant, null, false);
+    public TopicCodecAndKey Enveloped =>
+        field ??= new(_topic, NonceEnvelope.Codec.ToArray(), _variant, null, false) { Type = Type };
 
     /// <summary>The encoded size in a header, in bytes.</summary>
     public int Length =>
         4 + _topic.Length + _codec.Length + (_key is null ? 0 : 4 + _key.Length + MessageHeader.VersionLength)
-            + (_lifetimeMs == 0 ? 0 : 2 + MessageHeader.LifetimeLength) + (_variant == CodecVariant.Unrecorded ? 0 : 3);
+            + (_lifetimeMs == 0 ? 0 : 2 + MessageHeader.LifetimeLength) + (_variant == CodecVariant.Unrecorded ? 0 : 3)
+            + (Type is null ? 0 : 2 + Type.Length);
+
+    private byte[]? Type { get; init; }
 
     /// <summary>Returns a header without a trace. Without a key, all calls return the same array.</summary>
     /// <param name="isPadded">Whether the payload ends with <see cref="PayloadPadding"/>.</param>
@@ -100,6 +112,7 @@ internal sealed class TopicCodecAndKey
         var at = Write(header, MessageHeader.TopicTag, _topic);
         at += Write(header[at..], MessageHeader.CodecTag, _codec);
         if (_variant != CodecVariant.Unrecorded) at += Write(header[at..], MessageHeader.VariantTag, [(byte)_variant]);
+        if (Type is not null) at += Write(header[at..], MessageHeader.TypeTag, Type);
         if (_key is null) return at;
         at += Write(header[at..], MessageHeader.KeyTag, _key);
         Span<byte> version = stackalloc byte[MessageHeader.VersionLength];

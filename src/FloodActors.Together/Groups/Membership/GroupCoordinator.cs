@@ -103,9 +103,10 @@ internal sealed class GroupCoordinator
     public void OnStandby() => _isExcusedFromView = true;
 
     /// <summary>Whether another member could take over this member's partitions.</summary>
-    public bool HasReplacement() => _detector.Reachable.Values.Any(one => one.Member.Id != _context.Self.Id
-        && one.Rule == _context.Definition.Rule && !_barrier.HasLeft(one.Member.Id)
-        && !_barrier.IsUnresponsive(one.Member.Id));
+    public bool HasReplacement() => _detector.Reachable.Keys.Any(id => id != _context.Self.Id && MayOwnPartitions(id));
+
+    public bool MayOwnPartitions(ulong member) => _detector.Reachable.TryGetValue(member, out var one)
+        && one.Rule == _context.Definition.Rule && !_barrier.HasLeft(member) && !_barrier.IsUnresponsive(member);
 
     /// <summary>
     /// Answers another member's probe if this member is one of the few that should. One reply is enough, and in an
@@ -304,7 +305,7 @@ internal sealed class GroupCoordinator
         SetOwned(view.PartitionsOf(self));
         if (view.Contains(self))
         {
-            (IsActive, _isExcusedFromView) = (true, _context.IsOnStandby);
+            (IsActive, _isExcusedFromView) = (true, _context.DeclinesPartitions);
             foreach (var member in view.Members) _barrier.Expect(member.Id, now);
         }
         Acknowledge();

@@ -21,7 +21,7 @@ internal sealed class ActorHandler<T>(
 
     public override bool IsCurrent => InternalCurrentActorCellKeeper.Current?.Self is { } self && IsHandler(self.Path);
 
-    protected override string Name => actor.Path.ToStringWithoutAddress();
+    public override string Name => actor.Path.ToStringWithoutAddress();
 
     /// <summary>
     /// The limit for a reply. It only frees the resources of a request that never gets a reply, because the state

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Threading.Channels;
 using Akka.Event;
 using FloodActors.Together.Presence;
+using FloodActors.Topics;
 
 namespace FloodActors.Together.Groups;
 
@@ -166,7 +167,9 @@ internal sealed partial class DeadLetterStore(
                 return;
             }
             var row = SetAsideMessage.Of(message, copy.Reason, copy.Attempts, DateTimeOffset.UtcNow);
-            await WriteCopyAsync(row, isLogged: !copy.HasFailedHere).ConfigureAwait(false);
+            // The handler has warned of an unknown type.
+            var isLogged = !copy.HasFailedHere || handler.Decide(message).Outcome == TypeOutcome.Undecodable;
+            await WriteCopyAsync(row, isLogged).ConfigureAwait(false);
             var keyHash = handler.KeyHashOf(message);
             enter(member => member.OnDeadLetterCopied(copy.Id, keyHash));
         }

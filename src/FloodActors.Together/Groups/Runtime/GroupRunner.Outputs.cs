@@ -4,6 +4,7 @@ using System.Runtime.InteropServices;
 using Akka.Event;
 using FloodActors.Storage;
 using FloodActors.Together.Presence;
+using FloodActors.Topics;
 
 namespace FloodActors.Together.Groups;
 
@@ -56,7 +57,12 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     string? IGroupDriver.TypeName => _handler.TypeName;
 
-    bool IGroupDriver.IsSibling(object payload) => _handler.IsSibling((FloodMessage)payload);
+    TypeSet IGroupDriver.Types => _handler.Types;
+
+    bool IGroupDriver.IsSibling(object payload) =>
+        _handler.Decide((FloodMessage)payload).Outcome == TypeOutcome.PassOver;
+
+    string? IGroupDriver.ForeignTypeOf(object payload) => ForeignTypeOf(_handler.Decide((FloodMessage)payload));
 
     ulong? IGroupDriver.KeyHashOf(object payload) => _handler.KeyHashOf((FloodMessage)payload);
 
@@ -84,7 +90,7 @@ internal sealed partial class GroupRunner : IGroupDriver
             _definition.Voters, status.Problems)
         {
             StartFrom = _handler.StartFrom == default ? null : _handler.StartFrom, DueUnixMs = status.DueUnixMs,
-            TypeName = _handler.TypeName,
+            TypeName = _handler.TypeName, Types = _handler.Types.Encode(),
         };
         var key = ConsumerGroupKeyFormat.Checkpoint(_definition.KeyHash, _self.Id);
         // A singleton task removes its checkpoint when it stops, because it has no progress to preserve.
@@ -123,12 +129,17 @@ internal sealed partial class GroupRunner : IGroupDriver
     void IGroupDriver.Report(GroupDiagnosticEvent report)
     {
         if (report.Kind == GroupDiagnosticEventKind.DeadLettered) Telemetry.OnDeadLettered();
+        if (report.RepeatsWarning) return;
         if (report.Kind is GroupDiagnosticEventKind.ProblemStarted or GroupDiagnosticEventKind.RelocationRefused
             or GroupDiagnosticEventKind.TypesDiffer)
             _log.Warning("{Text}", report.Text);
         else if (report.Kind == GroupDiagnosticEventKind.ProblemEnded) _log.Info("Resolved: {Text}", report.Text);
+        else if (report.Kind == GroupDiagnosticEventKind.Yielded) _log.Info("{Text}", report.Text);
         else _log.Error(report.Error, "{Text}", report.Text);
     }
+
+    private static string? ForeignTypeOf(in TypeDecision decision) =>
+        decision.Outcome == TypeOutcome.Deliver ? null : decision.TypeName;
 
     private void OnCheckpointWritten(GroupMemberStateMachine member, AppendResult result)
     {
@@ -334,9 +345,12 @@ internal sealed partial class GroupRunner : IGroupDriver
     private async Task<HandlerCallResult> InvokeAsync(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation)
     {
+        TypeDecision decision = default;
         try
         {
-            if (message is not null && _handler.IsSibling(message)) return new(HandlerCallOutcome.Sibling);
+            if (message is not null) decision = _handler.Decide(message);
+            if (decision.Outcome == TypeOutcome.PassOver)
+                return new HandlerCallResult(HandlerCallOutcome.Sibling) { ForeignType = decision.TypeName };
             var isConfirmed = Environment.TickCount64 - call.StartedAt < DelayedStartMs;
             if (!isConfirmed) Enter(member => isConfirmed = member.ConfirmStart(call));
             if (!isConfirmed) return new HandlerCallResult(HandlerCallOutcome.Failed);
@@ -356,7 +370,7 @@ internal sealed partial class GroupRunner : IGroupDriver
                     new HandlerCallResult(HandlerCallOutcome.Postponed, e, (long)retry.Delay.TotalMilliseconds),
                 DeadLetterException when message is not null => new HandlerCallResult(HandlerCallOutcome.Rejected, e),
                 UnreadableMessageException or UndecodablePayloadException =>
-                    new HandlerCallResult(HandlerCallOutcome.Unreadable, e),
+                    new HandlerCallResult(HandlerCallOutcome.Unreadable, e) { ForeignType = ForeignTypeOf(decision) },
                 _ => new HandlerCallResult(HandlerCallOutcome.Failed, e),
             };
         }

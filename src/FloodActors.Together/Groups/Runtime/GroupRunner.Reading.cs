@@ -315,10 +315,10 @@ internal sealed partial class GroupRunner
         if (value.Checkpoint is { } checkpoint)
         {
             var finished = MessageIdRangeSet.Decode(checkpoint.Finished);
-            var author = new Member(checkpoint.Member, checkpoint.Node);
+            var (author, types) = (new Member(checkpoint.Member, checkpoint.Node), TypeSet.Decode(checkpoint.Types));
             Enter(member =>
             {
-                member.OnMemberType(author, checkpoint.TypeName, checkpoint.State == (int)GroupState.Stopped);
+                member.OnMemberType(author, checkpoint.TypeName, checkpoint.State == (int)GroupState.Stopped, types);
                 member.OnCheckpoint(author.Id, message.Id, finished, checkpoint.Generation, checkpoint.InFlight);
             });
         }

@@ -49,11 +49,11 @@ internal sealed partial class GroupRunner
 
     private GroupRunner(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
-        PresenceService presence, Task<GroupRunner> creation)
+        PresenceService presence, ulong memberId, Task<GroupRunner> creation)
     {
         (_flood, _definition, _handler, _presence, _creation) = (flood, definition, handler, presence, creation);
         _testClock = flood.TestClock;
-        _self = new Member(Member.NewId(), presence.Present[0].Name);
+        _self = new Member(memberId, presence.Present[0].Name);
         _member = new GroupMemberStateMachine(_self, definition, policy, timeouts, this, Environment.TickCount64);
         var system = BackgroundWork.SystemOf(flood);
         _log = EscapingLogger.For(
@@ -84,6 +84,9 @@ internal sealed partial class GroupRunner
             lock (_gate) return _finalStatus ?? _member.Status;
         }
     }
+
+    /// <inheritdoc cref="SiblingMessagePolicy.PassedOver"/>
+    public long PassedOver => _member.PassedOver;
 
     public static GroupRunner? Find(Flood flood, string groupId) =>
         IfCreated(Running.GetValueOrDefault((flood.Actor, groupId)));
@@ -121,11 +124,13 @@ internal sealed partial class GroupRunner
         GroupRunner runner;
         try
         {
+            var memberId = Member.NewId();
+            AnnounceTypes(flood, definition, memberId, handler.Types);
             Task<GroupRunner> creating;
             // Timers and loops would otherwise keep the caller's AsyncLocal values and trace for their whole life.
             using (ExecutionContext.SuppressFlow())
                 creating = Task.Run(
-                    () => CreateAsync(flood, definition, policy, timeouts, handler, creation.Task),
+                    () => CreateAsync(flood, definition, policy, timeouts, handler, memberId, creation.Task),
                     CancellationToken.None);
             // The caller's token does not end this wait, because a runner that is created later would have no owner.
             runner = await creating.ConfigureAwait(false);
@@ -237,6 +242,20 @@ internal sealed partial class GroupRunner
         return true;
     }
 
+    /// <summary>
+    /// Tells the running members which types the new member receives. The record is queued before the first await, so
+    /// it precedes everything that the application publishes after it has started the member.
+    /// </summary>
+    private static void AnnounceTypes(Flood flood, GroupDefinition group, ulong member, TypeSet types)
+    {
+        // A single type adds nothing to another member's types.
+        if (types.Count < 2) return;
+        // The resume position 0 keeps the next member from resuming at this record.
+        var envelope = new GroupMessageDto(group.Id, member, flood.Settings.NodeName, 0, ViewPosition: -1);
+        // The node logs a rejection, and the member's first checkpoint repeats the types.
+        _ = GroupMessageDto.TopicOf(flood).Append(GroupMessageCodec.Encode(envelope, new TypesAnnounced(types)));
+    }
+
     private static GroupRunner? IfCreated(Task<GroupRunner>? creation) =>
         creation is { IsCompletedSuccessfully: true } ? creation.Result : null;
 
@@ -246,10 +265,10 @@ internal sealed partial class GroupRunner
 
     private static async Task<GroupRunner> CreateAsync(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
-        Task<GroupRunner> creation)
+        ulong memberId, Task<GroupRunner> creation)
     {
         var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
-        var runner = new GroupRunner(flood, definition, policy, timeouts, handler, presence, creation);
+        var runner = new GroupRunner(flood, definition, policy, timeouts, handler, presence, memberId, creation);
         try
         {
             await runner.RecoverAsync().ConfigureAwait(false);

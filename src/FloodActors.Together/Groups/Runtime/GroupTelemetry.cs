@@ -86,8 +86,8 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
         if (!call.IsCancelled || call.TimedOutAt is not null) Interlocked.Increment(ref _failedAttempts);
     }
 
-    public SubscriberStatistics Statistics(long lag) =>
-        new(definition.Name, "group", _calls[Array.IndexOf(Outcomes, "succeeded")], _failedAttempts, lag);
+    public SubscriberStatistics Statistics(long lag, long passedOver) =>
+        new(definition.Name, "group", _calls[Array.IndexOf(Outcomes, "succeeded")], _failedAttempts, lag, passedOver);
 
     public void OnDeadLettered() => Interlocked.Increment(ref _deadLettered);
 

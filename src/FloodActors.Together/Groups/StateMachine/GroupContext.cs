@@ -9,6 +9,7 @@ internal sealed class GroupContext
         (Self, Definition, Policy, Timeouts, Driver) = (self, definition, policy, timeouts, driver);
         Outbox = new GroupRecordBatcher(this);
         Siblings = new SiblingMessagePolicy(this);
+        AddedTypes = new AddedTypePolicy(this);
     }
 
     public Member Self { get; }
@@ -24,6 +25,8 @@ internal sealed class GroupContext
     public GroupRecordBatcher Outbox { get; }
 
     public SiblingMessagePolicy Siblings { get; }
+
+    public AddedTypePolicy AddedTypes { get; }
 
     public PendingWorkQueues Queues { get; } = new();
 
@@ -46,7 +49,11 @@ internal sealed class GroupContext
     /// <summary>The log position of the message that any member has last finished in a single attempt.</summary>
     public long LastFinishedPosition { get; set; }
 
+    /// <summary>Whether this member is on standby because its handler fails.</summary>
     public bool IsOnStandby { get; set; }
+
+    /// <summary>Whether this member leaves its partitions to the others, for any reason.</summary>
+    public bool DeclinesPartitions => IsOnStandby || AddedTypes.IsYielding;
 
     public void Report(GroupDiagnosticEventKind kind, string text, Exception? error = null) =>
         Driver.Report(new GroupDiagnosticEvent(kind, text, error));

@@ -148,8 +148,11 @@ internal sealed partial class GroupMemberStateMachine
     }
 
     /// <inheritdoc cref="SiblingMessagePolicy.OnMember"/>
-    public void OnMemberType(Member member, string? type, bool isStopped) =>
-        _context.Siblings.OnMember(member, type, isStopped);
+    public void OnMemberType(Member member, string? type, bool isStopped, TypeSet? types = null)
+    {
+        _context.Siblings.OnMember(member, type, isStopped, types ?? TypeSet.Empty);
+        _context.AddedTypes.OnCheckpoint(member.Id, types ?? TypeSet.Empty, isStopped);
+    }
 
     /// <summary>Receives the progress that the group had when it was deleted.</summary>
     public void OnDeletedProgress(MessageIdRangeSet finished) => _progress.OnCheckpoint(finished);
@@ -159,6 +162,7 @@ internal sealed partial class GroupMemberStateMachine
         _checkpoints.OnRemoved(member);
         _status.OnMemberStatus(member, null);
         _context.Siblings.OnMemberRemoved(member);
+        _context.AddedTypes.OnMemberRemoved(member);
     }
 
     public void OnCheckpointWritten(bool isAccepted) => _checkpoints.OnWritten(isAccepted);
@@ -187,7 +191,7 @@ internal sealed partial class GroupMemberStateMachine
             case WorkCompleted completed when hasMessages:
                 _progress.OnCompleted(completed);
                 // Members also complete siblings, and those records do not show that a handler has succeeded.
-                if (!_context.Siblings.HasPassedOver) _failures.OnSuccessElsewhere();
+                if (_context.Siblings.PassedOver == 0) _failures.OnSuccessElsewhere();
                 break;
             case WorkDeadLettered deadLettered when hasMessages:
                 _progress.OnDeadLettered(deadLettered, isOwn: false);
@@ -198,6 +202,10 @@ internal sealed partial class GroupMemberStateMachine
                 break;
             case MemberStarting:
                 _coordinator.OnStarting(author);
+                break;
+            // A member that has not joined is still reading history, whose authors may be long gone.
+            case TypesAnnounced announced when HasJoined:
+                _context.AddedTypes.OnAnnounced(author.Id, announced.Types);
                 break;
             case MemberJoined or Groups.View or ViewAck:
                 _coordinator.OnProgress();
@@ -235,18 +243,19 @@ internal sealed partial class GroupMemberStateMachine
     /// </summary>
     private void PassOverQueuedSiblings()
     {
-        foreach (var item in _context.Queues.Items.Where(item => item.IsSibling).ToList())
+        foreach (var item in _context.Queues.Items.Where(item => item is { IsSibling: true, IsHeld: false }).ToList())
             if (_context.Siblings.TryPassOver()) _progress.Complete(item.Id, item.SequenceId);
     }
 
     /// <summary>
     /// Finishes a sibling without queueing it, so that it never waits for a busy or paused handler. A sibling is queued
-    /// if a checkpoint cannot list it, or if this member does not know the other members yet.
+    /// if a checkpoint cannot list it, if this member does not know the other members yet, or if a successor wants it.
     /// </summary>
     private bool TryPassOver(LogEntry entry)
     {
         if (!HasJoined || entry.SequenceId.Low == 0 || entry.Payload is not { } payload
-            || !_context.Driver.IsSibling(payload) || !_context.Siblings.TryPassOver())
+            || !_context.Driver.IsSibling(payload)
+            || _context.AddedTypes.MustHold(_context.Driver.ForeignTypeOf(payload)) || !_context.Siblings.TryPassOver())
             return false;
         // The owner writes a completion record, because another node's copy of the message may have another number.
         if (_coordinator.Owned.Contains(PartitionSet.PartitionOf(PartitionSet.KeyHashOf(entry.Id))))

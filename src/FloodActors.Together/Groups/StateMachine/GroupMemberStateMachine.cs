@@ -37,6 +37,7 @@ internal sealed partial class GroupMemberStateMachine
     private readonly CheckpointPublisher _checkpoints;
     private readonly GroupStatusReporter _status;
     private readonly Func<bool> _hasReplacement;
+    private readonly Func<ulong, bool> _mayOwnPartitions;
     private readonly Func<MessageId, bool> _isRunning;
     private long _joinWaitBeganAt;
     private (string? Rule, bool IsActive) _advertised;
@@ -70,6 +71,7 @@ internal sealed partial class GroupMemberStateMachine
         _status = new GroupStatusReporter(
             _context, _detector, _coordinator, _intake, _calls, _failures, _deadLetters, Postponed);
         (_hasReplacement, _isRunning) = (_coordinator.HasReplacement, _calls.IsRunning);
+        _mayOwnPartitions = _coordinator.MayOwnPartitions;
         // A singleton task (one that runs on one member at a time) is modelled as a single message in partition 0 that
         // is never finished.
         if (definition.IsSingleton) _context.Queues.Add(new WorkItem(default, long.MaxValue, keyHash: 0));
@@ -112,6 +114,9 @@ internal sealed partial class GroupMemberStateMachine
 
     /// <summary>Whether the member would keep messages that the driver passes to <see cref="OnPayloads"/>.</summary>
     public bool HasRoomForPayloads => _intake.HasRoomForPayloads;
+
+    /// <inheritdoc cref="SiblingMessagePolicy.PassedOver"/>
+    public long PassedOver => _context.Siblings.PassedOver;
 
     public GroupStatus Status => _status.Snapshot();
 
@@ -177,6 +182,7 @@ internal sealed partial class GroupMemberStateMachine
             if (_coordinator.Quorum is not null) StoreView();
             if (!_intake.IsSyncing && !_intake.IsReplaying) TickDeadLetters();
             if (!_coordinator.HasLeft) TickFailures();
+            if (!_coordinator.HasLeft && _context.AddedTypes.Tick(_mayOwnPartitions)) _coordinator.OnStandby();
             Postponed.PlaceOrderedMirrors();
             _calls.Tick();
             Postponed.Tick(View);
@@ -271,7 +277,8 @@ internal sealed partial class GroupMemberStateMachine
     private void Advertise()
     {
         var definition = _context.Definition;
-        var rule = _status.IsStoreFailing ? null : _context.IsOnStandby ? definition.StandbyRule : definition.Rule;
+        var rule = _status.IsStoreFailing ? null
+            : _context.DeclinesPartitions ? definition.StandbyRule : definition.Rule;
         if ((rule, _coordinator.IsActive) == _advertised) return;
         _advertised = (rule, _coordinator.IsActive);
         _context.Driver.Advertise(rule, _coordinator.IsActive);

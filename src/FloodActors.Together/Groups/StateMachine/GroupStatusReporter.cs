@@ -51,7 +51,7 @@ internal sealed class GroupStatusReporter(
         : coordinator.HasLeft ? GroupState.Leaving
         : !coordinator.HasJoined ? GroupState.Joining
         : LacksMajority ? GroupState.NoQuorum
-        : context.IsOnStandby || HasOtherRule ? GroupState.Standby
+        : context.DeclinesPartitions || HasOtherRule ? GroupState.Standby
         : IsRebalancing ? GroupState.Rebalancing
         : failures.IsPaused ? GroupState.Paused
         : GroupState.Active;
@@ -116,7 +116,7 @@ internal sealed class GroupStatusReporter(
         _nextCheckAt = context.Now + CheckIntervalMs;
         // One clock covers the waits for joining, a majority and partitions, so that a change of cause hides no stall.
         var isWaiting = !coordinator.HasJoined || (IsWorking && LacksMajority)
-            || (!context.IsOnStandby && IsRebalancing);
+            || (!context.DeclinesPartitions && IsRebalancing);
         _waitingSince = isWaiting ? _waitingSince ?? context.Now : null;
         foreach (var check in Checks) check.Run(context);
     }
@@ -154,7 +154,10 @@ internal sealed class GroupStatusReporter(
                 + "it was handling that message."),
         new(() => queues.UnreadableCount > 0, stallMs / 3,
             () => $"This member cannot decode {Plural.Count(queues.UnreadableCount, "message")}. Check the topic's "
-                + "codec and type."),
+                + "codec and type.") { RepeatsWarning = true },
+        new(() => context.AddedTypes.IsWaiting, stallMs,
+            () => "Messages wait for a member that also receives their type, but no such member takes work. Check "
+                + "that the updated instances start, and that they have the same OrderingKeyVersion and Quorum."),
         new(() => context.Siblings.Conflict is not null, 0, () => context.Siblings.Conflict!),
         new(() => intake.IsWindowExhausted, 0,
             () => $"No further messages are read, because {queues.Count} messages wait behind blocked ordering "
@@ -197,15 +200,18 @@ internal sealed class GroupStatusReporter(
         /// <summary>The current explanation of the problem; null while there is nothing to report.</summary>
         public string? Reported { get; private set; }
 
+        /// <inheritdoc cref="GroupDiagnosticEvent.RepeatsWarning"/>
+        public bool RepeatsWarning { get; init; }
+
         public void Run(GroupContext context)
         {
             var before = Reported;
             _since = holds() ? _since ?? context.Now : null;
             Reported = context.Now - _since >= afterMs
                 ? UntrustedTextSanitizer.EscapeMessage(explain()) : null;
-            if (before is null && Reported is not null)
-                context.Report(GroupDiagnosticEventKind.ProblemStarted, Reported);
-            if (before is not null && Reported is null) context.Report(GroupDiagnosticEventKind.ProblemEnded, before);
+            if ((before is null) == (Reported is null)) return;
+            var kind = before is null ? GroupDiagnosticEventKind.ProblemStarted : GroupDiagnosticEventKind.ProblemEnded;
+            context.Driver.Report(new(kind, before ?? Reported!) { RepeatsWarning = RepeatsWarning });
         }
     }
 }

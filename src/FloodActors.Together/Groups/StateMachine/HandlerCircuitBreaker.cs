@@ -88,8 +88,15 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
 
     public void OnFailure(MessageId id, AttemptHistory history, string reason)
     {
-        (FailingSince, LastReason) = (FailingSince ?? context.Now, reason);
+        FailingSince ??= context.Now;
         if (_failing.Count < context.Policy.PauseAfterFailures && _failing.Add(id)) _lastProbeAt = context.Now;
+        OnLocalFailure(id, history, reason);
+    }
+
+    /// <summary>Notes a failure that suggests no outage, but may show that this member is broken.</summary>
+    public void OnLocalFailure(MessageId id, AttemptHistory history, string reason)
+    {
+        LastReason = reason;
         if (history.HasFailedElsewhere) return;
         if (_failingOnlyHere.Count < StandbyAfterMessages) _failingOnlyHere.Add(id);
         if (_failuresOnlyHere++ == 0) _firstFailureOnlyHereAt = context.Now;

@@ -15,11 +15,17 @@ internal interface IGroupDriver
     /// <summary>Null if the driver keeps postponed messages only in the log.</summary>
     IPostponedMessageStore? PostponedStore => null;
 
-    /// <summary>Identifies the type of messages that the handler expects; null for a singleton task.</summary>
+    /// <summary>Names the types that the member's handlers are declared with; null for a singleton task.</summary>
     string? TypeName => null;
 
-    /// <summary>Whether a message has another known type of the hierarchy than the handler's.</summary>
+    /// <summary>The types that the member's handlers receive, including their derived types.</summary>
+    TypeSet Types => TypeSet.Empty;
+
+    /// <summary>Whether a message has a type that the member's handlers pass over.</summary>
     bool IsSibling(object payload) => false;
+
+    /// <summary>The name of a message's type if it is a sibling or unknown; otherwise null.</summary>
+    string? ForeignTypeOf(object payload) => null;
 
     /// <summary>The hash of a message's ordering key; null if this program cannot decode the message.</summary>
     ulong? KeyHashOf(object payload);
@@ -103,16 +109,20 @@ internal sealed record DeadLetterWriteRequest(
 internal readonly record struct ReplicatedDeadLetter(MessageId Id, MessageId SequenceId, bool IsSuspected = false);
 
 /// <summary>A failure or health change in a consumer group, which the driver logs or counts in a metric.</summary>
-internal sealed record GroupDiagnosticEvent(GroupDiagnosticEventKind Kind, string Text, Exception? Error = null);
+internal sealed record GroupDiagnosticEvent(GroupDiagnosticEventKind Kind, string Text, Exception? Error = null)
+{
+    /// <summary>True if the handler has already warned of the cause, so that the event is not logged.</summary>
+    public bool RepeatsWarning { get; init; }
+}
 
 internal enum GroupDiagnosticEventKind
 {
     AttemptFailed,
     DeadLettered,
     MessageLost,
-    MessageUnreadable,
     ProblemStarted,
     ProblemEnded,
     RelocationRefused,
     TypesDiffer,
+    Yielded,
 }

@@ -73,6 +73,9 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
 internal readonly record struct HandlerCallResult(
     HandlerCallOutcome Outcome, Exception? Error = null, long RetryAfterMs = 0)
 {
+    /// <inheritdoc cref="IGroupDriver.ForeignTypeOf"/>
+    public string? ForeignType { get; init; }
+
     public string Reason => Error?.Message ?? "";
 
     public bool CountsAsAttempt => Error is not RetryAfterException { CountsAsAttempt: false };

@@ -20,6 +20,9 @@ internal sealed class RetryOrDeadLetterDecider(
 
     private const long StoreRetryMs = 1_000;
 
+    /// <summary>The interval at which a held message checks whether its successor is still expected.</summary>
+    private const long HoldMs = 5_000;
+
     private readonly Queue<WorkItem> _suspects = new();
     private int _deadLetteredSinceSuccess;
 
@@ -69,6 +72,8 @@ internal sealed class RetryOrDeadLetterDecider(
         if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
         if (item.IsClosed) return null;
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
+        item.ForeignType = result.ForeignType;
+        if (context.AddedTypes.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
         if (result.Outcome == HandlerCallOutcome.Sibling) return OnSibling(item);
         if (result.Outcome == HandlerCallOutcome.StoreFailed || (call.IsCancelled && call.TimedOutAt is null))
             return OnInconclusive(call, result);
@@ -82,7 +87,10 @@ internal sealed class RetryOrDeadLetterDecider(
         var hasRecovered = context.Definition.IsSingleton && context.Now - call.StartedAt > DelayMs(history.Count + 1);
         (history.Count, history.Reason) = (hasRecovered ? 1 : Math.Max(history.Count, call.Attempt), reason);
         (history.State, history.HasFailedHere) = (isRequested ? AttemptState.Ended : AttemptState.Failed, true);
-        if (!isRequested) failures.OnFailure(item.Id, history, reason);
+        // An undecodable message is no sign of an outage, and an unknown type is not even a fault of this member.
+        var isUnreadable = result.Outcome == HandlerCallOutcome.Unreadable;
+        if (!isRequested && !isUnreadable) failures.OnFailure(item.Id, history, reason);
+        if (isUnreadable && result.ForeignType is null) failures.OnLocalFailure(item.Id, history, reason);
 
         var hasSucceededSince = failures.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
         history.SuccessesBefore = failures.Successes;
@@ -101,7 +109,7 @@ internal sealed class RetryOrDeadLetterDecider(
             if (Policy.DeadLettersOnlyAfterSuccess && history.Count >= Policy.MaxAttempts)
                 Suspect(item, history, result.Error);
         }
-        if (result.Outcome != HandlerCallOutcome.Postponed)
+        if (result.Outcome != HandlerCallOutcome.Postponed && !isUnreadable)
         {
             var subject = context.Definition.IsSingleton ? "the task" : $"message {item.Id}";
             context.Report(
@@ -151,8 +159,9 @@ internal sealed class RetryOrDeadLetterDecider(
     /// <summary>A sibling is neither a success nor a failure, because it says nothing about an outage.</summary>
     private long? OnSibling(WorkItem item)
     {
-        if (context.Siblings.TryPassOver()) progress.Complete(item.Id, item.SequenceId);
-        else if (!TryDeadLetter(item, context.Siblings.Conflict!, count: 1, error: null, mayBeOutage: false))
+        var reason = item.IsHeld ? AddedTypePolicy.SuccessorStopped : context.Siblings.Conflict;
+        if (!item.IsHeld && context.Siblings.TryPassOver()) progress.Complete(item.Id, item.SequenceId);
+        else if (!TryDeadLetter(item, reason!, count: 1, error: null, mayBeOutage: false))
             return context.Now + StoreRetryMs;
         return null;
     }
@@ -205,9 +214,11 @@ internal sealed class RetryOrDeadLetterDecider(
         var retry = deadLetters.AutomaticRetryOf(item.Id);
         count += retry?.EarlierAttempts ?? 0;
         var isSuspected = Policy.RetriesDeadLettersAfterSuccess && mayBeOutage && retry?.FollowsSuccess != true;
-        context.Report(
-            GroupDiagnosticEventKind.DeadLettered,
-            $"Message {item.Id} is dead-lettered after {Plural.Count(count, "attempt")}: {reason}", error);
+        var text = $"Message {item.Id} is dead-lettered after {Plural.Count(count, "attempt")}: {reason}";
+        context.Driver.Report(new(GroupDiagnosticEventKind.DeadLettered, text, error)
+        {
+            RepeatsWarning = item.ForeignType is not null && error is UnreadableMessageException,
+        });
         progress.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected);
         return true;
     }

@@ -306,21 +306,15 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
 
     private WorkItem Admit(in LogEntry entry, ulong? keyHash)
     {
-        if (keyHash is null && context.Queues.UnreadableCount == 0)
-        {
-            context.Report(
-                GroupDiagnosticEventKind.MessageUnreadable,
-                $"This member cannot decode message {entry.Id} at position {entry.Position}, so it does not know the "
-                + "ordering key. Check the topic's codec and message type");
-        }
-        var queues = context.Queues;
+        var (queues, driver) = (context.Queues, context.Driver);
         var item = new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))
         {
             SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
             ReceivedUnixMs = entry.StoredUnixMs, AppendedUnixMs = entry.AppendedUnixMs,
-            IsSibling = context.Driver.TypeName is not null && entry.Payload is { } payload
-                && context.Driver.IsSibling(payload),
+            IsSibling = driver.TypeName is not null && entry.Payload is not null && driver.IsSibling(entry.Payload),
+            ForeignType = entry.Payload is null ? null : driver.ForeignTypeOf(entry.Payload),
         };
+        context.AddedTypes.TryHold(item);
         // A message that is read ahead may wait for long, so it leaves room for the payloads that are needed sooner.
         var keepsPayload = queues.Count < context.Timeouts.WindowSize
             ? HasRoomForPayloads : queues.MayStart(item) && queues.PayloadBytes < MaxWindowPayloadBytes / 2;

@@ -71,7 +71,14 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
     /// <summary>The member's message type. If it is set, every message has a sibling type.</summary>
     public string? TypeName { get; init; }
 
+    public TypeSet Types { get; init; } = TypeSet.Empty;
+
+    /// <summary>The name of every message's sibling type.</summary>
+    public string? ForeignType { get; init; }
+
     public bool IsSibling(object payload) => TypeName is not null;
+
+    public string? ForeignTypeOf(object payload) => ForeignType;
 
     public MessageId Publish(ulong keyHash = 0, long ageMs = 0)
     {

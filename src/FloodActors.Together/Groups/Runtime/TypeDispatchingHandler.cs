@@ -1,0 +1,91 @@
+using Akka.Event;
+using FloodActors.Topics;
+
+namespace FloodActors.Together.Groups;
+
+/// <summary>
+/// Makes the handlers of several types one member. Each message goes to the handler of the most specific type that
+/// receives it. Equal ordering keys have equal hashes, so a key has one order across the types.
+/// </summary>
+internal sealed class TypeDispatchingHandler : GroupHandler
+{
+    private readonly TopicGroupHandler[] _handlers; // a derived type precedes its base types
+    private readonly UndecodableMessageLog _undecodable = new();
+    private ILoggingAdapter _log = NoLogger.Instance;
+    private string _group = "";
+
+    /// <exception cref="InvalidOperationException">The handlers' types do not share a family.</exception>
+    public TypeDispatchingHandler(IReadOnlyList<TopicGroupHandler> handlers, string topic, string group)
+    {
+        var first = handlers[0];
+        if (handlers.Skip(1).FirstOrDefault(other => !AreRelated(first.Family, other.Family)) is { } unrelated)
+            throw new InvalidOperationException(
+                $"The handlers {first.Name} and {unrelated.Name} share the group '{group}' of the topic '{topic}', but "
+                + $"messages of {first.Type.Name} and {unrelated.Type.Name} cannot be told apart. List both types on "
+                + "one base type with [JsonDerivedType] and discriminators, or give each handler its own topic.");
+        _handlers =
+            [.. handlers.OrderByDescending(one => handlers.Count(other => one.Type.IsAssignableTo(other.Type)))];
+        TypeName = string.Join("', '", handlers.Select(one => one.Family!.Name).Order(StringComparer.Ordinal));
+        Types = TypeSet.Of(handlers.SelectMany(one => one.ReceivedTypes));
+    }
+
+    public override DateTimeOffset StartFrom => _handlers[0].StartFrom;
+
+    public override string TypeName { get; }
+
+    public override TypeSet Types { get; }
+
+    public override void OnStarting(string group, ILoggingAdapter log)
+    {
+        (_group, _log) = (group, log);
+        foreach (var handler in _handlers) handler.OnStarting(group, log);
+    }
+
+    public override TypeDecision Decide(FloodMessage message)
+    {
+        var (handler, decision) = Choose(message);
+        handler?.WarnOf(decision, message);
+        return decision;
+    }
+
+    public override ulong? KeyHashOf(FloodMessage message) => Choose(message).Handler?.KeyHashOf(message);
+
+    public override Task InvokeAsync(
+        FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation)
+    {
+        if (Choose(message!).Handler is { } handler) return handler.InvokeAsync(message, call, cancellation);
+        var error = new UnreadableMessageException(
+            "The message records no type, and its members do not identify one of the group's handlers. Publish it "
+            + "again with a listed type, or set StartFrom to skip the earlier messages.");
+        var names = string.Join(" or ", _handlers.Select(one => one.Name).Distinct());
+        _undecodable.Write(_log, names, _group, message!, error, hasUnknownType: false);
+        throw error;
+    }
+
+    private static bool AreRelated(TypeFamily? first, TypeFamily? second) => first is not null && second is not null
+        && first.Listed.Select(one => one.Base).Intersect(second.Listed.Select(one => one.Base)).Any();
+
+    /// <summary>
+    /// Returns the handler that gets a message. If none does, returns the one that has the most to report. Returns null
+    /// for a message without a type that unrelated handlers would read equally well.
+    /// </summary>
+    private (TopicGroupHandler? Handler, TypeDecision Decision) Choose(FloodMessage message)
+    {
+        (TopicGroupHandler? Handler, TypeDecision Decision) refusal = default;
+        List<(TopicGroupHandler Handler, TypeDecision Decision)>? guesses = null;
+        foreach (var handler in _handlers)
+        {
+            var decision = handler.DecideSilently(message);
+            if (decision is { Outcome: TypeOutcome.Deliver, Fit: null }) return (handler, decision);
+            if (decision.Outcome == TypeOutcome.Deliver) (guesses ??= []).Add((handler, decision));
+            else if (refusal.Handler is null || decision.Outcome == TypeOutcome.Undecodable
+                || decision.Warning != TypeWarning.None)
+                refusal = (handler, decision);
+        }
+        if (guesses is null) return refusal;
+        var best = guesses.MaxBy(guess => guess.Decision.Fit);
+        return guesses.TrueForAll(
+            other => other.Decision.Fit < best.Decision.Fit || best.Handler.Type.IsAssignableTo(other.Handler.Type))
+            ? best : (null, new TypeDecision(TypeOutcome.Undecodable, TypeName: null));
+    }
+}

@@ -1,0 +1,124 @@
+using System.Collections.Concurrent;
+using System.Text.Json.Serialization.Metadata;
+
+namespace FloodActors.Topics;
+
+/// <summary>
+/// Decides whether a reader gets a message, passes over it, or cannot decode it. The decision depends only on the
+/// message and on the family of the reader's type. docs/reference/serialization.md has the table.
+/// </summary>
+internal sealed class TypeRouter(TypeFamily reader)
+{
+    private readonly ConcurrentDictionary<Type, JsonShape?> _shapes = [];
+
+    public TypeFamily Family => reader;
+
+    /// <summary>Returns the router of a codec's type, or null if the type has no family.</summary>
+    public static TypeRouter? Of<T>(IFloodCodec<T> codec) =>
+        codec is JsonCodec<T> json ? json.Router : OfOtherCodecs<T>.Router;
+
+    /// <summary>Decides for a reader, which gets every message if its type has no family.</summary>
+    /// <param name="router">The reader's router, or null.</param>
+    /// <param name="recorded">The type in the message's header, or null.</param>
+    /// <param name="json">The message's body if it is JSON; otherwise empty.</param>
+    public static TypeDecision Decide(TypeRouter? router, MessageTypeName? recorded, ReadOnlySpan<byte> json)
+    {
+        var decision = router is null ? default
+            : (recorded ?? router.TypeInBody(json)) is { } type ? router.DecideByName(type, recorded is not null, json)
+            : router.DecideByMembers(json);
+        return decision with { Recorded = recorded };
+    }
+
+    /// <summary>Explains a decision other than <see cref="TypeOutcome.Deliver"/>.</summary>
+    public string Explain(in TypeDecision decision)
+    {
+        var name = UntrustedTextSanitizer.Sanitize(decision.TypeName!, maxLength: 128);
+        if (decision.Outcome == TypeOutcome.PassOver)
+            return $"The value has the type {reader.FindListed(name)?.Type.Name ?? name}, not {reader.Type.Name}.";
+        return $"The type '{name}' is unknown. List it on {reader.BaseName} with [JsonDerivedType]. To pass over "
+            + "unknown types, add [JsonPolymorphic(IgnoreUnrecognizedTypeDiscriminators = true)] to "
+            + $"{reader.BaseName}.";
+    }
+
+    private static TypeDecision Deliver(string name, Type? valueType = null) =>
+        new(TypeOutcome.Deliver, name) { ValueType = valueType };
+
+    /// <summary>Reads the discriminator of a message from an earlier release, or from outside a typed topic.</summary>
+    private MessageTypeName? TypeInBody(ReadOnlySpan<byte> json)
+    {
+        if (reader.FindDiscriminator(json) is not { } found) return null;
+        var name = ListedType.TextOf(found.Value);
+        var member = reader.Contract is { } contract ? found.MemberIn(contract, json) : null;
+        // The value may be the data of a member with the same name, or mean something to the application's codec.
+        var isData = member?.Name == found.Property
+            || ((member is not null || reader.Contract is null) && reader.FindListed(name) is null);
+        return isData ? null : new(ClassName: "", [name], IsListed: true);
+    }
+
+    private TypeDecision DecideByName(MessageTypeName type, bool isRecorded, ReadOnlySpan<byte> json)
+    {
+        if (!type.IsListed && reader.FindClass(type.ClassName) is { } known) return DecideByType(known);
+        return reader.FindListed(type.Name) is { } listed
+            ? DecideByType(listed.Type, listed.Discriminator) : DecideForUnknownType(type, isRecorded, json);
+    }
+
+    private TypeDecision DecideByType(Type type, string? name = null)
+    {
+        name ??= reader.NameOf(type);
+        if (reader.Accepts(type)) return Deliver(name, type.IsAssignableTo(reader.Type) ? type : null);
+        var warning = type.IsAssignableFrom(reader.Type) ? TypeWarning.BaseTypePassedOver : TypeWarning.None;
+        return new(TypeOutcome.PassOver, name) { Warning = warning };
+    }
+
+    /// <summary>
+    /// A discriminator in the JSON is part of the contract, so the message waits for a reader that knows it. Without
+    /// one, services never had to agree on discriminators, so the class name and the base types count too.
+    /// </summary>
+    private TypeDecision DecideForUnknownType(MessageTypeName type, bool isRecorded, ReadOnlySpan<byte> json)
+    {
+        var isInContract = reader.Contract is not null && reader.FindDiscriminator(json) is not null;
+        if (reader.FindClass(type.ClassName) is { } known && (!isInContract || reader.ListingOf(known) is null))
+            return DecideByType(known);
+        var name = type.Discriminators.FirstOrDefault() ?? type.ClassName;
+        var passedOver = new TypeDecision(TypeOutcome.PassOver, name);
+        var unknown = reader.IgnoresUnknownTypes ? passedOver : new(TypeOutcome.Undecodable, name);
+        var parent = type.Discriminators.Select(reader.FindListed).FirstOrDefault(one => one is not null)?.Type;
+        if (parent is not null && !reader.Accepts(parent)) return passedOver;
+        if (parent?.IsAssignableTo(reader.Type) == true && (!isInContract || reader.IgnoresUnknownTypes))
+            return Deliver(name, parent);
+        if (!reader.IsRoot) return !type.IsListed && reader.Own is not null ? passedOver : unknown;
+
+        // A concrete base type reads the value as itself, unless System.Text.Json wrote a discriminator that it would
+        // refuse. The application's own codec decides for itself.
+        var isRefused = isInContract && isRecorded && !type.HasAddedDiscriminator && !reader.IgnoresUnknownTypes;
+        return reader.Contract is null || !(reader.Type.IsAbstract || isRefused) ? Deliver(name) : unknown;
+    }
+
+    /// <summary>Passes over a message without a type if it fits another type exactly, and not the reader's.</summary>
+    private TypeDecision DecideByMembers(ReadOnlySpan<byte> json)
+    {
+        if (JsonShape.NamesIn(json, reader.Options) is not { } found) return new() { Fit = JsonFit.None };
+        var names = JsonShape.Normalize(found);
+        var delivered = new TypeDecision { Fit = FitOf(reader.Type) };
+        var others = reader.Listed.Where(one => !reader.Accepts(one.Type) && FitOf(one.Type) == JsonFit.Exact).ToList();
+        if (others.Count == 0) return delivered;
+        if (delivered.Fit == JsonFit.None
+            && !reader.Listed.Any(one => reader.Accepts(one.Type) && FitOf(one.Type) != JsonFit.None))
+            return DecideByType(others[0].Type);
+        // A derived type that only adds optional members is expected to fit the messages of its base type.
+        return others.TrueForAll(one => one.Type.IsAssignableFrom(reader.Type))
+            ? delivered : delivered with { Warning = TypeWarning.AmbiguousMembers };
+
+        JsonFit FitOf(Type type) => _shapes.GetOrAdd(type, ShapeOf)?.FitOf(names) ?? JsonFit.None;
+    }
+
+    private JsonShape? ShapeOf(Type type) => !type.IsAbstract
+        && (type == reader.Contract?.Type ? reader.Contract : TypeFamilyResolver.ContractOf(type, reader.Options))
+            is { Kind: JsonTypeInfoKind.Object } contract
+        ? new JsonShape(contract) : null;
+
+    private static class OfOtherCodecs<T>
+    {
+        public static readonly TypeRouter? Router = TypeFamily.Of(typeof(T), null) is { } family ? new(family) : null;
+    }
+}
