@@ -1,5 +1,3 @@
-using FloodActors.Log;
-
 namespace FloodActors.Hosting;
 
 /// <summary>
@@ -47,11 +45,7 @@ internal sealed class HostedMap<T>(IServiceProvider services, Func<FloodTopic<T>
     {
         try
         {
-            var map = await topic.MapAsync().ConfigureAwait(false);
-            // A leaving node expects no peers, so its initial sync ends without their values.
-            var phase = await topic.Flood.Invoke(node => node.State.Shared.Phase).ConfigureAwait(false);
-            ObjectDisposedException.ThrowIf(phase == ShutdownPhase.Leaving, topic.Flood);
-            return map;
+            return await topic.CurrentMapAsync().ConfigureAwait(false);
         }
         catch (ObjectDisposedException e)
         {

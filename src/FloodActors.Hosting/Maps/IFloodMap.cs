@@ -3,7 +3,7 @@ namespace FloodActors.Hosting;
 /// <summary>
 /// A replicated map as a service; see <see cref="FloodMapHosting.AddFloodMap"/>. Every call waits for the node's
 /// initial sync, so a key never appears to be missing because the node has just started. Afterwards, reads are local
-/// and complete synchronously.
+/// and complete synchronously. A read reflects every value that the node had received before the call.
 /// </summary>
 /// <remarks>A call that still waits when the host stops throws <see cref="OperationCanceledException"/>.</remarks>
 /// <typeparam name="T">The type of the values. All readers share a value, so do not change one in place.</typeparam>

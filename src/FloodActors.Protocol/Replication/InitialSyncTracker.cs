@@ -58,6 +58,12 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
     }
 
     /// <summary>
+    /// The last value of <see cref="HasCaughtUp"/> before the node began to leave. A leaving node stops expecting
+    /// peers, so its sync can end without their history.
+    /// </summary>
+    public bool HadCaughtUpBeforeLeave { get; private set; }
+
+    /// <summary>
     /// Re-evaluates <see cref="HasCaughtUp"/> after a link or its sync state has changed, or time has passed.
     /// </summary>
     /// <param name="expectsPeers">True if other nodes are expected, so that an isolated node has not caught up.</param>
@@ -89,6 +95,7 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
             HasCaughtUp = areDone && !HasPartialCopy && (hasOneCaughtUp || (isQuiet && !needsCaughtUpPeer));
         }
         _checkedUpTo = log.Next;
+        if (shared.Phase != ShutdownPhase.Leaving) HadCaughtUpBeforeLeave = HasCaughtUp;
     }
 
     /// <summary>

@@ -270,6 +270,7 @@ internal sealed partial class Subscribers
 
     private void QueueKey(Subscriber subscriber, KeyEntry entry)
     {
+        subscriber.Description.OnKeyChanged?.Invoke(entry.Message);
         Wake(subscriber, _log.Next);
         if ((subscriber.DirtyKeys ??= new DirtyKeyQueue()).Add(entry, _keys.Changes))
             _shared.Counters.SparedSubscribers++;

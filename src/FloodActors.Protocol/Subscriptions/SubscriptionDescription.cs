@@ -42,6 +42,9 @@ internal sealed record SubscriptionDescription(string? Topic = null, bool Replay
     /// <summary>True for callbacks that belong to the library, or that take no messages.</summary>
     public bool IsExemptFromHistoryWarning { get; init; }
 
+    /// <summary>Called on the node's thread with each new keyed value or tombstone of the topic; or null.</summary>
+    public Action<FloodMessage>? OnKeyChanged { get; init; }
+
     /// <summary>The topic or pattern; empty for all topics.</summary>
     public string Subject => Pattern ?? Topic ?? "";
 }

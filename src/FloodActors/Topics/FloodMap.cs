@@ -47,13 +47,13 @@ public sealed partial class FloodMap<T> : IReadOnlyDictionary<string, T>, IAsync
     public FloodTopic<T> Topic { get; }
 
     /// <summary>How many keys have a value.</summary>
-    public int Count => _sink.Values.Count;
+    public int Count => _sink.Count;
 
     /// <summary>The keys that have a value.</summary>
-    public IEnumerable<string> Keys => _sink.Values.Select(pair => pair.Key);
+    public IEnumerable<string> Keys => this.Select(pair => pair.Key);
 
     /// <summary>The values, in no particular order.</summary>
-    public IEnumerable<T> Values => _sink.Values.Select(pair => pair.Value);
+    public IEnumerable<T> Values => this.Select(pair => pair.Value);
 
     /// <summary>Gets the value of a key.</summary>
     /// <exception cref="KeyNotFoundException">The key has no value.</exception>
@@ -62,13 +62,13 @@ public sealed partial class FloodMap<T> : IReadOnlyDictionary<string, T>, IAsync
             $"The key '{UntrustedTextSanitizer.Escape(key)}' has no value in the topic '{Topic.Name}'.");
 
     /// <summary>Whether a key has a value.</summary>
-    public bool ContainsKey(string key) => _sink.Values.ContainsKey(key);
+    public bool ContainsKey(string key) => _sink.TryGetValue(key, out _);
 
     /// <summary>The value of a key, if it has one.</summary>
-    public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value) => _sink.Values.TryGetValue(key, out value);
+    public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value) => _sink.TryGetValue(key, out value);
 
     /// <inheritdoc/>
-    public IEnumerator<KeyValuePair<string, T>> GetEnumerator() => _sink.Values.GetEnumerator();
+    public IEnumerator<KeyValuePair<string, T>> GetEnumerator() => _sink.Entries.GetEnumerator();
 
     /// <summary>
     /// Stops updating the map. The task completes when any running <see cref="Changed"/> handler has returned.

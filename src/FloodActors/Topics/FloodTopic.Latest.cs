@@ -1,4 +1,6 @@
 using System.ComponentModel;
+using FloodActors.Log;
+using FloodActors.Subscriptions;
 using FloodActors.Topics;
 
 namespace FloodActors;
@@ -15,24 +17,17 @@ public sealed partial class FloodTopic<T>
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>The map. Dispose it to stop the updates.</returns>
-    /// <exception cref="ObjectDisposedException">The node has ended.</exception>
+    /// <exception cref="ObjectDisposedException">The node has ended, or leaves without a complete sync.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public async Task<FloodMap<T>> LatestMapAsync(
-        Action<MessageUndecodable>? onUndecodable = null, CancellationToken cancellation = default)
+    public Task<FloodMap<T>> LatestMapAsync(
+        Action<MessageUndecodable>? onUndecodable = null, CancellationToken cancellation = default) =>
+        OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, _reader, onUndecodable), cancellation);
+
+    /// <summary>Opens a map whose reads reflect every value that this node has accepted.</summary>
+    internal Task<FloodMap<T>> CurrentMapAsync()
     {
-        await Flood.WaitForInitialSyncAsync($"the map '{Name}'", cancellation).ConfigureAwait(false);
-        var sink = new ReplicatedMapUpdater<T>(Flood, Name, _reader, onUndecodable);
-        var subscription = await Flood.AddListener(sink, new(Name)).ConfigureAwait(false);
-        try
-        {
-            await sink.LoadAsync().ConfigureAwait(false);
-        }
-        catch
-        {
-            await subscription.DisposeAsync().ConfigureAwait(false);
-            throw;
-        }
-        return new FloodMap<T>(this, sink, subscription);
+        ThrowIfPattern("open a map on");
+        return OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, _reader, null) { Unapplied = new() }, default);
     }
 
     /// <summary>Returns the latest value of a key on this node, or null if the key has no value.</summary>
@@ -67,6 +62,31 @@ public sealed partial class FloodTopic<T>
             else onUndecodable(undecodable);
         }
         return values;
+    }
+
+    private async Task<FloodMap<T>> OpenMapAsync(ReplicatedMapUpdater<T> sink, CancellationToken cancellation)
+    {
+        await Flood.WaitForInitialSyncAsync($"the map '{Name}'", cancellation).ConfigureAwait(false);
+        var isIncomplete = await Flood.Invoke(node => node.State.Shared.Phase == ShutdownPhase.Leaving
+            && !node.State.CatchUp.HadCaughtUpBeforeLeave).ConfigureAwait(false);
+        if (isIncomplete)
+            throw new ObjectDisposedException(
+                nameof(Flood), $"The node began to leave before it had received the map '{Name}' from its peers.");
+        var description = new SubscriptionDescription(Name)
+        {
+            OnKeyChanged = sink.Unapplied is { } unapplied ? unapplied.Add : null,
+        };
+        var subscription = await Flood.AddListener(sink, description).ConfigureAwait(false);
+        try
+        {
+            await sink.LoadAsync().ConfigureAwait(false);
+        }
+        catch
+        {
+            await subscription.DisposeAsync().ConfigureAwait(false);
+            throw;
+        }
+        return new FloodMap<T>(this, sink, subscription);
     }
 
     private TopicMessage<T> Read(FloodMessage message) =>

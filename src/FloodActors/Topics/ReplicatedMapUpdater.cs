@@ -27,9 +27,17 @@ internal sealed class ReplicatedMapUpdater<T>(
     /// <summary>True if the calling thread is inside a <see cref="Changed"/> handler of this map.</summary>
     public bool IsRaisingChanged => _raisingThread == Environment.CurrentManagedThreadId;
 
-    public ConcurrentDictionary<string, T> Values { get; } = new(StringComparer.Ordinal);
+    /// <summary>The updates that reads reflect before they are applied; null if reads may lag.</summary>
+    public UnappliedMapUpdates? Unapplied { get; init; }
+
+    public int Count => Unapplied is { IsEmpty: false } unapplied ? Merge(unapplied).Count() : Values.Count;
+
+    public IEnumerable<KeyValuePair<string, T>> Entries =>
+        Unapplied is { IsEmpty: false } unapplied ? Merge(unapplied) : Values;
 
     protected override (string Kind, string Name) Label => ("map", $"FloodMap<{typeof(T).Name}>");
+
+    private ConcurrentDictionary<string, T> Values { get; } = new(StringComparer.Ordinal);
 
     private KeyDictionarySynchronizer Mirror => field ??= new KeyDictionarySynchronizer(Set, Remove);
 
@@ -43,6 +51,10 @@ internal sealed class ReplicatedMapUpdater<T>(
         _loaded.SetResult();
     }
 
+    public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value) =>
+        Unapplied is { IsEmpty: false } unapplied && unapplied.TryGet(key, out var update)
+            ? TryGetValue(key, update, out value) : Values.TryGetValue(key, out value);
+
     public override void OnMessage(FloodMessage message, bool isDrop)
     {
         if (message.Key is not { } key) return;
@@ -53,6 +65,23 @@ internal sealed class ReplicatedMapUpdater<T>(
     public override void OnEvent(FloodEvent @event)
     {
         if (@event is ValuesSpared) Await(ReloadIfTombstonesEvictedAsync);
+    }
+
+    /// <summary>Returns the value that a key will have after an update, without applying or reporting it.</summary>
+    private bool TryGetValue(string key, FloodMessage update, [MaybeNullWhen(false)] out T value)
+    {
+        value = default;
+        return !update.IsRemoval && !reader.IsSibling(update)
+            && (TryRead(update, out value, out _) || Values.TryGetValue(key, out value));
+    }
+
+    private IEnumerable<KeyValuePair<string, T>> Merge(UnappliedMapUpdates unapplied)
+    {
+        var updates = unapplied.Snapshot();
+        foreach (var entry in Values)
+            if (!updates.ContainsKey(entry.Key)) yield return entry;
+        foreach (var (key, update) in updates)
+            if (TryGetValue(key, update, out var value)) yield return new(key, value);
     }
 
     private async Task ReloadIfTombstonesEvictedAsync()
@@ -74,6 +103,7 @@ internal sealed class ReplicatedMapUpdater<T>(
         var snapshot = await flood.Invoke(node => node.State.SnapshotKeys(topic)).ConfigureAwait(false);
         Mirror.Load(snapshot);
         if (!_loaded.Task.IsCompleted) HandledMessages += Values.Count;
+        Unapplied?.OnSnapshot(snapshot.Change);
         Writes.OnSnapshot(snapshot.Change);
     }
 
@@ -85,16 +115,25 @@ internal sealed class ReplicatedMapUpdater<T>(
         }
         finally
         {
+            Unapplied?.OnApplied(key, message.KeyChange);
             Writes.OnApplied(key, message.KeyChange);
         }
     }
 
     private void Set(string key, FloodMessage message)
     {
-        if (reader.IsSibling(message)) Remove(key);
-        else if (reader.TryRead(message, out var read, out var undecodable)) Set(key, read.Value);
-        else if (TryConvert(message, out var converted)) Set(key, converted);
+        if (PassesOver(reader, message)) Remove(key);
+        else if (TryRead(message, out var value, out var undecodable)) Set(key, value);
         else OnUndecodable(key, undecodable);
+    }
+
+    private bool TryRead(
+        FloodMessage message, [MaybeNullWhen(false)] out T value,
+        [NotNullWhen(false)] out MessageUndecodable? undecodable)
+    {
+        if (!reader.TryRead(message, out var read, out undecodable)) return TryConvert(message, out value);
+        value = read.Value;
+        return true;
     }
 
     private void OnUndecodable(string key, MessageUndecodable undecodable)
