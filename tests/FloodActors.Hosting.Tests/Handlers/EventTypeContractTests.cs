@@ -116,7 +116,7 @@ public sealed class EventTypeContractTests : EventTypeTest
         await ExpectAsync(card);
         Assert.Empty(await WarningsAsync("'events'"));
 
-        foreach (var value in new[] { new Shop.Paid(1, 2), new Shop.Paid(2, 2), card }) await events.PublishAsync(value);
+        foreach (var value in new Shop.Paid[] { new(1, 2), new(2, 2), card }) await events.PublishAsync(value);
         await ExpectAsync(card, card);
         Assert.Matches(
             "Recorder.*PaidByCard.*'paid'.*subscribe with the base type",

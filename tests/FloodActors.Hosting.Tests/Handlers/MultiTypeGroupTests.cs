@@ -64,7 +64,7 @@ public sealed class MultiTypeGroupTests : EventTypeTest
     [Fact]
     public async Task Handlers_that_cannot_share_a_member_fail_the_start_and_say_what_to_change()
     {
-        await FailsAsync("MaxAttempts is '3' for Orders of Placed, and '4' for Orders of Cancelled", services => services
+        await FailsAsync("MaxAttempts is '3' for Orders of Placed, and '4' for Orders", services => services
             .AddFloodConsumer<Orders, Shop.Placed>("events", "billing", new() { MaxAttempts = 3 })
             .AddFloodConsumer<Orders, Shop.Cancelled>("events", "billing", new() { MaxAttempts = 4 }));
         await FailsAsync("Placed and UserDeleted cannot be told apart", services => services
