@@ -5,20 +5,24 @@ namespace FloodActors.Peers;
 /// <summary>The addressed messages that wait for one link, in FIFO order.</summary>
 internal sealed class AddressedMessageQueue
 {
-    private readonly Queue<(byte[] Record, long Position, long KeyChange)> _queue = new();
+    private readonly Queue<(byte[] Record, long Position, long KeyChange, ulong? Sender)> _queue = new();
 
     public int Count => _queue.Count;
 
     /// <summary>The accounted size of the queued records.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>The sender and the key change of the first record. The queue must not be empty.</summary>
+    public (ulong? Sender, long KeyChange) First => (_queue.Peek().Sender, _queue.Peek().KeyChange);
+
     /// <summary>Queues an encoded <see cref="AddressedRecord"/>.</summary>
     /// <param name="record">The record's body.</param>
     /// <param name="position">The record waits until the log has been sent up to this position.</param>
     /// <param name="keyChange">The record waits until the dirty keys up to this change have been sent.</param>
-    public void Enqueue(byte[] record, long position, long keyChange)
+    /// <param name="sender">The incarnation of the first node on the record's path; null if it is unknown.</param>
+    public void Enqueue(byte[] record, long position, long keyChange, ulong? sender)
     {
-        _queue.Enqueue((record, position, keyChange));
+        _queue.Enqueue((record, position, keyChange, sender));
         Bytes += record.Length + LinkRecord.EntryOverheadBytes;
     }
 

@@ -4,12 +4,16 @@ namespace FloodActors.Peers;
 
 /// <summary>
 /// Records, for one link, which keyed values must precede each publisher's messages. The log does not say which values
-/// preceded a message, so the first message that finds unsent values sets a barrier for all that are in the log then.
-/// Later values do not move the barrier, so a publisher that keeps writing cannot starve its messages.
+/// preceded a message, so the first message that finds unsent values sets one barrier for every message that is
+/// in the log at that time. Later values do not move the barrier, so a publisher that keeps writing cannot starve its
+/// messages.
 /// </summary>
 internal sealed class ValueBarriers
 {
     private readonly Dictionary<ulong, Barrier> _byWriter = [];
+
+    /// <summary>The incarnations that may have unsent values.</summary>
+    public IEnumerable<ulong> Writers => _byWriter.Keys;
 
     /// <summary>Notes a queued value. Adding a writer removes the writers whose values have all been sent.</summary>
     /// <param name="writer">The incarnation that wrote the value.</param>

@@ -13,10 +13,11 @@ namespace FloodActors.Replication;
 /// </summary>
 /// <remarks>
 /// Each hop queues the message behind its current log position. When the message arrives, the recipient's log therefore
-/// holds everything that the sender had published or received. A later broadcast can overtake the message.
+/// holds everything that the sender had published or received. The message also follows the values that the sender had
+/// set. A later broadcast can overtake the message.
 /// </remarks>
 internal sealed class AddressedMessageRelay(
-    FloodSettings settings, PeerList peers, FloodLog log, KeyMap keys, SharedNodeContext shared)
+    FloodSettings settings, Origin self, PeerList peers, FloodLog log, KeyMap keys, SharedNodeContext shared)
 {
     /// <summary>
     /// The receivers of the messages for this node, by name. A receiver runs inside the node, so it must only queue the
@@ -36,7 +37,9 @@ internal sealed class AddressedMessageRelay(
             shared.Counters.AddressedDropped++;
             return;
         }
-        peer.Outbox.EnsureAddressed().Enqueue((message with { Hop = message.Hop + 1 }).Encode(), log.End, keys.Changes);
+        var sender = message.Hop == 0 ? self.Incarnation : FindLinked(message.Path[0])?.Incarnation;
+        var record = (message with { Hop = message.Hop + 1 }).Encode();
+        peer.Outbox.EnsureAddressed().Enqueue(record, log.End, keys.Changes, sender);
         shared.PendingWork |= PendingWork.DispatchUnordered;
     }
 
@@ -50,13 +53,15 @@ internal sealed class AddressedMessageRelay(
 
     /// <summary>Adds the queued messages that may be sent now to the peer's batch.</summary>
     /// <param name="builder">The peer's batch.</param>
+    /// <param name="values">Sends the values that must precede a message.</param>
     /// <param name="reservedBytes">The part of the batch to leave for other records.</param>
     [MethodImpl(Compilation.Untiered)]
-    public static void Send(OutboundBatchBuilder builder, long reservedBytes)
+    public static void Send(OutboundBatchBuilder builder, KeyReplicator values, long reservedBytes)
     {
         var peer = builder.Peer;
         if (peer.Outbox.Addressed is not { Count: > 0 } queue) return;
-        while (builder.RemainingBytes > reservedBytes && peer.Cursor.InFlight.HasCapacity
+        while (builder.RemainingBytes > reservedBytes && peer.Cursor.InFlight.HasCapacity && queue.Count > 0
+            && values.TrySendDeferredValues(builder, queue.First.Sender, queue.First.KeyChange)
             && queue.TryDequeue(peer, out var bytes))
         {
             builder.AddOrdered(

@@ -19,10 +19,21 @@ internal sealed partial class KeyReplicator
         if (!peer.HasUnsentKeys || ReservedTopics.Has(message.Header)
             || peer.Outbox.ValueBarriers?.ChangeBefore(writer, message.Position, _log.Next) is not { } change)
             return true;
-        while (builder.HasCapacity && peer.DeferredKeys?.TryTake(writer, change, out var entry) == true)
-            Send(builder, entry);
         // Messages do not wait for the keys of an initial sync, which can be the whole table.
-        return builder.HasCapacity && (peer.DirtyKeys?.HasSent(change) != false
+        return TrySendDeferredValues(builder, writer, change) && (peer.DirtyKeys?.HasSent(change) != false
             || KeyReconciler.IsPaused(peer) || peer.Outbox.IsQueued(RecordType.CaughtUp));
+    }
+
+    /// <summary>Adds a writer's deferred values to a batch. Returns false if that fills the batch.</summary>
+    /// <param name="builder">The peer's batch.</param>
+    /// <param name="writer">The writer's incarnation; null for every writer.</param>
+    /// <param name="change">The last key change to send.</param>
+    public bool TrySendDeferredValues(OutboundBatchBuilder builder, ulong? writer, long change)
+    {
+        if (builder.Peer is not { DeferredKeys: { Count: > 0 } deferred, Outbox.ValueBarriers: { } barriers })
+            return true;
+        foreach (var each in writer is { } known ? [known] : barriers.Writers)
+            while (builder.HasCapacity && deferred.TryTake(each, change, out var entry)) Send(builder, entry);
+        return builder.HasCapacity;
     }
 }
