@@ -6,12 +6,14 @@ namespace OrderService;
 public static class Payments
 {
     /// <summary>
-    /// Adds a handler for each type of <see cref="PaymentEvent"/>, and the report. Each handler has its own group, so a
-    /// refund can be booked before its payment. The ledger's sum does not depend on that order.
+    /// Adds a handler for each type of <see cref="PaymentEvent"/>, and the report. The handlers share a group and
+    /// an ordering key, so a refund is not booked before the payment that the same instance published earlier.
     /// </summary>
     public static IServiceCollection AddPayments(this IServiceCollection services) => services
-        .AddFloodConsumer<PaidHandler, Paid>(Topics.Payments, group: "paid")
-        .AddFloodConsumer<RefundedHandler, Refunded>(Topics.Payments, group: "refunded")
+        .AddFloodConsumer<PaidHandler, Paid>(
+            Topics.Payments, group: "ledger", new() { OrderingKey = paid => $"{paid.OrderId}" })
+        .AddFloodConsumer<RefundedHandler, Refunded>(
+            Topics.Payments, group: "ledger", new() { OrderingKey = refunded => $"{refunded.OrderId}" })
         .AddFloodMap<long>(Topics.Reports)
         .AddFloodSingleton<RevenueReport>("revenue-report");
 }
