@@ -67,7 +67,7 @@ public static class FloodHandlerHosting
     /// <remarks>
     /// Call this method once for each type that the group handles. The types must be listed on one base type, and all
     /// options except <see cref="ConsumerOptions{T}.OrderingKey"/> must be equal. Each message goes to the handler of
-    /// its most specific type, and an ordering key has one order across the types.
+    /// its most specific type, and messages with equal ordering keys are handled in sequence, whatever their types.
     /// </remarks>
     /// <param name="services">The services. They must include a flood with a store.</param>
     /// <param name="topic">The topic.</param>

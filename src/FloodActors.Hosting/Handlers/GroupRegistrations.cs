@@ -42,9 +42,9 @@ internal static class GroupRegistrations
             if (Equals(expected, actual)) continue;
             throw new InvalidOperationException(
                 $"The handlers of the group '{group}' of the topic '{topic}' form one member, but {name} is "
-                + $"'{expected ?? "null"}' for {first.Handler.Name} of {first.Consumer.Type.Name}, and "
-                + $"'{actual ?? "null"}' for {handler.Name} of {consumer.Type.Name}. Give them the same {name}, or "
-                + "separate groups. Only OrderingKey may differ.");
+                + $"'{expected ?? "null"}' for {first.Handler.Name} (type {first.Consumer.Type.Name}), and "
+                + $"'{actual ?? "null"}' for {handler.Name} (type {consumer.Type.Name}). Give them the same {name}, "
+                + "or separate groups. Only OrderingKey may differ.");
         }
         if (registration == first) _ = CreateHandler(services, node, flood, topic, group!);
     }

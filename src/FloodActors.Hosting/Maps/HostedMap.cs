@@ -45,7 +45,7 @@ internal sealed class HostedMap<T>(IServiceProvider services, Func<FloodTopic<T>
     {
         try
         {
-            return await topic.CurrentMapAsync().ConfigureAwait(false);
+            return await topic.OpenUpToDateMapAsync().ConfigureAwait(false);
         }
         catch (ObjectDisposedException e)
         {

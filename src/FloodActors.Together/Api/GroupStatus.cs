@@ -89,8 +89,8 @@ public enum GroupState
     Paused = 4,
 
     /// <summary>
-    /// The member has no partitions, because its handler keeps failing or its ordering key version differs from the
-    /// group's.
+    /// The member has no partitions, because its handler keeps failing, its ordering key version differs from the
+    /// group's, or another member handles more message types.
     /// </summary>
     Standby = 5,
 

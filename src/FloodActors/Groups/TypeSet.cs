@@ -5,8 +5,9 @@ using System.Text;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// The types that a group member's handlers receive. Each type is the XxHash32 of its upper-case name, which keeps the
-/// checkpoint of a large family small. The set is empty if the handler's type has no family.
+/// The types that a group member's handlers receive. Each type is the XxHash32 of its abbreviated name, which keeps the
+/// checkpoint of a large family small, and also matches a message that has only that name. The set is empty if the
+/// handler's type has no family.
 /// </summary>
 internal sealed class TypeSet
 {
@@ -47,5 +48,6 @@ internal sealed class TypeSet
 
     public bool Overlaps(TypeSet other) => _hashes.Overlaps(other._hashes);
 
-    private static uint HashOf(string name) => XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(name.ToUpperInvariant()));
+    private static uint HashOf(string name) =>
+        XxHash32.HashToUInt32(Encoding.UTF8.GetBytes(MessageTypeName.Abbreviate(name)));
 }

@@ -71,8 +71,8 @@ internal sealed class TypeRouter(TypeFamily reader)
     }
 
     /// <summary>
-    /// A discriminator in the JSON is part of the contract, so the message waits for a reader that knows it. Without
-    /// one, services never had to agree on discriminators, so the class name and the base types count too.
+    /// A discriminator in the JSON is part of the contract, so the reader must know it. If only the header has one, two
+    /// services may use different discriminators, so the class name and then the nearest known base type count too.
     /// </summary>
     private TypeDecision DecideForUnknownType(MessageTypeName type, bool isRecorded, ReadOnlySpan<byte> json)
     {

@@ -29,8 +29,8 @@ internal sealed class TypeWarningLog
             log.Warning(
                 "The handler {Handler} gets message {MessageId} of the topic '{Topic}' as {Type}, but the message "
                     + "records no type and fits several listed types. Publish with a listed type and a current "
-                    + "release, and start the handler after the earlier messages, in a group with StartFrom. "
-                    + "Further occurrences are not logged",
+                    + "release. To skip old messages, set ConsumerOptions.StartFrom, or subscribe with "
+                    + "StartPosition.Live. Further occurrences are not logged",
                 handler, message.Id, message.Topic, name);
     }
 }

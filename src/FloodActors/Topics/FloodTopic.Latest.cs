@@ -17,14 +17,16 @@ public sealed partial class FloodTopic<T>
     /// </param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>The map. Dispose it to stop the updates.</returns>
-    /// <exception cref="ObjectDisposedException">The node has ended, or leaves without a complete sync.</exception>
+    /// <exception cref="ObjectDisposedException">
+    /// The node has ended, or began to leave before its initial sync was complete.
+    /// </exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<FloodMap<T>> LatestMapAsync(
         Action<MessageUndecodable>? onUndecodable = null, CancellationToken cancellation = default) =>
         OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, _reader, onUndecodable), cancellation);
 
     /// <summary>Opens a map whose reads reflect every value that this node has accepted.</summary>
-    internal Task<FloodMap<T>> CurrentMapAsync()
+    internal Task<FloodMap<T>> OpenUpToDateMapAsync()
     {
         ThrowIfPattern("open a map on");
         return OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, _reader, null) { Unapplied = new() }, default);

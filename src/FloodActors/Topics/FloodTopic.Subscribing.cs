@@ -139,7 +139,9 @@ public sealed partial class FloodTopic<T>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <returns>The map. Dispose it to stop the updates.</returns>
     /// <exception cref="InvalidOperationException">The topic's name contains a wildcard.</exception>
-    /// <exception cref="ObjectDisposedException">The node has ended, or leaves without a complete sync.</exception>
+    /// <exception cref="ObjectDisposedException">
+    /// The node has ended, or began to leave before its initial sync was complete.
+    /// </exception>
     public Task<FloodMap<T>> MapAsync(CancellationToken cancellation = default)
     {
         ThrowIfPattern("open a map on");

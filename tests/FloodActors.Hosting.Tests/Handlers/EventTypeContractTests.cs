@@ -8,7 +8,7 @@ namespace FloodActors.Hosting.Tests;
 public sealed class EventTypeContractTests : EventTypeTest
 {
     [Fact]
-    public async Task Publisher_is_warned_once_of_a_type_that_is_not_listed_and_of_no_other()
+    public async Task Publisher_warns_once_for_an_unlisted_type_and_never_for_a_listed_type()
     {
         var flood = await StartAsync();
         await flood.Topic<Shop.Paid>("events").PublishAsync(new(1, 2));
@@ -152,7 +152,7 @@ public sealed class EventTypeContractTests : EventTypeTest
     }
 
     [Theory, InlineData(false), InlineData(true)]
-    public async Task Type_travels_beside_headers_of_every_size_that_an_untyped_value_allows(bool hasKey)
+    public async Task Recording_the_type_does_not_reduce_the_maximum_header_size(bool hasKey)
     {
         var flood = await StartAsync();
         var topic = new string('t', 100);

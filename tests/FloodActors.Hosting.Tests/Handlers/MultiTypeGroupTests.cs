@@ -48,6 +48,19 @@ public sealed class MultiTypeGroupTests : EventTypeTest
     }
 
     [Fact]
+    public async Task Handler_of_an_unlisted_subtype_does_not_take_the_messages_of_its_base_type()
+    {
+        var flood = await StartAsync(services => services
+            .AddFloodConsumer<Labelled<Shop.Paid>, Shop.Paid>("events", "billing")
+            .AddFloodConsumer<Labelled<PaidInCash>, PaidInCash>("events", "billing"));
+        await flood.Topic<Shop.Paid>("events").PublishAsync(new(1, 2));
+        await flood.Topic<PaidInCash>("events").PublishAsync(new(2, 2));
+
+        await WhenFinishedAsync(flood, handled: 2);
+        Assert.Equal(["Paid got Paid", "PaidInCash got PaidInCash"], Received.Order());
+    }
+
+    [Fact]
     public async Task Message_without_a_type_is_dead_lettered_only_if_it_fits_two_handlers()
     {
         var flood = await StartAsync(services => services
@@ -64,7 +77,7 @@ public sealed class MultiTypeGroupTests : EventTypeTest
     [Fact]
     public async Task Handlers_that_cannot_share_a_member_fail_the_start_and_say_what_to_change()
     {
-        await FailsAsync("MaxAttempts is '3' for Orders of Placed, and '4' for Orders", services => services
+        await FailsAsync("MaxAttempts is '3' for Orders (type Placed), and '4' for Orders", services => services
             .AddFloodConsumer<Orders, Shop.Placed>("events", "billing", new() { MaxAttempts = 3 })
             .AddFloodConsumer<Orders, Shop.Cancelled>("events", "billing", new() { MaxAttempts = 4 }));
         await FailsAsync("Placed and UserDeleted cannot be told apart", services => services
@@ -141,6 +154,8 @@ public sealed class MultiTypeGroupTests : EventTypeTest
             "the group has finished");
         Assert.Equal(handled, Received.Count);
     }
+
+    public sealed record PaidInCash(int Id, int Cents) : Shop.Paid(Id, Cents);
 
     /// <summary>Takes longer for an order than for its cancellation, which would otherwise overtake it.</summary>
     private sealed class Orders(ConcurrentQueue<object> received)

@@ -46,8 +46,9 @@ internal sealed record MessageTypeName(
     /// <summary>Returns a short value for the header field, which identifies the type but not its base types.</summary>
     public byte[] EncodeAbbreviated() => [(byte)(Flags() | AbbreviatedFlag), .. HashOf(Name)];
 
-    /// <summary>Returns the <see cref="Name"/> that a reader finds in an abbreviated field.</summary>
-    public static string Abbreviate(string name) => NameOf(HashOf(name));
+    /// <summary>Returns the <see cref="Name"/> that a reader finds in an abbreviated field. Idempotent.</summary>
+    public static string Abbreviate(string name) =>
+        name is ['#', ..] && name.Length == 1 + (2 * HashLength) ? name : NameOf(HashOf(name));
 
     /// <summary>Decodes a header field. Returns null if it is empty or malformed. Safe for untrusted input.</summary>
     public static MessageTypeName? Parse(ReadOnlySpan<byte> field)

@@ -62,7 +62,7 @@ internal sealed partial class GroupRunner : IGroupDriver
     bool IGroupDriver.IsSibling(object payload) =>
         _handler.Decide((FloodMessage)payload).Outcome == TypeOutcome.PassOver;
 
-    string? IGroupDriver.ForeignTypeOf(object payload) => ForeignTypeOf(_handler.Decide((FloodMessage)payload));
+    string? IGroupDriver.UnhandledTypeOf(object payload) => UnhandledTypeOf(_handler.Decide((FloodMessage)payload));
 
     ulong? IGroupDriver.KeyHashOf(object payload) => _handler.KeyHashOf((FloodMessage)payload);
 
@@ -138,7 +138,7 @@ internal sealed partial class GroupRunner : IGroupDriver
         else _log.Error(report.Error, "{Text}", report.Text);
     }
 
-    private static string? ForeignTypeOf(in TypeDecision decision) =>
+    private static string? UnhandledTypeOf(in TypeDecision decision) =>
         decision.Outcome == TypeOutcome.Deliver ? null : decision.TypeName;
 
     private void OnCheckpointWritten(GroupMemberStateMachine member, AppendResult result)
@@ -350,7 +350,7 @@ internal sealed partial class GroupRunner : IGroupDriver
         {
             if (message is not null) decision = _handler.Decide(message);
             if (decision.Outcome == TypeOutcome.PassOver)
-                return new HandlerCallResult(HandlerCallOutcome.Sibling) { ForeignType = decision.TypeName };
+                return new HandlerCallResult(HandlerCallOutcome.Sibling) { UnhandledType = decision.TypeName };
             var isConfirmed = Environment.TickCount64 - call.StartedAt < DelayedStartMs;
             if (!isConfirmed) Enter(member => isConfirmed = member.ConfirmStart(call));
             if (!isConfirmed) return new HandlerCallResult(HandlerCallOutcome.Failed);
@@ -370,7 +370,7 @@ internal sealed partial class GroupRunner : IGroupDriver
                     new HandlerCallResult(HandlerCallOutcome.Postponed, e, (long)retry.Delay.TotalMilliseconds),
                 DeadLetterException when message is not null => new HandlerCallResult(HandlerCallOutcome.Rejected, e),
                 UnreadableMessageException or UndecodablePayloadException =>
-                    new HandlerCallResult(HandlerCallOutcome.Unreadable, e) { ForeignType = ForeignTypeOf(decision) },
+                    new(HandlerCallOutcome.Unreadable, e) { UnhandledType = UnhandledTypeOf(decision) },
                 _ => new HandlerCallResult(HandlerCallOutcome.Failed, e),
             };
         }

@@ -30,8 +30,8 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader, TypeFamily?
     public override TypeSet Types => field ??= TypeSet.Of(ReceivedTypes);
 
     /// <summary>
-    /// Members of 0.2.0-main.9 compare this name, so it is theirs. They know a type only with a built-in JSON codec,
-    /// and only from a base type's discriminator that is no member's name.
+    /// The name as 0.2.0-main.9 computes it, because its members compare this value. It is <c>*</c> unless the codec is
+    /// a built-in JSON codec, and a base type lists discriminators under a property name that no member uses.
     /// </summary>
     public override string TypeName { get; } = family is { Contract: not null }
         && family.Listed.Any(one => one.Base != family.Type && !family.HasMemberNamed(one.Property))

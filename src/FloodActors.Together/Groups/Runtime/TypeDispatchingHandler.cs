@@ -66,8 +66,8 @@ internal sealed class TypeDispatchingHandler : GroupHandler
         && first.Listed.Select(one => one.Base).Intersect(second.Listed.Select(one => one.Base)).Any();
 
     /// <summary>
-    /// Returns the handler that gets a message. If none does, returns the one that has the most to report. Returns null
-    /// for a message without a type that unrelated handlers would read equally well.
+    /// Returns the handler that gets a message. If none does, prefers one that cannot decode the message or has a
+    /// warning. Returns null for a message without a type that unrelated handlers would read equally well.
     /// </summary>
     private (TopicGroupHandler? Handler, TypeDecision Decision) Choose(FloodMessage message)
     {
@@ -76,13 +76,15 @@ internal sealed class TypeDispatchingHandler : GroupHandler
         foreach (var handler in _handlers)
         {
             var decision = handler.DecideSilently(message);
-            if (decision is { Outcome: TypeOutcome.Deliver, Fit: null }) return (handler, decision);
+            // A handler that gets the value as its own type precedes one that would only read it as another type.
+            if (decision.ValueType is not null) return (handler, decision);
             if (decision.Outcome == TypeOutcome.Deliver) (guesses ??= []).Add((handler, decision));
             else if (refusal.Handler is null || decision.Outcome == TypeOutcome.Undecodable
                 || decision.Warning != TypeWarning.None)
                 refusal = (handler, decision);
         }
         if (guesses is null) return refusal;
+        if (guesses.Find(guess => guess.Decision.Fit is null) is { Handler: not null } named) return named;
         var best = guesses.MaxBy(guess => guess.Decision.Fit);
         return guesses.TrueForAll(
             other => other.Decision.Fit < best.Decision.Fit || best.Handler.Type.IsAssignableTo(other.Handler.Type))

@@ -13,7 +13,7 @@ internal sealed class AddedTypePolicy(GroupContext context)
 {
     /// <summary>The reason of a dead letter whose successor has stopped before it handled the message.</summary>
     public const string SuccessorStopped =
-        "Only a member that has stopped had a handler for the message's type. Retry it when such a member runs.";
+        "No running member has a handler for the message's type. Retry the message after you start one.";
 
     /// <summary>How long a member that has announced its types may take to join, as when it copies a store.</summary>
     internal const long JoinTimeoutMs = 10 * TimeSpan.MillisecondsPerMinute;
@@ -48,12 +48,13 @@ internal sealed class AddedTypePolicy(GroupContext context)
         _hasWarned = true;
         context.Report(
             GroupDiagnosticEventKind.TypesDiffer,
-            "The last member that receives further types than this one has stopped, so the group no longer keeps new "
-            + "messages of those types for it. Complete the update, unless it is being rolled back");
+            "The last member that handles more types than this one is gone. Waiting messages of those types become "
+            + "dead letters, and new ones are passed over or dead-lettered. Start an instance with those handlers, "
+            + "unless you removed them on purpose");
     }
 
     /// <summary>Returns whether a message that this member does not receive must wait for a successor.</summary>
-    /// <param name="type">The message's <see cref="IGroupDriver.ForeignTypeOf"/>.</param>
+    /// <param name="type">The message's <see cref="IGroupDriver.UnhandledTypeOf"/>.</param>
     public bool MustHold(string? type)
     {
         if (type is null || _successors.Count == 0) return false;
@@ -65,7 +66,7 @@ internal sealed class AddedTypePolicy(GroupContext context)
     /// <summary>Marks a queued message that must wait for a successor. Returns whether it must.</summary>
     public bool TryHold(WorkItem item)
     {
-        if (!MustHold(item.ForeignType)) return false;
+        if (!MustHold(item.UnhandledType)) return false;
         return item.IsHeld = true;
     }
 

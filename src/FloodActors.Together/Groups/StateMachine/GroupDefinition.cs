@@ -39,7 +39,7 @@ internal sealed class GroupDefinition
     public string Rule { get; }
 
     /// <summary>
-    /// A variant of <see cref="Rule"/> that a failing member advertises in order to give up its partitions (standby).
+    /// A variant of <see cref="Rule"/> that a member advertises in order to give up its partitions (standby).
     /// Every release assigns no partitions to a member that advertises a different string from the others. The member
     /// stays reachable and keeps its vote in the quorum.
     /// </summary>

@@ -255,7 +255,8 @@ internal sealed partial class GroupMemberStateMachine
     {
         if (!HasJoined || entry.SequenceId.Low == 0 || entry.Payload is not { } payload
             || !_context.Driver.IsSibling(payload)
-            || _context.AddedTypes.MustHold(_context.Driver.ForeignTypeOf(payload)) || !_context.Siblings.TryPassOver())
+            || _context.AddedTypes.MustHold(_context.Driver.UnhandledTypeOf(payload))
+            || !_context.Siblings.TryPassOver())
             return false;
         // The owner writes a completion record, because another node's copy of the message may have another number.
         if (_coordinator.Owned.Contains(PartitionSet.PartitionOf(PartitionSet.KeyHashOf(entry.Id))))

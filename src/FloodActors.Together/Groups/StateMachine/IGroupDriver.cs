@@ -25,7 +25,7 @@ internal interface IGroupDriver
     bool IsSibling(object payload) => false;
 
     /// <summary>The name of a message's type if it is a sibling or unknown; otherwise null.</summary>
-    string? ForeignTypeOf(object payload) => null;
+    string? UnhandledTypeOf(object payload) => null;
 
     /// <summary>The hash of a message's ordering key; null if this program cannot decode the message.</summary>
     ulong? KeyHashOf(object payload);

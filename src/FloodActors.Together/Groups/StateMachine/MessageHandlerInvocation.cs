@@ -73,8 +73,8 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
 internal readonly record struct HandlerCallResult(
     HandlerCallOutcome Outcome, Exception? Error = null, long RetryAfterMs = 0)
 {
-    /// <inheritdoc cref="IGroupDriver.ForeignTypeOf"/>
-    public string? ForeignType { get; init; }
+    /// <inheritdoc cref="IGroupDriver.UnhandledTypeOf"/>
+    public string? UnhandledType { get; init; }
 
     public string Reason => Error?.Message ?? "";
 

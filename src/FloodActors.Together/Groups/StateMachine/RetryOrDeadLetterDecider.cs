@@ -72,7 +72,7 @@ internal sealed class RetryOrDeadLetterDecider(
         if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
         if (item.IsClosed) return null;
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
-        item.ForeignType = result.ForeignType;
+        item.UnhandledType = result.UnhandledType;
         if (context.AddedTypes.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
         if (result.Outcome == HandlerCallOutcome.Sibling) return OnSibling(item);
         if (result.Outcome == HandlerCallOutcome.StoreFailed || (call.IsCancelled && call.TimedOutAt is null))
@@ -90,7 +90,7 @@ internal sealed class RetryOrDeadLetterDecider(
         // An undecodable message is no sign of an outage, and an unknown type is not even a fault of this member.
         var isUnreadable = result.Outcome == HandlerCallOutcome.Unreadable;
         if (!isRequested && !isUnreadable) failures.OnFailure(item.Id, history, reason);
-        if (isUnreadable && result.ForeignType is null) failures.OnLocalFailure(item.Id, history, reason);
+        if (isUnreadable && result.UnhandledType is null) failures.OnLocalFailure(item.Id, history, reason);
 
         var hasSucceededSince = failures.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
         history.SuccessesBefore = failures.Successes;
@@ -217,7 +217,7 @@ internal sealed class RetryOrDeadLetterDecider(
         var text = $"Message {item.Id} is dead-lettered after {Plural.Count(count, "attempt")}: {reason}";
         context.Driver.Report(new(GroupDiagnosticEventKind.DeadLettered, text, error)
         {
-            RepeatsWarning = item.ForeignType is not null && error is UnreadableMessageException,
+            RepeatsWarning = item.UnhandledType is not null && error is UnreadableMessageException,
         });
         progress.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected);
         return true;

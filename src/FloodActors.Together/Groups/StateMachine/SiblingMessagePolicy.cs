@@ -29,7 +29,7 @@ internal sealed class SiblingMessagePolicy(GroupContext context)
     /// <summary>The number of messages that this member has passed over.</summary>
     public long PassedOver { get; private set; }
 
-    /// <summary>Takes the types from a checkpoint. Earlier releases record only their name, or nothing.</summary>
+    /// <summary>Takes the types from a checkpoint. Earlier releases record only a name, or no type.</summary>
     public void OnMember(Member member, string? type, bool isStopped, TypeSet types)
     {
         var own = context.Driver.Types;

@@ -312,7 +312,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
             SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
             ReceivedUnixMs = entry.StoredUnixMs, AppendedUnixMs = entry.AppendedUnixMs,
             IsSibling = driver.TypeName is not null && entry.Payload is not null && driver.IsSibling(entry.Payload),
-            ForeignType = entry.Payload is null ? null : driver.ForeignTypeOf(entry.Payload),
+            UnhandledType = entry.Payload is null ? null : driver.UnhandledTypeOf(entry.Payload),
         };
         context.AddedTypes.TryHold(item);
         // A message that is read ahead may wait for long, so it leaves room for the payloads that are needed sooner.

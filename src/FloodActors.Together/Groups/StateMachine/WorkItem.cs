@@ -41,8 +41,8 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
     /// <inheritdoc cref="IGroupDriver.IsSibling"/>
     public bool IsSibling { get; init; }
 
-    /// <inheritdoc cref="IGroupDriver.ForeignTypeOf"/>
-    public string? ForeignType { get; set; }
+    /// <inheritdoc cref="IGroupDriver.UnhandledTypeOf"/>
+    public string? UnhandledType { get; set; }
 
     /// <summary>Whether the message has waited for a member that receives its type. It is never passed over.</summary>
     public bool IsHeld { get; set; }

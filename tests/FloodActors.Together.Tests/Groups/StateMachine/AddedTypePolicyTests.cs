@@ -10,8 +10,8 @@ public sealed class AddedTypePolicyTests
 
     private readonly GroupMemberTestHarness _group = new GroupMemberTestHarness
     {
-        TypeName = "placed", Types = TypeSet.Of("placed"), ForeignType = "cancelled",
-        Handler = _ => new HandlerCallResult(HandlerCallOutcome.Sibling) { ForeignType = "cancelled" },
+        TypeName = "placed", Types = TypeSet.Of("placed"), UnhandledType = "cancelled",
+        Handler = _ => new HandlerCallResult(HandlerCallOutcome.Sibling) { UnhandledType = "cancelled" },
     }.Run(5_000);
 
     private GroupStatus Status => _group.Member.Status;
@@ -25,6 +25,10 @@ public sealed class AddedTypePolicyTests
         _group.Run(10_000);
         Assert.Equal((lag, 0, GroupState.Active), (Status.Lag, Status.DeadLetters, Status.State));
     }
+
+    [Theory, InlineData("Cancelled", true), InlineData("paid", false)]
+    public void Type_is_also_recognized_by_the_abbreviated_name_of_a_full_header(string type, bool isAdded) =>
+        Assert.Equal(isAdded, BothTypes.Contains(MessageTypeName.Abbreviate(type)));
 
     [Fact]
     public void Member_goes_on_standby_with_the_first_held_message_and_not_before()

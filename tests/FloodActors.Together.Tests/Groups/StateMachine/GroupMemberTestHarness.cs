@@ -74,11 +74,11 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
     public TypeSet Types { get; init; } = TypeSet.Empty;
 
     /// <summary>The name of every message's sibling type.</summary>
-    public string? ForeignType { get; init; }
+    public string? UnhandledType { get; init; }
 
     public bool IsSibling(object payload) => TypeName is not null;
 
-    public string? ForeignTypeOf(object payload) => ForeignType;
+    public string? UnhandledTypeOf(object payload) => UnhandledType;
 
     public MessageId Publish(ulong keyHash = 0, long ageMs = 0)
     {
