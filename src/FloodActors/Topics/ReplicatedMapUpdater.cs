@@ -17,6 +17,7 @@ internal sealed class ReplicatedMapUpdater<T>(
     : SubscriberDeliverySink
 {
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _keysGate = new(); // keeps the keys of Values unchanged while they are counted
     private int _raisingThread;
 
     public event Action<FloodMapChange<T>>? Changed;
@@ -30,7 +31,7 @@ internal sealed class ReplicatedMapUpdater<T>(
     /// <summary>The updates that reads reflect before they are applied; null if reads may lag.</summary>
     public UnappliedMapUpdates? Unapplied { get; init; }
 
-    public int Count => Unapplied is { IsEmpty: false } unapplied ? Merge(unapplied).Count() : Values.Count;
+    public int Count => Unapplied is { IsEmpty: false } unapplied ? CountWith(unapplied) : Values.Count;
 
     public IEnumerable<KeyValuePair<string, T>> Entries =>
         Unapplied is { IsEmpty: false } unapplied ? Merge(unapplied) : Values;
@@ -73,6 +74,13 @@ internal sealed class ReplicatedMapUpdater<T>(
         value = default;
         return !update.IsRemoval && !reader.IsSibling(update)
             && (TryRead(update, out value, out _) || Values.TryGetValue(key, out value));
+    }
+
+    private int CountWith(UnappliedMapUpdates unapplied)
+    {
+        var updates = unapplied.Snapshot();
+        var present = updates.Count(update => TryGetValue(update.Key, update.Value, out _));
+        lock (_keysGate) return Values.Count - updates.Keys.Count(Values.ContainsKey) + present;
     }
 
     private IEnumerable<KeyValuePair<string, T>> Merge(UnappliedMapUpdates unapplied)
@@ -150,7 +158,7 @@ internal sealed class ReplicatedMapUpdater<T>(
 
     private void Set(string key, T value)
     {
-        Values[key] = value;
+        lock (_keysGate) Values[key] = value;
         RaiseChanged(new FloodMapChange<T>(key, value));
     }
 
@@ -190,7 +198,9 @@ internal sealed class ReplicatedMapUpdater<T>(
 
     private void Remove(string key)
     {
-        if (Values.TryRemove(key, out _)) RaiseChanged(new FloodMapChange<T>(key));
+        lock (_keysGate)
+            if (!Values.TryRemove(key, out _)) return;
+        RaiseChanged(new FloodMapChange<T>(key));
     }
 
     private void RaiseChanged(FloodMapChange<T> change)
