@@ -9,12 +9,12 @@ internal static partial class MessageHeader
     public static ReadOnlySpan<byte> TypeOf(ReadOnlySpan<byte> header) => Field(header, TypeTag);
 
     /// <summary>
-    /// Abbreviates the type unless the header has room for a trace and for the fields that relays add. An abbreviated
+    /// Abbreviates the type unless the header has room for further fields, and for those of relays. An abbreviated
     /// type always fits, so recording a type never makes a message too large.
     /// </summary>
-    private static byte[] FitType(byte[] header)
+    private static byte[] FitType(byte[] header, int furtherBytes = TraceField)
     {
-        var reservedBytes = TraceField + (LifetimeOf(header) > 0 ? RelayFieldsBytes : 0);
+        var reservedBytes = furtherBytes + (LifetimeOf(header) > 0 ? RelayFieldsBytes : 0);
         if (BaseLength(header) + reservedBytes <= MaxLength || MessageTypeName.Parse(TypeOf(header)) is not { } type)
             return header;
         var at = 0;
