@@ -9,7 +9,12 @@ namespace FloodActors.Topics;
 /// </summary>
 internal sealed class TypeRouter(TypeFamily reader)
 {
+    /// <summary>Peers choose the member names, so only this many decisions are cached, each for a short list.</summary>
+    private const int MaxCachedDecisions = 64, MaxCachedNamesLength = 4096;
+
     private readonly ConcurrentDictionary<Type, JsonShape?> _shapes = [];
+    private readonly ConcurrentDictionary<string, TypeDecision> _decisionsByNames = [];
+    private int _cachedCount;
 
     public TypeFamily Family => reader;
 
@@ -57,7 +62,10 @@ internal sealed class TypeRouter(TypeFamily reader)
 
     private TypeDecision DecideByName(MessageTypeName type, bool isRecorded, ReadOnlySpan<byte> json)
     {
-        if (!type.IsListed && reader.FindClass(type.ClassName) is { } known) return DecideByType(known);
+        // Two base types can give one discriminator to different classes, so a class name that agrees with it wins.
+        if (reader.FindClass(type.ClassName) is { } known
+            && (!type.IsListed || reader.IsListedAs(known, type.Discriminators)))
+            return DecideByType(known);
         return reader.FindListed(type.Name) is { } listed
             ? DecideByType(listed.Type, listed.Discriminator) : DecideForUnknownType(type, isRecorded, json);
     }
@@ -77,6 +85,9 @@ internal sealed class TypeRouter(TypeFamily reader)
     private TypeDecision DecideForUnknownType(MessageTypeName type, bool isRecorded, ReadOnlySpan<byte> json)
     {
         var isInContract = reader.Contract is not null && reader.FindDiscriminator(json) is not null;
+        if (TypeInBody(json)?.Name is { } written && type.Discriminators.Contains(written)
+            && reader.FindListed(written) is { } listed)
+            return DecideByType(listed.Type, written);
         if (reader.FindClass(type.ClassName) is { } known && (!isInContract || reader.ListingOf(known) is null))
             return DecideByType(known);
         var name = type.Discriminators.FirstOrDefault() ?? type.ClassName;
@@ -86,7 +97,8 @@ internal sealed class TypeRouter(TypeFamily reader)
         if (parent is not null && !reader.Accepts(parent)) return passedOver;
         if (parent?.IsAssignableTo(reader.Type) == true && (!isInContract || reader.IgnoresUnknownTypes))
             return Deliver(name, parent);
-        if (!reader.IsRoot) return !type.IsListed && reader.Own is not null ? passedOver : unknown;
+        if (reader is { IsRoot: false } and not { Contract: null, Type.IsAbstract: true })
+            return !type.IsListed && reader.Own is not null ? passedOver : unknown;
 
         // A concrete base type reads the value as itself, unless System.Text.Json wrote a discriminator that it would
         // refuse. The application's own codec decides for itself.
@@ -94,11 +106,21 @@ internal sealed class TypeRouter(TypeFamily reader)
         return reader.Contract is null || !(reader.Type.IsAbstract || isRefused) ? Deliver(name) : unknown;
     }
 
-    /// <summary>Passes over a message without a type if it fits another type exactly, and not the reader's.</summary>
     private TypeDecision DecideByMembers(ReadOnlySpan<byte> json)
     {
-        if (JsonShape.NamesIn(json, reader.Options) is not { } found) return new() { Fit = JsonFit.None };
-        var names = JsonShape.Normalize(found);
+        if (JsonShape.NamesIn(json, reader.Options) is not { } names) return new() { Fit = JsonFit.None };
+        var key = string.Join('\0', names);
+        if (_decisionsByNames.TryGetValue(key, out var decision)) return decision;
+        decision = DecideByMembers(JsonShape.Normalize(names));
+        if (_cachedCount < MaxCachedDecisions && key.Length <= MaxCachedNamesLength
+            && _decisionsByNames.TryAdd(key, decision))
+            Interlocked.Increment(ref _cachedCount);
+        return decision;
+    }
+
+    /// <summary>Passes over a message without a type if it fits another type exactly, and not the reader's.</summary>
+    private TypeDecision DecideByMembers(HashSet<string> names)
+    {
         var delivered = new TypeDecision { Fit = FitOf(reader.Type) };
         var others = reader.Listed.Where(one => !reader.Accepts(one.Type) && FitOf(one.Type) == JsonFit.Exact).ToList();
         if (others.Count == 0) return delivered;

@@ -74,8 +74,10 @@ internal sealed class TypedValueWriter<T>(JsonTypeInfo? contract, TypeFamily? de
     private WrittenType? Create(Type valueType)
     {
         if ((valueType == typeof(T) ? declared : TypeFamily.Of(valueType, contract)) is not { } family) return null;
+        // If several base types list a type, the discriminator that the declared type uses comes first.
         var lineage = family.Listed.Where(one => one.Type.IsAssignableFrom(valueType))
-            .OrderByDescending(one => TypeFamilyResolver.AncestorsOf(one.Type).Count()).ToList();
+            .OrderByDescending(one => TypeFamilyResolver.AncestorsOf(one.Type).Count())
+            .ThenByDescending(one => (one.Base == typeof(T), one.Base.IsAssignableFrom(typeof(T)))).ToList();
         // A subclass that is not listed, such as a proxy, is sent as the declared type or as a listed subtype of it.
         var type = lineage.FirstOrDefault()?.Type is { } nearest && nearest.IsAssignableTo(typeof(T)) ? nearest
             : declared is { IsBase: false, Type.IsAbstract: false } ? typeof(T) : valueType;

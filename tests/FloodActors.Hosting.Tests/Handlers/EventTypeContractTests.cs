@@ -106,6 +106,36 @@ public sealed class EventTypeContractTests : EventTypeTest
         await ExpectAsync(new Charge(2, data), new Charge(3, data));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Type_that_two_base_types_number_differently_reaches_only_its_own_readers(bool isAppended)
+    {
+        var flood = await StartAsync();
+        await flood.SubscribeAsync<Third>("events", RecordAsync);
+        await flood.SubscribeAsync<First>("events", RecordAsync);
+        await flood.SubscribeAsync<IShifted>("events", RecordAsync);
+
+        await flood.Topic<IShifted>("events").PublishAsync(new Second(2));
+        if (isAppended) await flood.Topic<First>("events").AppendAsync(new First(1));
+        else await flood.Topic<IShifted>("events").PublishAsync(new First(1));
+        await flood.Topic<IShifted>("events").PublishAsync(new Third(3));
+
+        await Eventually.Holds(() => Received.OfType<Third>().Count(one => one.C == 3) == 2, "the last value arrives");
+        await Eventually.Holds(() => Received.Count >= 5, "all values arrive");
+        Assert.Equal(
+            ["First { A = 1 }", "First { A = 1 }", "Second { B = 2 }", "Third { C = 3 }", "Third { C = 3 }"],
+            Received.Select(value => $"{value}").Order());
+    }
+
+    [Fact]
+    public async Task Codec_of_an_abstract_intermediate_type_decides_for_a_type_that_is_not_listed()
+    {
+        var flood = await StartAsync();
+        var vouchers = flood.Topic("events", new NumberCodec<Voucher>(value => value.Id, id => new GiftCard(id)));
+        await vouchers.SubscribeAsync(RecordAsync);
+        await vouchers.PublishAsync(new GiftCard(1));
+        await ExpectAsync(new GiftCard(1));
+    }
+
     [Fact]
     public async Task Reader_warns_once_when_it_passes_over_its_base_type_but_not_for_a_sibling()
     {
@@ -205,6 +235,22 @@ public sealed class EventTypeContractTests : EventTypeTest
     public sealed record Charge(int Id, string Type) : Transaction;
 
     public sealed record Refund(int Id) : Transaction;
+
+    [JsonDerivedType(typeof(First), 1), JsonDerivedType(typeof(Second), 2)]
+    public interface INumbered;
+
+    [JsonDerivedType(typeof(Third), 1), JsonDerivedType(typeof(First), 2), JsonDerivedType(typeof(Second), 3)]
+    public interface IShifted;
+
+    public sealed record First(int A) : INumbered, IShifted;
+
+    public sealed record Second(int B) : INumbered, IShifted;
+
+    public sealed record Third(int C) : IShifted;
+
+    public abstract record Voucher(int Id) : Shop.OrderEvent;
+
+    public sealed record GiftCard(int Id) : Voucher(Id);
 
     private sealed class NumberCodec<T>(Func<T, int> write, Func<int, T> read) : IFloodCodec<T>
     {
