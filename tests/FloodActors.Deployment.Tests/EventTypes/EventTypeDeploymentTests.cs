@@ -32,18 +32,46 @@ public sealed class EventTypeDeploymentTests
             handled.GroupBy(one => one.Key), order => Assert.Equal("Placed", order.MinBy(one => one.Timestamp)!.Kind));
     }
 
-    [Theory, InlineData(3, 1, 300), InlineData(5, 64, 2000)]
-    public async Task Handlers_find_the_map_value_that_was_set_before_their_message(int replicas, int callers, int size)
+    [Fact]
+    public async Task Rolling_update_loses_no_event_when_an_old_and_an_updated_member_are_killed()
+    {
+        await using var shop = new ShopProcesses(3);
+        for (var index = 0; index < 3; index++) shop.Start(index, ShopVersion.WithoutHandler);
+        await shop.WhenJoinedAsync();
+
+        // The second step kills the only updated member while the old members are on standby.
+        foreach (var index in new[] { 0, 0, 1, 2 })
+        {
+            await shop.KillAsync(index);
+            var before = CountOf(shop, "Cancelled");
+            shop.Start(index, ShopVersion.WithHandler);
+            await shop.WhenJoinedAsync();
+            await shop.UntilAsync(() => CountOf(shop, "Cancelled") >= before + 50, "cancellations are handled");
+        }
+        for (var index = 0; index < 3; index++) await shop.AskAsync(index, ShopApplication.Pause);
+
+        var published = shop.Events("published").Select(one => (one.Kind, one.Key)).ToHashSet();
+        await shop.UntilAsync(
+            () => published.IsSubsetOf(shop.Events("handled").Select(one => (one.Kind, one.Key))),
+            "every event is handled");
+    }
+
+    [Theory]
+    [InlineData(ShopApplication.Price, 3, 1, 300), InlineData(ShopApplication.Price, 5, 64, 2000)]
+    [InlineData(ShopApplication.Ask, 3, 16, 300)]
+    public async Task Handlers_find_the_map_value_that_was_set_before_their_message(
+        string command, int replicas, int callers, int size)
     {
         const int Count = 10_000;
         await using var shop = new ShopProcesses(replicas);
         for (var index = 0; index < replicas; index++) shop.Start(index, ShopVersion.Pricing);
         await shop.WhenJoinedAsync();
 
-        await shop.SendAsync(0, $"{ShopApplication.Price} {Count} {callers} {size}");
+        await shop.SendAsync(0, $"{command} {Count} {callers} {size}");
 
-        // Each replica's subscriber gets every message, and one member of the group does.
-        await shop.UntilAsync(() => shop.Events("handled").Count >= Count * (replicas + 1), "every item is handled");
+        // Each replica gets every query and every message, and one member of the group gets each message.
+        var calls = Count * (command == ShopApplication.Ask ? replicas : replicas + 1);
+        await shop.UntilAsync(() => shop.Events("handled").Count >= calls, "every item is handled");
         Assert.Equal(0, CountOf(shop, "Missed"));
     }
 

@@ -35,9 +35,11 @@ internal sealed record ShopOptions(string Name, ShopVersion Version, Dictionary<
 /// </summary>
 internal static class ShopApplication
 {
-    public const string Pause = "pause", Paused = "paused", Price = "price", Members = "members";
+    public const string Pause = "pause", Paused = "paused", Price = "price", Ask = "ask", Members = "members";
 
     private const string Topic = "orders", Group = "billing";
+
+    private static readonly PublishOptions Durably = new() { Durability = DurabilityLevel.OnDisk };
 
     public static async Task RunAsync(HostApplicationBuilder builder, string arguments)
     {
@@ -50,13 +52,16 @@ internal static class ShopApplication
         await host.StartAsync();
 
         var flood = host.Services.GetRequiredService<Flood>();
+        if (host.Services.GetService<IFloodMap<string>>() is { } prices)
+            await flood.AnswerAsync<string, bool>(Price, new PriceReader(prices).FindAsync);
         using var pause = new CancellationTokenSource();
         var publishing = version == ShopVersion.Pricing
             ? Task.CompletedTask : PublishAsync(flood, name, version, pause.Token);
         while (await Program.ReadLineAsync() is { } line and not Program.Stop)
         {
-            if (line.Split(' ') is [Price, var count, var callers, var size])
-                await SetPricesAsync(host.Services, int.Parse(count), int.Parse(callers), new('9', int.Parse(size)));
+            if (line.Split(' ') is [(Price or Ask) and var command, var count, var callers, var size])
+                await SetPricesAsync(
+                    host.Services, command == Ask, int.Parse(count), int.Parse(callers), new('9', int.Parse(size)));
             if (line == Members)
                 Console.WriteLine($"{Members} {flood.GetLocalGroups().Sum(group => group.Members.Count)}");
             if (line != Pause) continue;
@@ -103,17 +108,19 @@ internal static class ShopApplication
         async Task SendAsync<T>(T value)
             where T : IKeyed
         {
-            await flood.Topic<T>(Topic).PublishAsync(value, CancellationToken.None);
+            await flood.Topic<T>(Topic).PublishAsync(value, Durably, CancellationToken.None);
             Print("published", typeof(T).Name, value.Key);
         }
     }
 
-    private static Task SetPricesAsync(IServiceProvider services, int count, int callers, string price) =>
+    private static Task SetPricesAsync(IServiceProvider services, bool asks, int count, int callers, string price) =>
         Parallel.ForAsync(0, count, new ParallelOptions { MaxDegreeOfParallelism = callers }, async (number, token) =>
         {
             var item = $"item-{number}";
             await services.GetRequiredService<IFloodMap<string>>().SetAsync(item, price, cancellation: token);
-            await services.GetRequiredService<IFloodPublisher>().PublishAsync("items", item, cancellation: token);
+            var flood = services.GetRequiredService<Flood>();
+            if (asks) await flood.AskAllAsync<string, bool>(Price, item, TimeSpan.FromMinutes(1));
+            else await flood.Topic<string>("items").PublishAsync(item, token);
         });
 
     private static void Print(string action, string kind, string key) =>
@@ -163,7 +170,13 @@ internal static class ShopApplication
 
     private sealed class PriceReader(IFloodMap<string> prices) : IFloodHandler<string>
     {
-        public async Task HandleAsync(MessageContext<string> context) => Print(
-            "handled", await prices.GetValueOrDefaultAsync(context.Value) is null ? "Missed" : "Found", context.Value);
+        public Task HandleAsync(MessageContext<string> context) => FindAsync(context.Value);
+
+        public async Task<bool> FindAsync(string item)
+        {
+            var isFound = await prices.GetValueOrDefaultAsync(item) is not null;
+            Print("handled", isFound ? "Found" : "Missed", item);
+            return isFound;
+        }
     }
 }
