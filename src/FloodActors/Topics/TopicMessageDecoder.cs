@@ -109,7 +109,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
             if (writer != codec && !isRefused) value = fallback.WithoutRemovedMembers(message, value, reporter);
             else if (fallback.TryRead(message, isRefused, value, reporter, out var earlier)) return earlier;
         }
-        if (refusal is not null) throw Unreadable(refusal.Message, refusal);
+        if (refusal is not null) throw Unreadable(refusal.Message, refusal, IsFailure(writer, refusal));
         if (scan.MayNeedRenaming) (codec as JsonCodec<T>)?.Reader.ReadRenamed(body.Span, ref value, ref scan, decision);
         if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
         return value is not null || AllowsNull ? value : throw Unreadable("it is null");
@@ -137,6 +137,11 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
             return e;
         }
     }
+
+    /// <summary>A built-in codec or a format exception blames the bytes. Other failures may be temporary.</summary>
+    private static bool IsFailure(IFloodCodec<T> writer, Exception error) =>
+        writer.GetType().Assembly != typeof(FloodCodec).Assembly
+        && error is not (JsonException or FormatException or InvalidDataException);
 
     private TypeDecision DecideForValue(FloodMessage message) => TypeRouter.Decide(
         _router, MessageTypeName.Parse(MessageHeader.TypeOf(message.Header)),
@@ -181,7 +186,7 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         new($"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
             + $"'{message.Topic}' reads '{codec.Name}'.{details}");
 
-    private UnreadableMessageException Unreadable(string why, Exception? inner = null) =>
+    private UnreadableMessageException Unreadable(string why, Exception? inner = null, bool isFailure = false) =>
         new($"The codec '{codec.Name}' cannot read it as {typeof(T)}: {UntrustedTextSanitizer.EscapeMessage(why)}",
-            inner);
+            inner) { IsCodecFailure = isFailure };
 }

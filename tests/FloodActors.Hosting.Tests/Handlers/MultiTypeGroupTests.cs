@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -140,6 +141,19 @@ public sealed class MultiTypeGroupTests : EventTypeTest
         Assert.Empty(await WarningsAsync("shipped"));
     }
 
+    [Theory, InlineData(typeof(FormatException), false), InlineData(typeof(IOException), true)]
+    public async Task Member_pauses_for_a_codec_that_fails_but_not_for_malformed_messages(Type error, bool pauses)
+    {
+        var topic = (await StartAsync()).Topic("events", new ThrowingCodec(error));
+        var member = await topic.ConsumeAsync("billing", RecordAsync, new() { MaxAttempts = 2 });
+
+        for (var id = 0; id < 100; id++) await topic.PublishAsync(id);
+
+        await Eventually.Holds(
+            () => member.Status is { DeadLetters: 100 } or { State: GroupState.Paused }, "it has finished or paused");
+        Assert.Equal(pauses, member.Status.State == GroupState.Paused);
+    }
+
     private static async Task PublishUnknownTypesAsync(Flood flood)
     {
         for (var id = 0; id < 50; id++) await flood.Topic<NewerShop.Shipped>("events").PublishAsync(new(id));
@@ -168,6 +182,15 @@ public sealed class MultiTypeGroupTests : EventTypeTest
         }
 
         public async Task HandleAsync(MessageContext<Shop.Cancelled> context) => received.Enqueue(context.Value);
+    }
+
+    private sealed class ThrowingCodec(Type error) : IFloodCodec<int>
+    {
+        public string Name => "throwing";
+
+        public void Encode(int value, IBufferWriter<byte> into) => into.Write([(byte)value]);
+
+        public int Decode(ReadOnlyMemory<byte> body) => throw (Exception)Activator.CreateInstance(error)!;
     }
 
     private sealed class Labelled<T>(ConcurrentQueue<object> received) : IFloodHandler<T>

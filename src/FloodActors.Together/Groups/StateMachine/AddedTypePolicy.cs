@@ -20,6 +20,7 @@ internal sealed class AddedTypePolicy(GroupContext context)
 
     // A successor that has written a checkpoint counts until that checkpoint is removed.
     private readonly Dictionary<ulong, (TypeSet Types, long ExpiresAt)> _successors = [];
+    private readonly Dictionary<ulong, TypeSet> _running = [];
     private readonly HashSet<string> _heldTypes = [];
     private bool _hasWarned;
 
@@ -36,12 +37,18 @@ internal sealed class AddedTypePolicy(GroupContext context)
 
     public void OnCheckpoint(ulong member, TypeSet types, bool isStopped)
     {
-        if (isStopped) OnMemberRemoved(member);
-        else Add(member, types, long.MaxValue);
+        if (isStopped)
+        {
+            OnMemberRemoved(member);
+            return;
+        }
+        _running[member] = types;
+        Add(member, types, long.MaxValue);
     }
 
     public void OnMemberRemoved(ulong member)
     {
+        _running.Remove(member);
         if (!_successors.Remove(member) || _successors.Count > 0) return;
         _heldTypes.Clear();
         if (_hasWarned) return;
@@ -52,6 +59,9 @@ internal sealed class AddedTypePolicy(GroupContext context)
             + "dead letters, and new ones are passed over or dead-lettered. Start an instance with those handlers, "
             + "unless you removed them on purpose");
     }
+
+    /// <summary>Whether any running member receives a type, even one that is no successor.</summary>
+    public bool IsReceivedElsewhere(string type) => _running.Values.Any(types => types.Contains(type));
 
     /// <summary>Returns whether a message that this member does not receive must wait for a successor.</summary>
     /// <param name="type">The message's <see cref="IGroupDriver.UnhandledTypeOf"/>.</param>

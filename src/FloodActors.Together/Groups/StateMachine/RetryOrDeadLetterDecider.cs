@@ -87,10 +87,12 @@ internal sealed class RetryOrDeadLetterDecider(
         var hasRecovered = context.Definition.IsSingleton && context.Now - call.StartedAt > DelayMs(history.Count + 1);
         (history.Count, history.Reason) = (hasRecovered ? 1 : Math.Max(history.Count, call.Attempt), reason);
         (history.State, history.HasFailedHere) = (isRequested ? AttemptState.Ended : AttemptState.Failed, true);
-        // An undecodable message is no sign of an outage, and an unknown type is not even a fault of this member.
-        var isUnreadable = result.Outcome == HandlerCallOutcome.Unreadable;
+        // An undecodable message is no sign of an outage, and a type that no member knows is no fault of this member.
+        var isUnreadable = result is
+            { Outcome: HandlerCallOutcome.Unreadable, Error: not UnreadableMessageException { IsCodecFailure: true } };
         if (!isRequested && !isUnreadable) failures.OnFailure(item.Id, history, reason);
-        if (isUnreadable && result.UnhandledType is null) failures.OnLocalFailure(item.Id, history, reason);
+        if (isUnreadable && (result.UnhandledType is not { } type || context.AddedTypes.IsReceivedElsewhere(type)))
+            failures.OnLocalFailure(item.Id, history, reason);
 
         var hasSucceededSince = failures.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
         history.SuccessesBefore = failures.Successes;

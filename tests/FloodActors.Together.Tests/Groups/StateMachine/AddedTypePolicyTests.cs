@@ -42,6 +42,24 @@ public sealed class AddedTypePolicyTests
         Assert.Empty(_group.Problems);
     }
 
+    [Theory, InlineData("cancelled", GroupState.Standby), InlineData("paid", GroupState.Active)]
+    public void Member_goes_on_standby_for_an_unknown_type_only_if_another_member_knows_it(
+        string known, GroupState state)
+    {
+        // The other member lacks the obsolete type, so it is no successor.
+        var group = new GroupMemberTestHarness
+        {
+            Types = TypeSet.Of("placed", "obsolete"),
+            Handler = _ => new HandlerCallResult(HandlerCallOutcome.Unreadable) { UnhandledType = "cancelled" },
+        };
+        group.Member.OnMemberType(group.AddResponsiveMember(2), null, isStopped: false, TypeSet.Of("placed", known));
+        group.Run(10_000);
+
+        for (var i = 0; i < 100; i++) group.Publish();
+
+        Assert.Equal(state, group.Run(3_000).Member.Status.State);
+    }
+
     [Fact]
     public void Held_message_becomes_a_dead_letter_when_the_successor_stops_and_later_ones_are_passed_over()
     {
