@@ -37,6 +37,20 @@ public sealed class MessageTypeHeaderTests
     }
 
     [Fact]
+    public void Type_is_abbreviated_only_once_although_every_further_field_lacks_room()
+    {
+        var subject = TopicCodecAndKey.Of(new('t', 128), "json").WithKey(new('k', 120), removes: false);
+        var trace = new ActivityContext(
+            ActivityTraceId.CreateRandom(), ActivitySpanId.CreateRandom(), default, "a=".PadRight(200, 's'));
+
+        var header = MessageHeader.Create(default, subject.WithType(LongName.Encode()));
+        header = MessageHeader.WithHeaders(header, new Dictionary<string, string> { ["h"] = "v" })!;
+        header = MessageHeader.WithBaggage(MessageHeader.WithTrace(header, trace), ["a=".PadRight(200, 'b')], out _);
+
+        Assert.Equal(NameIf(isAbbreviated: true), NameIn(header));
+    }
+
+    [Fact]
     public void Arbitrary_bytes_are_a_named_type_or_none()
     {
         var random = new Random(116);

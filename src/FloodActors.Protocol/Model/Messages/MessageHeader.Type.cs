@@ -15,7 +15,9 @@ internal static partial class MessageHeader
     private static byte[] FitType(byte[] header, int furtherBytes = TraceField)
     {
         var reservedBytes = furtherBytes + (LifetimeOf(header) > 0 ? RelayFieldsBytes : 0);
-        if (BaseLength(header) + reservedBytes <= MaxLength || MessageTypeName.Parse(TypeOf(header)) is not { } type)
+        if (BaseLength(header) + reservedBytes <= MaxLength
+            || TypeOf(header).Length <= MessageTypeName.AbbreviatedLength
+            || MessageTypeName.Parse(TypeOf(header)) is not { } type)
             return header;
         var at = 0;
         while (header[at] != TypeTag) at += 2 + header[at + 1];

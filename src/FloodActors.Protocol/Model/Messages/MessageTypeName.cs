@@ -19,6 +19,9 @@ namespace FloodActors;
 internal sealed record MessageTypeName(
     string ClassName, string[] Discriminators, bool IsListed, bool HasAddedDiscriminator = false)
 {
+    /// <summary>The length of an abbreviated field. A field that is no longer must not be abbreviated.</summary>
+    public const int AbbreviatedLength = 1 + HashLength;
+
     private const byte ListedFlag = 1;
     private const byte AddedFlag = 2;
     private const byte AbbreviatedFlag = 4;
