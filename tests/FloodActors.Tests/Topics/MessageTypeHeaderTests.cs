@@ -14,32 +14,10 @@ public sealed class MessageTypeHeaderTests
         Assert.Equal("#78BA42B48C", MessageTypeName.Abbreviate("paid"));
     }
 
-    [Theory, InlineData(20, false), InlineData(240, true)]
-    public void Type_is_abbreviated_only_if_the_trace_state_needs_its_room(int length, bool isAbbreviated)
+    [Theory, InlineData(20, false), InlineData(120, true)]
+    public void Type_is_abbreviated_once_for_a_long_key_but_never_for_a_trace(int keyLength, bool isAbbreviated)
     {
-        var state = "a=".PadRight(length, 's');
-        var trace = new ActivityContext(ActivityTraceId.CreateRandom(), ActivitySpanId.CreateRandom(), default, state);
-
-        var header = MessageHeader.Create(trace, TopicCodecAndKey.Of("t", "json").WithType(LongName.Encode()));
-
-        Assert.Equal((state, NameIf(isAbbreviated)), (MessageHeader.TraceOf(header)?.TraceState, NameIn(header)));
-    }
-
-    [Theory, InlineData(20, false), InlineData(200, true)]
-    public void Type_of_a_keyed_value_is_abbreviated_only_if_the_baggage_needs_its_room(int length, bool isAbbreviated)
-    {
-        var subject = TopicCodecAndKey.Of("t", "json").WithKey(new('k', 100), removes: false);
-        var header = MessageHeader.Create(default, subject.WithType(LongName.Encode()));
-
-        header = MessageHeader.WithBaggage(header, ["a=".PadRight(length, 'b')], out var isWhole);
-
-        Assert.Equal((true, NameIf(isAbbreviated)), (isWhole, NameIn(header)));
-    }
-
-    [Fact]
-    public void Type_is_abbreviated_only_once_although_every_further_field_lacks_room()
-    {
-        var subject = TopicCodecAndKey.Of(new('t', 128), "json").WithKey(new('k', 120), removes: false);
+        var subject = TopicCodecAndKey.Of(new('t', 128), "json").WithKey(new('k', keyLength), removes: false);
         var trace = new ActivityContext(
             ActivityTraceId.CreateRandom(), ActivitySpanId.CreateRandom(), default, "a=".PadRight(200, 's'));
 
@@ -47,7 +25,9 @@ public sealed class MessageTypeHeaderTests
         header = MessageHeader.WithHeaders(header, new Dictionary<string, string> { ["h"] = "v" })!;
         header = MessageHeader.WithBaggage(MessageHeader.WithTrace(header, trace), ["a=".PadRight(200, 'b')], out _);
 
-        Assert.Equal(NameIf(isAbbreviated: true), NameIn(header));
+        Assert.Equal(
+            isAbbreviated ? MessageTypeName.Abbreviate(LongName.Name) : LongName.Name,
+            MessageTypeName.Parse(MessageHeader.TypeOf(header))?.Name);
     }
 
     [Fact]
@@ -60,9 +40,4 @@ public sealed class MessageTypeHeaderTests
             Assert.True(MessageTypeName.Parse(field) is null or { Name: not null }, Convert.ToHexString(field));
         }
     }
-
-    private static string NameIf(bool isAbbreviated) =>
-        isAbbreviated ? MessageTypeName.Abbreviate(LongName.Name) : LongName.Name;
-
-    private static string? NameIn(byte[] header) => MessageTypeName.Parse(MessageHeader.TypeOf(header))?.Name;
 }

@@ -91,7 +91,6 @@ internal static partial class MessageHeader
         trace.SpanId.CopyTo(field[16..24]);
         field[24] = (byte)trace.TraceFlags;
         header = WithField(header, TraceTag, field);
-        if (trace.TraceState is { } state) header = FitType(header, 2 + state.Length);
         return WithState(header, trace.TraceState, RelayFieldsBytes + 2 + Math.Min(baggageBytes, byte.MaxValue));
     }
 
@@ -101,8 +100,6 @@ internal static partial class MessageHeader
     /// <param name="isWhole">False if a member was dropped.</param>
     public static byte[] WithBaggage(byte[] header, IReadOnlyList<string> members, out bool isWhole)
     {
-        // A keyed value has no extension to which its baggage could move.
-        if (!KeyOf(header).IsEmpty) header = FitType(header, 1 + members.Sum(member => 1 + member.Length));
         var small = JoinBaggage(members, RoomIn(header, LifetimeOf(header) > 0 ? RelayFieldsBytes : 0), out isWhole);
         if (small.Length > 0) header = WithField(header, BaggageTag, small);
         if (isWhole || !KeyOf(header).IsEmpty) return header;

@@ -9,12 +9,13 @@ internal static partial class MessageHeader
     public static ReadOnlySpan<byte> TypeOf(ReadOnlySpan<byte> header) => Field(header, TypeTag);
 
     /// <summary>
-    /// Abbreviates the type unless the header has room for further fields, and for those of relays. An abbreviated
-    /// type always fits, so recording a type never makes a message too large.
+    /// Abbreviates the type unless the header has room for a trace and for the fields that relays add. An abbreviated
+    /// type always fits, so recording a type never makes a message too large. A trace state and baggage get only the
+    /// remaining room, because an upstream caller chooses them, and must not change how a message is routed.
     /// </summary>
-    private static byte[] FitType(byte[] header, int furtherBytes = TraceField)
+    private static byte[] FitType(byte[] header)
     {
-        var reservedBytes = furtherBytes + (LifetimeOf(header) > 0 ? RelayFieldsBytes : 0);
+        var reservedBytes = TraceField + (LifetimeOf(header) > 0 ? RelayFieldsBytes : 0);
         if (BaseLength(header) + reservedBytes <= MaxLength
             || TypeOf(header).Length <= MessageTypeName.AbbreviatedLength
             || MessageTypeName.Parse(TypeOf(header)) is not { } type)
