@@ -5,6 +5,6 @@ namespace FloodActors;
 /// </summary>
 internal sealed class UnreadableMessageException(string message, Exception? inner = null) : Exception(message, inner)
 {
-    /// <summary>True if the application's codec has failed, as when its schema registry is down.</summary>
+    /// <summary>True if the application's codec or converter has failed, as when its schema registry is down.</summary>
     public bool IsCodecFailure { get; init; }
 }

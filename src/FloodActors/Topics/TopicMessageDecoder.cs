@@ -138,10 +138,14 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         }
     }
 
-    /// <summary>A built-in codec or a format exception blames the bytes. Other failures may be temporary.</summary>
+    /// <summary>
+    /// True if the application's code may have failed for another reason than the bytes. A built-in codec runs such
+    /// code in converters, but also throws many kinds of exceptions itself, so only a failure of I/O counts there.
+    /// </summary>
     private static bool IsFailure(IFloodCodec<T> writer, Exception error) =>
-        writer.GetType().Assembly != typeof(FloodCodec).Assembly
-        && error is not (JsonException or FormatException or InvalidDataException);
+        writer.GetType().Assembly == typeof(FloodCodec).Assembly
+            ? error is (IOException and not EndOfStreamException) or HttpRequestException or TimeoutException
+            : error is not (JsonException or FormatException or InvalidDataException);
 
     private TypeDecision DecideForValue(FloodMessage message) => TypeRouter.Decide(
         _router, MessageTypeName.Parse(MessageHeader.TypeOf(message.Header)),

@@ -1,5 +1,7 @@
 using System.Buffers;
 using System.Collections.Concurrent;
+using System.Text.Json;
+using System.Text.Json.Serialization;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting.Tests;
@@ -141,10 +143,15 @@ public sealed class MultiTypeGroupTests : EventTypeTest
         Assert.Empty(await WarningsAsync("shipped"));
     }
 
-    [Theory, InlineData(typeof(FormatException), false), InlineData(typeof(IOException), true)]
-    public async Task Member_pauses_for_a_codec_that_fails_but_not_for_malformed_messages(Type error, bool pauses)
+    [Theory]
+    [InlineData(false, typeof(FormatException), false), InlineData(false, typeof(InvalidOperationException), true)]
+    [InlineData(true, typeof(ArgumentException), false), InlineData(true, typeof(IOException), true)]
+    public async Task Member_pauses_for_a_codec_that_fails_but_not_for_malformed_messages(
+        bool isConverter, Type error, bool pauses)
     {
-        var topic = (await StartAsync()).Topic("events", new ThrowingCodec(error));
+        var throwing = new ThrowingCodec(error);
+        var options = new JsonSerializerOptions { Converters = { throwing } };
+        var topic = (await StartAsync()).Topic("events", isConverter ? FloodCodec.Json<int>(options) : throwing);
         var member = await topic.ConsumeAsync("billing", RecordAsync, new() { MaxAttempts = 2 });
 
         for (var id = 0; id < 100; id++) await topic.PublishAsync(id);
@@ -184,13 +191,19 @@ public sealed class MultiTypeGroupTests : EventTypeTest
         public async Task HandleAsync(MessageContext<Shop.Cancelled> context) => received.Enqueue(context.Value);
     }
 
-    private sealed class ThrowingCodec(Type error) : IFloodCodec<int>
+    private sealed class ThrowingCodec(Type error) : JsonConverter<int>, IFloodCodec<int>
     {
         public string Name => "throwing";
 
         public void Encode(int value, IBufferWriter<byte> into) => into.Write([(byte)value]);
 
         public int Decode(ReadOnlyMemory<byte> body) => throw (Exception)Activator.CreateInstance(error)!;
+
+        public override void Write(Utf8JsonWriter writer, int value, JsonSerializerOptions options) =>
+            writer.WriteNumberValue(value);
+
+        public override int Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
+            Decode(default);
     }
 
     private sealed class Labelled<T>(ConcurrentQueue<object> received) : IFloodHandler<T>
