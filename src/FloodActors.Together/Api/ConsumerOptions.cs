@@ -52,7 +52,7 @@ public sealed record ConsumerOptions<T>
     /// <summary>
     /// A circuit breaker: the member pauses after this many different messages have failed with no success in between.
     /// It then tries single messages at growing intervals until one succeeds, so an outage uses up few attempts. The
-    /// default is 16; null never pauses. Messages that cannot be decoded do not count.
+    /// default is 16; null never pauses. Malformed messages and unknown types do not count, but a codec's outage does.
     /// </summary>
     public int? PauseAfterFailures { get; init => field = OptionCheck.Positive(value); } = 16;
 

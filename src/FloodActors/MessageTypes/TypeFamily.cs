@@ -12,17 +12,15 @@ internal sealed class TypeFamily
     private readonly Dictionary<string, ListedType> _byDiscriminator;
     private readonly Dictionary<string, ListedType> _byDiscriminatorInAnyCase;
     private readonly Dictionary<string, Type> _byClassName;
-    private readonly Dictionary<Type, ListedType> _byType;
-    private readonly HashSet<(Type Type, string Discriminator)> _listings;
+    private readonly Dictionary<Type, ListedType[]> _byType;
     private readonly string[] _properties;
 
     private TypeFamily(Type type, JsonSerializerOptions options, JsonTypeInfo? contract, ListedType[] listed)
     {
         (Type, Options, Listed) = (type, options, listed);
-        _byType = listed.DistinctBy(one => one.Type).ToDictionary(one => one.Type);
+        _byType = listed.GroupBy(one => one.Type).ToDictionary(same => same.Key, same => same.ToArray());
         Contract = contract is { Kind: JsonTypeInfoKind.Object } ? contract : null;
         (Own, IsBase) = (ListingOf(type), listed.Any(one => one.Base == type));
-        _listings = [.. listed.Select(one => (one.Type, one.Discriminator))];
         _properties = [.. listed.Select(one => one.Property).Distinct()];
         // Two base types can give one discriminator different meanings. Prefer the meaning for this type.
         var preferred = listed.OrderBy(one => !Accepts(one.Type)).DistinctBy(one => one.Discriminator).ToList();
@@ -111,13 +109,13 @@ internal sealed class TypeFamily
     public bool Accepts(Type type) =>
         type.IsAssignableTo(Type) || (Own is null && !IsBase && type.IsAssignableFrom(Type));
 
-    public ListedType? ListingOf(Type type) => _byType.GetValueOrDefault(type);
+    public ListedType? ListingOf(Type type) => _byType.GetValueOrDefault(type)?[0];
 
     /// <summary>True if a type is listed with any of the given discriminators.</summary>
     public bool IsListedAs(Type type, string[] discriminators)
     {
-        foreach (var discriminator in discriminators)
-            if (_listings.Contains((type, discriminator))) return true;
+        foreach (var listing in _byType.GetValueOrDefault(type, []))
+            if (discriminators.Contains(listing.Discriminator)) return true;
         return false;
     }
 

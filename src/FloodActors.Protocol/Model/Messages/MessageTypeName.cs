@@ -19,7 +19,7 @@ namespace FloodActors;
 internal sealed record MessageTypeName(
     string ClassName, string[] Discriminators, bool IsListed, bool HasAddedDiscriminator = false)
 {
-    /// <summary>The length of an abbreviated field. A field that is no longer must not be abbreviated.</summary>
+    /// <summary>The length of an abbreviated field, in bytes. Only a longer field may be abbreviated.</summary>
     public const int AbbreviatedLength = 1 + HashLength;
 
     private const byte ListedFlag = 1;
