@@ -100,8 +100,19 @@ public sealed class OverloadTests
     public void Publishers_share_the_floor_for_a_handler_that_is_faster_than_it() =>
         AssertLossless((s_single with { Publishers = 4, HandlerMicros = node => node == 3 ? 1500 : 0 }).Run());
 
+    [Theory, InlineData(1), InlineData(2)]
+    public void Starved_only_peer_loses_nothing_although_it_publishes_little_or_nothing(int publishers) =>
+        AssertLossless((s_single with
+        {
+            Nodes = 2, Publishers = publishers, Cores = node => node.Index == 1 ? 0.01 : 1,
+            Adjust = options => options with
+            {
+                Appends = [.. options.Appends.Select((one, i) => i % 100 == 1 ? one : one with { Node = 0 })],
+            },
+        }).Run());
+
     [Theory]
-    [InlineData(2, 1, 0.01), InlineData(3, 1, 0.01), InlineData(4, 1, 0.0005), InlineData(5, 4, 0.01)]
+    [InlineData(3, 1, 0.01), InlineData(4, 1, 0.0005), InlineData(5, 4, 0.01)]
     public void One_slow_or_frozen_peer_leaves_the_publishers_the_floor(int nodes, int publishers, double cores) =>
         AssertKeepsFloor(s_single with
         {

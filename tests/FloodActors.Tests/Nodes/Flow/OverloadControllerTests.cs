@@ -27,6 +27,19 @@ public sealed class OverloadControllerTests
         Assert.True(_node.Node.Flow.Overload.IsIdle);
     }
 
+    [Theory, InlineData(1, FlowController.BriefPauseMs), InlineData(2, 0)]
+    public void Single_publisher_waits_briefly_for_its_only_peer_until_that_counts_as_frozen(int peers, long pauseMs)
+    {
+        for (var i = 0; i < peers; i++) _node.Link($"peer {i}", 2 + (ulong)i).IsStuck = i == 0;
+        Publish(mebibytes: 10);
+        Advance(500);
+        Publish(mebibytes: 1);
+        Assert.Equal(pauseMs, _node.PauseOf(PublisherKind.Bulk));
+
+        Advance(OverloadController.FrozenAfterMs);
+        Assert.Equal(0, _node.PauseOf(PublisherKind.Bulk));
+    }
+
     [Theory]
     [InlineData("withdrawn"), InlineData("one node left"), InlineData("expired"), InlineData("node ended")]
     public void Wait_for_reported_nodes_ends(string how)
