@@ -188,7 +188,7 @@ public static class FloodHostingExtensions
             var path = options.Name == Flood.DefaultName ? "flood" : $"flood.instances.{options.Name}";
             overrides = ConfigurationToHoconConverter.Under(path, section, options.NodeKeys);
             builder.AddHocon(overrides, HoconAddMode.Prepend);
-            setup.Sections.Add(section);
+            setup.Sections[options.Name] = section;
         }
         List<Akka.Configuration.Config> akkaValues = [FloodRemoting.Config(), HostShutdownConfig.Config()];
         if (options.Quiet) akkaValues.Add(LowIdleCpuConfig.Config());

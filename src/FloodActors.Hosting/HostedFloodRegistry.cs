@@ -21,8 +21,12 @@ internal sealed class HostedFloodRegistry : Setup
     /// <summary>The names of the registered floods.</summary>
     public IEnumerable<string> Names => _starts.Keys;
 
-    /// <summary>The configuration sections that the registered floods read.</summary>
-    public List<IConfiguration> Sections { get; } = [];
+    /// <summary>The configuration sections that the registered floods read, by the flood's name.</summary>
+    public Dictionary<string, IConfiguration> Sections { get; } = [];
+
+    /// <summary>The section of the default flood, or of the first one if the default flood is not registered.</summary>
+    public IConfiguration? NodeSection =>
+        Sections.GetValueOrDefault(_starts.ContainsKey(Flood.DefaultName) ? Flood.DefaultName : Names.First());
 
     /// <summary>Whether any flood sets <see cref="FloodHostingOptions.Hardened"/>.</summary>
     public bool Hardened { get; set; }
@@ -62,7 +66,7 @@ internal sealed class HostedFloodRegistry : Setup
         {
             if (registry._started.Count == 0)
             {
-                UnreadSectionCheck.Run(system, registry.Sections);
+                UnreadSectionCheck.Run(system, registry.Sections.Values, registry.NodeSection);
                 HostShutdownConfig.Watch(system);
                 ShutdownLogger.Attach(system);
                 ActorSystemService.WarnIfMissing(system, ServicesOf(system));

@@ -20,8 +20,11 @@ internal static class UnreadSectionCheck
 
     /// <param name="system">The host's actor system.</param>
     /// <param name="registered">The sections that the registrations have been given.</param>
-    /// <exception cref="FloodConfigurationException">Unread settings ask for TLS, and the node has none.</exception>
-    public static void Run(ActorSystem system, IReadOnlyCollection<IConfiguration> registered)
+    /// <param name="chosen">See <see cref="HostedFloodRegistry.NodeSection"/>.</param>
+    /// <exception cref="FloodConfigurationException">
+    /// Unread settings ask for TLS, the node has none, and the application has not chosen another section instead.
+    /// </exception>
+    public static void Run(ActorSystem system, IReadOnlyCollection<IConfiguration> registered, IConfiguration? chosen)
     {
         var section = HostedFloodRegistry.ServicesOf(system).GetService<IConfiguration>()?.GetSection(Name);
         if (!section.Exists() || IsolationSetup.IsIn(system)) return;
@@ -32,7 +35,7 @@ internal static class UnreadSectionCheck
 
         var tls = section.GetSection("Instances").GetChildren().Prepend(section)
             .Select(flood => flood.GetSection("Tls")).FirstOrDefault(AsksForTls);
-        if (tls is not null && TlsChecks.ListensInClearText(system))
+        if (tls is not null && !IsOtherSection(chosen) && TlsChecks.ListensInClearText(system))
             throw new FloodConfigurationException(
                 $"{tls.Path} is set, but no registration reads it, so the node would run without TLS. {Advice}.");
         EscapingLogger.For(system, typeof(Flood)).Warning(
@@ -55,6 +58,12 @@ internal static class UnreadSectionCheck
             !string.IsNullOrEmpty(entry.Value) && !read.Contains(entry.Key)
             && system.Settings.Config.GetString(KeyOf(entry.Key).Replace(':', '.')) != entry.Value);
     }
+
+    /// <summary>
+    /// True for settings outside <c>Flood</c>. An empty section does not count, because its name may be misspelled.
+    /// </summary>
+    private static bool IsOtherSection(IConfiguration? settings) => settings is IConfigurationSection section
+        && section.Exists() && !section.Path.Split(':')[0].Equals(Name, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns full keys. A configuration without a path may be a copy of the section.</summary>
     private static IEnumerable<string> KeysIn(IConfiguration settings) =>

@@ -25,7 +25,8 @@ public static class FloodPubSubHosting
         HostedDefaults.AddTo(builder, FloodExtension.DefaultConfig());
         return builder.WithActors((system, registry) =>
         {
-            if (HostedFloodRegistry.Of(system) is not { } floods) UnreadSectionCheck.Run(system, registered: []);
+            if (HostedFloodRegistry.Of(system) is not { } floods)
+                UnreadSectionCheck.Run(system, registered: [], chosen: null);
             // Start the flood with the options of WithClusteredFlood, even if that call comes later.
             else if (floods.Names.Contains(Flood.DefaultName))
                 HostedFloodRegistry.GetOrStart(system, Flood.DefaultName);

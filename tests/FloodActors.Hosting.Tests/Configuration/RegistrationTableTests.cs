@@ -168,6 +168,32 @@ public sealed class RegistrationTableTests : IAsyncLifetime
         Assert.StartsWith($"{prefix}Tls is set", error.Message);
     }
 
+    [Theory]
+    [InlineData("AddFloodNode"), InlineData("WithFlood"), InlineData("a named flood")]
+    public async Task Unread_TLS_is_a_warning_only_if_the_node_was_given_another_section(string reader)
+    {
+        var builder = TestHostBuilder.Create(_log);
+        builder.Configuration.AddCommandLine(["FloodLocal:Capacity=7", .. Tls.Select(setting => $"Flood:{setting}")]);
+        var local = builder.Configuration.GetSection("FloodLocal");
+        if (reader == "AddFloodNode") builder.Services.AddFloodNode(local);
+        else builder.Services.AddAkka("table", Register);
+        _hosts.Add(builder.Build());
+
+        if (reader == "a named flood")
+        {
+            await Assert.ThrowsAsync<FloodConfigurationException>(() => _hosts[0].StartAsync());
+            return;
+        }
+        await _hosts[0].StartAsync();
+        var system = _hosts[0].Services.GetRequiredService<ActorSystem>();
+        Assert.Equal((7, 1), (Flood.Get(system).Settings.Capacity, await CountWarningsAsync(system, "Flood:Tls")));
+
+        void Register(AkkaConfigurationBuilder akka) => akka.ConfigureLoggers(log => log.AddLoggerFactory())
+            .AddHocon($"akka.actor.provider = remote\n{Common}", HoconAddMode.Prepend)
+            .WithFlood<TestHostHelpers.PricesKey>(flood => (flood.Name, flood.Configuration) = ("prices", local))
+            .WithFlood(flood => flood.Configuration = reader == "WithFlood" ? local : null);
+    }
+
     [Fact]
     public async Task Misspelled_extension_is_reported()
     {
