@@ -12,18 +12,32 @@ namespace FloodActors.Hosting;
 /// services. It does so after every <c>StoppingAsync</c> of the application, which may wait for a load balancer. The
 /// host normally calls this service last; otherwise a <see cref="StoppingBarrier"/> finds that moment. If the host
 /// accepts no barrier, the server stays open, and only the requests that have already begun finish first.
+/// <para>If services stop together with the server, open streams are not awaited, because a service may end them.
+/// </para>
 /// </remarks>
 internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticListener? listener = null)
     : IHostedLifecycleService
 {
+    /// <summary>
+    /// How often a stop checks whether only streams keep the server running. The first interval also lets the server
+    /// close its connections, on which further requests could begin.
+    /// </summary>
+    private static readonly TimeSpan StreamCheckInterval = TimeSpan.FromMilliseconds(200);
+
     private bool _hasBarrier;
     private RunningRequests? _requests;
 
     public Task StartingAsync(CancellationToken cancellationToken)
     {
-        if (handlers.WebServer is null || handlers.ServiceStillStopping is null) return Task.CompletedTask;
-        _hasBarrier = StoppingBarrier.TryAdd(handlers.Host, this, DrainAsync);
-        if (listener is not null && handlers.ServiceAfterWebServer is null) _requests = new RunningRequests(listener);
+        if (handlers.WebServer is null) return Task.CompletedTask;
+        var isServiceStillStopping = handlers.ServiceStillStopping is not null;
+        _hasBarrier = isServiceStillStopping && StoppingBarrier.TryAdd(handlers.Host, this, DrainAsync);
+        if (listener is null) return Task.CompletedTask;
+        // A service that is registered after the web server expects to stop while responses are still being written.
+        var hasLaterService = handlers.ServiceAfterWebServer is not null;
+        if (handlers.ServicesStopWithWebServer)
+            _requests = new RunningRequests(listener, response => hasLaterService || response.IsDeclaredStream);
+        else if (isServiceStillStopping && !hasLaterService) _requests = new RunningRequests(listener, isStream: null);
         return Task.CompletedTask;
     }
 
@@ -54,28 +68,36 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
                     + "handler can fail. Add the service with AddHostedService before the web server, and turn off "
                     + "ServicesStopConcurrently",
                 service.GetType());
-            await handlers.DrainAsync(this, WaitForRequestsAsync, deadline).ConfigureAwait(false);
+            if (handlers.ServiceAfterWebServer is null)
+                await handlers.DrainAsync(this, WaitForRequestsAsync, deadline).ConfigureAwait(false);
         }
         else if (_hasBarrier || handlers.ServiceAfterWebServer is not null)
-            await StopWithinDrainTimeAsync(server, deadline).ConfigureAwait(false);
+            // Leave time for the other services, because one of them may have to end a long-running request.
+            await handlers.DrainAsync(stopping: null, limit => StopServerAsync(server, limit, deadline), deadline)
+                .ConfigureAwait(false);
+        else if (_requests is not null) await StopServerAsync(server, deadline, deadline).ConfigureAwait(false);
         else await server.StopAsync(deadline).ConfigureAwait(false);
         await handlers.StopDurableAsync(deadline).ConfigureAwait(false);
     }
 
     /// <summary>
-    /// Leaves time for the services that stop together with the server, because one of them may have to end a
-    /// long-running request. The host then stops the server again, and awaits the outcome.
+    /// Stops the server, and waits until the limit for every request that is not a stream. The host then stops the
+    /// server again, and awaits the outcome.
     /// </summary>
-    private Task StopWithinDrainTimeAsync(IHostedService server, CancellationToken deadline)
+    private async Task StopServerAsync(IHostedService server, CancellationToken limit, CancellationToken deadline)
     {
-        return handlers.DrainAsync(stopping: null, StopServerAsync, deadline);
-
-        async Task StopServerAsync(CancellationToken limit)
+        var stopped = server.StopAsync(deadline).WaitAsync(limit);
+        do
         {
-            await server.StopAsync(deadline).WaitAsync(limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            // Unlike Kestrel, the server of WebApplicationFactory does not wait for its requests.
-            await WaitForRequestsAsync(limit).ConfigureAwait(false);
+            await stopped.WaitAsync(StreamCheckInterval, limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+        while (!stopped.IsCompleted && _requests?.HasOnlyStreams != true);
+        // Unlike Kestrel, the server of WebApplicationFactory does not wait for its requests.
+        await WaitForRequestsAsync(limit).ConfigureAwait(false);
+        if (limit.IsCancellationRequested)
+            handlers.Floods.First().Log.Warning(
+                "Running requests have delayed the stop of the durable subscriptions and the hosted services until "
+                + "the time limit. End long-running requests when IHostApplicationLifetime.ApplicationStopping fires");
     }
 
     private Task WaitForRequestsAsync(CancellationToken limit) => _requests?.WaitAsync(limit) ?? Task.CompletedTask;

@@ -11,25 +11,46 @@ internal sealed class RunningRequests : IObserver<KeyValuePair<string, object?>>
 {
     private const string RequestActivity = "Microsoft.AspNetCore.Hosting.HttpRequestIn";
 
-    private readonly ConcurrentDictionary<object, TaskCompletionSource> _ended = [];
+    // Each task completes when its request ends, or proves to be a stream.
+    private readonly ConcurrentDictionary<object, TaskCompletionSource> _requests = [];
+    private readonly Func<HttpResponseReader, bool>? _isStream;
 
-    public RunningRequests(DiagnosticListener listener) =>
+    /// <param name="listener">The host's listener.</param>
+    /// <param name="isStream">Recognizes a stream when its response starts. If null, no request is a stream.</param>
+    public RunningRequests(DiagnosticListener listener, Func<HttpResponseReader, bool>? isStream)
+    {
+        _isStream = isStream;
         listener.Subscribe(this, name => name.StartsWith(RequestActivity, StringComparison.Ordinal));
+    }
 
-    /// <summary>Waits until the deadline for the requests that are running now, but not for later ones.</summary>
+    /// <summary>True if a stream is open, and no other request is running.</summary>
+    public bool HasOnlyStreams => _requests.Values is { Count: > 0 } all && all.All(one => one.Task.IsCompleted);
+
+    /// <summary>Waits until the deadline for the requests that are running now, except for streams.</summary>
     public async Task WaitAsync(CancellationToken deadline) =>
-        await Task.WhenAll(_ended.Values.Select(ended => ended.Task)).WaitAsync(deadline)
+        await Task.WhenAll(_requests.Values.Select(request => request.Task)).WaitAsync(deadline)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     public void OnNext(KeyValuePair<string, object?> value)
     {
         if (value.Value is not { } context) return;
-        if (value.Key == $"{RequestActivity}.Start")
-            _ended.TryAdd(context, new(TaskCreationOptions.RunContinuationsAsynchronously));
-        else if (value.Key == $"{RequestActivity}.Stop" && _ended.TryRemove(context, out var ended)) ended.SetResult();
+        if (value.Key == $"{RequestActivity}.Start") OnStarted(context);
+        else if (value.Key == $"{RequestActivity}.Stop" && _requests.TryRemove(context, out var request))
+            request.TrySetResult();
     }
 
     public void OnCompleted() { }
 
     public void OnError(Exception error) { } // A DiagnosticListener never calls this method.
+
+    private void OnStarted(object context)
+    {
+        var request = _requests[context] = new(TaskCreationOptions.RunContinuationsAsynchronously);
+        if (_isStream is null || HttpResponseReader.Of(context) is not { } response) return;
+        response.OnStarting(() =>
+        {
+            if (_isStream(response)) request.TrySetResult();
+            return Task.CompletedTask;
+        });
+    }
 }

@@ -17,7 +17,7 @@ namespace FloodActors.Hosting.Tests;
 /// Tests a service whose <c>StoppingAsync</c> outlasts that of the library's services. These tests also fail if .NET
 /// changes the field that <c>StoppingBarrier</c> needs.
 /// </summary>
-public sealed class DelayedStopTests : IDisposable
+public sealed partial class DelayedStopTests : IDisposable
 {
     private readonly TempFolder _folder = new();
     private readonly LogCollector _log = new();
@@ -106,6 +106,7 @@ public sealed class DelayedStopTests : IDisposable
         await app.StopAsync();
 
         Assert.Equal("ended", await request);
+        await _log.ExpectAsync("Running requests have delayed the stop");
     }
 
     [Fact]
