@@ -325,6 +325,7 @@ internal sealed class LinkLifecycle(
         if (link.End.Cause is LinkEnd.Disconnected or LinkEnd.Leaving) node.State.MarkSentAsReplicated(peer);
         var isNotMissed = link.HasPeerLeft || gracefulLeave.HasAckedAll(peer);
         node.State.Disconnect(peer, keepCursor, node.At.Now, isNotMissed);
+        if (link.HasPeerLeft) node.State.Addressed.PeerLeft?.Invoke(peer.Incarnation);
         node.Raise(new PeerDisconnected(peer.Id, link.End.Reason, link.End.Cause) { HasLeft = link.HasPeerLeft });
     }
 

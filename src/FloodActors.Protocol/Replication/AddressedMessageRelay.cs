@@ -26,6 +26,11 @@ internal sealed class AddressedMessageRelay(
     public Dictionary<string, Func<AddressedRecord, bool>> Receivers { get; } = [];
 
     /// <summary>
+    /// Called inside the node with the incarnation of a peer that has left gracefully, and will send no more replies.
+    /// </summary>
+    public Action<ulong>? PeerLeft { get; set; }
+
+    /// <summary>
     /// Queues a message for the node after its current hop. Drops and counts the message if that node is not a linked
     /// peer, or if <c>flood.window</c> bytes are already queued for it.
     /// </summary>

@@ -12,7 +12,7 @@ public static partial class FloodTogether
     /// <param name="name">The name of the query.</param>
     /// <param name="answer">
     /// Computes the answer to a question. Up to <see cref="FloodSettings.MaxConcurrentQueries"/> calls overlap, and
-    /// further questions wait for their turn.
+    /// further questions wait for their turn. In an overload, the excess questions fail before their timeout.
     /// </param>
     /// <param name="question">The JSON contract of a question.</param>
     /// <param name="reply">The JSON contract of an answer.</param>
@@ -87,7 +87,8 @@ public static partial class FloodTogether
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="TimeoutException">No answer arrived in time. The responder may still have run.</exception>
     /// <exception cref="InvalidOperationException">
-    /// The node is unreachable or has no responder, the responder failed, or the question is too large.
+    /// The node is unreachable, has left or has no responder, the responder failed or is overloaded, or the question
+    /// is too large.
     /// </exception>
     public static async Task<TAnswer> AskAsync<TQuestion, TAnswer>(
         this Flood flood, FloodNode node, string name, TQuestion question, TimeSpan timeout,
@@ -139,7 +140,7 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(answer);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
-        return await service.RegisterAsync(
+        return await service.Responders.RegisterAsync(
             name, async request =>
                 answers.Encode(await answer(questions.Decode(request.Body, request.Type)).ConfigureAwait(false), flood))
             .ConfigureAwait(false);

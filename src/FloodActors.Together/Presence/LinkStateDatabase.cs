@@ -100,6 +100,20 @@ internal sealed class LinkStateDatabase(NodeAdvertisement own)
         OnChange(now);
     }
 
+    /// <summary>Withdraws the responders of a peer that has left, because an earlier release does not.</summary>
+    public void OnPeerLeft(string address, long now)
+    {
+        if (_remote.TryGetValue(address, out var node))
+            OnAdvertisement(address, node.Advertisement with { Answers = [] }, now);
+    }
+
+    /// <summary>
+    /// Whether a node that answered queries has left gracefully. Such a node withdraws its responders before it becomes
+    /// unreachable, unlike one that has crashed or is cut off.
+    /// </summary>
+    public bool HasLeft(string address) =>
+        _remote.GetValueOrDefault(address) is { Advertisement.Answers.Count: 0 } && !IsReachable(address);
+
     /// <summary>Changes this node's advertisement.</summary>
     public void Update(Func<NodeAdvertisement, NodeAdvertisement> change, long now)
     {

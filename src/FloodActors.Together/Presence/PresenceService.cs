@@ -118,6 +118,29 @@ internal sealed class PresenceService
         lock (_gate) return _database.HasNodeNamed(name);
     }
 
+    /// <inheritdoc cref="LinkStateDatabase.IsReachable"/>
+    public bool IsReachable(string address)
+    {
+        lock (_gate) return _database.IsReachable(address);
+    }
+
+    /// <inheritdoc cref="LinkStateDatabase.HasLeft"/>
+    public bool HasLeft(string address)
+    {
+        lock (_gate) return _database.HasLeft(address);
+    }
+
+    /// <summary>Records the graceful leave of a peer, unless its successor has already advertised itself.</summary>
+    public void OnPeerLeft(ulong incarnation)
+    {
+        lock (_gate)
+        {
+            foreach (var (address, writer) in _authors.Values)
+                if (writer == WriterOf(new MessageId(incarnation, 0))) _database.OnPeerLeft(address, Now);
+            Schedule(NotifyDelayMs);
+        }
+    }
+
     /// <inheritdoc cref="LinkStateDatabase.PathTo"/>
     /// <param name="address">The other node's address.</param>
     /// <param name="isReachable">True if there is any path to the node.</param>

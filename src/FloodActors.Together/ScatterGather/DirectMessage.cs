@@ -57,6 +57,13 @@ internal sealed record DirectMessage(
         return new Guid(bytes);
     }
 
+    /// <summary>Creates the response to this request from the node at an address.</summary>
+    public DirectMessage CreateResponse(string from, EmbeddedValue? answer, string? failure) =>
+        new(NewId(), from, [From], Name)
+        {
+            TimeoutMs = TimeoutMs, RequestId = Id, Body = answer?.Body, Type = answer?.Type, Failure = failure,
+        };
+
     /// <summary>Returns the message as JSON.</summary>
     /// <exception cref="InvalidOperationException">The body cannot be encoded.</exception>
     public byte[] Encode()

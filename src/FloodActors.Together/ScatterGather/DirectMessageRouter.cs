@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Threading.Channels;
 using FloodActors.Nodes;
 using FloodActors.Together.Presence;
@@ -36,8 +37,8 @@ internal sealed class DirectMessageRouter
     private readonly Flood _flood;
     private readonly PresenceService _presence;
     private readonly FallbackMessageSender _fallback;
-    private readonly Action<DirectMessage, ulong[]?> _onMessage;
-    private readonly Channel<AddressedRecord> _received = Channel.CreateBounded<AddressedRecord>(MaxQueued);
+    private readonly Action<DirectMessage, ulong[]?, long> _onMessage;
+    private readonly Channel<ArrivedRecord> _received = Channel.CreateBounded<ArrivedRecord>(MaxQueued);
     private readonly RequestDeduplicator _requests = new();
     private readonly Dictionary<Guid, Transmission> _unacknowledged = [];
 
@@ -52,20 +53,24 @@ internal sealed class DirectMessageRouter
     /// <param name="flood">The flood.</param>
     /// <param name="presence">Provides the paths.</param>
     /// <param name="onMessage">
-    /// Called once for each message for this node, with the path back to its sender if it was an addressed message.
-    /// Each request must lead to a response, or to <see cref="Release"/>.
+    /// Called once for each message for this node, with the path back to its sender if it was an addressed message,
+    /// and the <see cref="Stopwatch"/> timestamp of its arrival. Each request must lead to a response, or to
+    /// <see cref="Release"/>.
     /// </param>
-    public DirectMessageRouter(Flood flood, PresenceService presence, Action<DirectMessage, ulong[]?> onMessage)
+    public DirectMessageRouter(Flood flood, PresenceService presence, Action<DirectMessage, ulong[]?, long> onMessage)
     {
         (_flood, _presence, _onMessage) = (flood, presence, onMessage);
-        _fallback = new FallbackMessageSender(flood, presence.Address, message => Deliver(message, null));
+        _fallback = new FallbackMessageSender(
+            flood, presence.Address, message => Deliver(message, null, Stopwatch.GetTimestamp()));
     }
 
     /// <summary>Starts receiving messages.</summary>
     public async Task StartAsync()
     {
-        await _flood.Invoke(node => node.State.Addressed.Receivers[DirectMessage.Topic] = _received.Writer.TryWrite)
-            .ConfigureAwait(false);
+        await _flood.Invoke(node => node.State.Addressed.Receivers[DirectMessage.Topic] =
+            record => _received.Writer.TryWrite(new(record, Stopwatch.GetTimestamp()))).ConfigureAwait(false);
+        _flood.Tell((node, _) => node.State.Addressed.PeerLeft =
+            incarnation => ThreadPool.UnsafeQueueUserWorkItem(_presence.OnPeerLeft, incarnation, preferLocal: false));
         BackgroundWork.AfterEnd(_flood, () => _received.Writer.Complete());
         BackgroundWork.AfterEnd(_flood, () => _outgoing.Writer.Complete());
         BackgroundWork.Start(_flood, "send queries and answers", SendBatchesAsync);
@@ -126,6 +131,14 @@ internal sealed class DirectMessageRouter
             _retriedResponseBytes -= ResponseOverheadBytes + sent.Bytes.Length;
             Release(sent.Message);
         }
+    }
+
+    /// <summary>True if a reachable node has yet to acknowledge a response.</summary>
+    public bool HasUnacknowledgedResponses()
+    {
+        List<DirectMessage> sent;
+        lock (_gate) sent = [.. _unacknowledged.Values.Select(one => one.Message)];
+        return sent.Exists(message => message.RequestId is not null && _presence.IsReachable(message.To[0]));
     }
 
     /// <summary>Lets the id of a received request expire.</summary>
@@ -233,10 +246,10 @@ internal sealed class DirectMessageRouter
     private async Task ReceiveAsync()
     {
         while (await _received.Reader.WaitToReadAsync().ConfigureAwait(false))
-            while (_received.Reader.TryRead(out var record)) Receive(record);
+            while (_received.Reader.TryRead(out var next)) Receive(next.Record, next.ArrivedAt);
     }
 
-    private void Receive(AddressedRecord record)
+    private void Receive(AddressedRecord record, long arrivedAt)
     {
         var sender = record.Path[0];
         if (record.Body.Length == IdBytes)
@@ -253,7 +266,7 @@ internal sealed class DirectMessageRouter
         // The record is this router's own copy, so its path can be reversed in place.
         var back = record.Path;
         Array.Reverse(back);
-        if (!Deliver(message, back) || message.RequestId is not null) Enqueue(back, message.Id.ToByteArray());
+        if (!Deliver(message, back, arrivedAt) || message.RequestId is not null) Enqueue(back, message.Id.ToByteArray());
     }
 
     private void OnAcknowledged(Guid message, ulong node)
@@ -263,7 +276,7 @@ internal sealed class DirectMessageRouter
     }
 
     /// <summary>Delivers a message to this node. Returns false for a duplicate, which is not delivered.</summary>
-    private bool Deliver(DirectMessage message, ulong[]? replyPath)
+    private bool Deliver(DirectMessage message, ulong[]? replyPath, long arrivedAt)
     {
         // Responses need no deduplication, because a query takes only the first from each node.
         if (message.RequestId is null)
@@ -271,9 +284,11 @@ internal sealed class DirectMessageRouter
             lock (_gate)
                 if (!_requests.TryAdd(message.Id)) return false;
         }
-        _onMessage(message, replyPath);
+        _onMessage(message, replyPath, arrivedAt);
         return true;
     }
+
+    private readonly record struct ArrivedRecord(AddressedRecord Record, long ArrivedAt);
 
     /// <summary>A record for the node to send. An acknowledgement has no source.</summary>
     private readonly record struct OutgoingRecord(AddressedRecord Record, Transmission? Source);

@@ -81,7 +81,7 @@ internal sealed class FallbackMessageSender
             .Select(peer => peer.Address).ToHashSet();
         var direct = message.To.Where(peers.Contains).ToList();
         using var acks = _acknowledgements.Expect(
-            message.Id, [.. direct.Select(one => ActorPath.Parse(one).Address).Distinct()]);
+            message, [.. direct.Select(one => ActorPath.Parse(one).Address).Distinct()]);
         foreach (var address in direct) _system.ActorSelection(ReceiverOf(address)).Tell(bytes, _receiver);
         if (direct.Count == message.To.Length)
         {

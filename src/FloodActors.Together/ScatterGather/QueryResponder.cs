@@ -7,7 +7,7 @@ namespace FloodActors.Together.ScatterGather;
 
 /// <summary>
 /// Runs the application's responder for one query name, with at most <c>flood.max-concurrent-queries</c> calls at once.
-/// Further requests wait in FIFO order, each until its timeout.
+/// Further requests wait in FIFO order, for as long as <see cref="QueryWaitPolicy"/> allows.
 /// </summary>
 /// <remarks>
 /// Each name has its own limit and queue. With a shared queue, a slow responder would delay all others, and a responder
@@ -27,9 +27,14 @@ internal sealed class QueryResponder(
     /// <summary>The accounted size of a waiting request without its body.</summary>
     private const int RequestOverheadBytes = 2048;
 
+    /// <summary>A timer can fire early by one tick of the system's clock.</summary>
+    private const int TimerToleranceMs = 16;
+
     private const long WarningIntervalMs = 60_000;
 
     private readonly SemaphoreSlim _turns = new(flood.Settings.MaxConcurrentQueries);
+    private readonly QueryWaitPolicy _policy = new(flood.Settings.MaxConcurrentQueries);
+    private readonly ResponderCallQueue _calls = new();
     private readonly CancellationTokenSource _stopped = new();
     private long _nextWarningAt;
 
@@ -37,27 +42,48 @@ internal sealed class QueryResponder(
     public void Stop() => _stopped.Cancel();
 
     /// <summary>Returns the answer as JSON, or null if the request's timeout ended before its turn.</summary>
+    /// <param name="request">The request.</param>
+    /// <param name="arrivedAt">
+    /// The <see cref="Stopwatch"/> timestamp at which the request reached the node. The wait includes the time since,
+    /// because a responder that uses all CPU time makes its requests queue in the thread pool.
+    /// </param>
     /// <exception cref="InvalidOperationException">
-    /// The queue is full, or the responder has stopped. The application's responder may throw any exception.
+    /// The responder is overloaded or has stopped. The application's responder may throw any exception.
     /// </exception>
-    public async Task<EmbeddedValue?> AnswerAsync(DirectMessage request)
+    public async Task<EmbeddedValue?> AnswerAsync(DirectMessage request, long arrivedAt)
     {
+        var hasTurn = await TakeTurnAsync(request, arrivedAt).ConfigureAwait(false);
         // Always yield, so that a responder that blocks before its first await does not delay other messages.
-        if (!await TakeTurnAsync(request).ConfigureAwait(ConfigureAwaitOptions.ForceYielding)) return null;
-        try
+        if (hasTurn) await _calls;
+        var waitedMs = MillisecondsSince(arrivedAt);
+        if (hasTurn && _policy.TryStart(waitedMs, request.TimeoutMs))
         {
-            return await answer(request).ConfigureAwait(false);
+            try
+            {
+                return await answer(request).ConfigureAwait(false);
+            }
+            finally
+            {
+                _policy.OnFinished(waitedMs, MillisecondsSince(arrivedAt) - waitedMs, request.TimeoutMs);
+                _turns.Release();
+            }
         }
-        finally
-        {
-            _turns.Release();
-        }
+        _policy.OnMissed(request.TimeoutMs);
+        if (hasTurn) _turns.Release();
+        Warn(request, "it could not have finished within its timeout after its wait in the queue");
+        if (waitedMs >= request.TimeoutMs - TimerToleranceMs) return null;
+        throw new InvalidOperationException(
+            $"The responder is overloaded, so the query was not started after a wait of {(long)waitedMs} ms. Send "
+            + "fewer queries, make the responder faster, or raise flood.max-concurrent-queries "
+            + $"({flood.Settings.MaxConcurrentQueries}) on that node.");
     }
 
-    private async Task<bool> TakeTurnAsync(DirectMessage request)
+    private static double MillisecondsSince(long timestamp) => Stopwatch.GetElapsedTime(timestamp).TotalMilliseconds;
+
+    private async Task<bool> TakeTurnAsync(DirectMessage request, long arrivedAt)
     {
         if (await _turns.WaitAsync(0).ConfigureAwait(false)) return true;
-        var (start, bytes) = (Stopwatch.GetTimestamp(), RequestOverheadBytes + (request.Body?.Length ?? 0));
+        var bytes = RequestOverheadBytes + (request.Body?.Length ?? 0);
         try
         {
             if (Interlocked.Add(ref waitingBytes.Value, bytes) > MaxWaitingBytes)
@@ -67,17 +93,12 @@ internal sealed class QueryResponder(
                     $"The node is already answering {flood.Settings.MaxConcurrentQueries} queries, and its queue is "
                     + "full. Send fewer queries at once, or raise flood.max-concurrent-queries on that node.");
             }
-            var timeoutMs = (int)Math.Min(request.TimeoutMs, int.MaxValue);
-            if (await _turns.WaitAsync(timeoutMs, _stopped.Token).ConfigureAwait(false))
-            {
-                // A turn can overtake the timer or the cancellation on a busy thread pool.
-                var isInTime = Stopwatch.GetElapsedTime(start).TotalMilliseconds < timeoutMs;
-                if (isInTime && !_stopped.IsCancellationRequested) return true;
-                _turns.Release();
-            }
+            var limitMs = Math.Clamp(
+                _policy.MaxWaitMs(request.TimeoutMs) - MillisecondsSince(arrivedAt), 0, int.MaxValue);
+            var hasTurn = await _turns.WaitAsync((int)limitMs, _stopped.Token).ConfigureAwait(false);
+            // A turn can overtake the cancellation on a busy thread pool. A stopped responder needs no turn back.
             _stopped.Token.ThrowIfCancellationRequested();
-            Warn(request, "its timeout ended in the queue");
-            return false;
+            return hasTurn;
         }
         catch (OperationCanceledException e)
         {

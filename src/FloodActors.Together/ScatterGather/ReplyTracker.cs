@@ -7,11 +7,20 @@ internal sealed class ReplyTracker<TNode> where TNode : notnull
     private readonly Lock _gate = new();
     private readonly Dictionary<Guid, PendingReplies> _pending = [];
 
+    /// <summary>The messages whose replies are being collected.</summary>
+    public DirectMessage[] Messages
+    {
+        get
+        {
+            lock (_gate) return [.. _pending.Values.Select(replies => replies.Message)];
+        }
+    }
+
     /// <summary>Collects the replies to a message until the result is disposed.</summary>
-    public PendingReplies Expect(Guid message, TNode[] recipients)
+    public PendingReplies Expect(DirectMessage message, TNode[] recipients)
     {
         var replies = new PendingReplies(this, message, recipients);
-        lock (_gate) return _pending[message] = replies;
+        lock (_gate) return _pending[message.Id] = replies;
     }
 
     /// <summary>Records an acknowledgement or a response. Only the first from each recipient counts.</summary>
@@ -23,9 +32,12 @@ internal sealed class ReplyTracker<TNode> where TNode : notnull
         replies.Done.TrySetResult();
     }
 
-    internal sealed class PendingReplies(ReplyTracker<TNode> tracker, Guid message, TNode[] recipients) : IDisposable
+    internal sealed class PendingReplies(ReplyTracker<TNode> tracker, DirectMessage message, TNode[] recipients)
+        : IDisposable
     {
         private readonly bool[] _hasReplied = new bool[recipients.Length];
+
+        public DirectMessage Message => message;
 
         /// <summary>The responses in the order of the recipients; null where there is none.</summary>
         public DirectMessage?[] Responses { get; } = new DirectMessage?[recipients.Length];
@@ -44,7 +56,7 @@ internal sealed class ReplyTracker<TNode> where TNode : notnull
 
         public void Dispose()
         {
-            lock (tracker._gate) tracker._pending.Remove(message);
+            lock (tracker._gate) tracker._pending.Remove(message.Id);
         }
     }
 }

@@ -7,12 +7,10 @@ namespace FloodActors.Together.ScatterGather;
 
 /// <summary>
 /// Scatter-gather queries: sends a request to every node that advertises a responder for it, and collects the
-/// responses. Also runs this node's responders.
+/// responses.
 /// </summary>
 internal sealed class ScatterGatherService
 {
-    private const int MaxFailureLength = 4096;
-
     /// <summary>
     /// How long a query waits for some node to advertise that it answers the query, if no such node is known yet.
     /// </summary>
@@ -20,51 +18,22 @@ internal sealed class ScatterGatherService
 
     private static readonly PerFloodServiceCache<ScatterGatherService> Services = new(StartAsync);
 
-    private readonly Lock _gate = new();
     private readonly Flood _flood;
     private readonly PresenceService _presence;
     private readonly DirectMessageRouter _router;
-    private readonly Dictionary<string, QueryResponder> _responders = [];
     private readonly ReplyTracker<string> _queries = new();
-    private readonly StrongBox<long> _waitingBytes = new();
 
     private ScatterGatherService(Flood flood, PresenceService presence)
     {
         (_flood, _presence) = (flood, presence);
         _router = new DirectMessageRouter(flood, presence, OnMessage);
+        Responders = new ResponderRegistry(flood, presence, _router);
     }
+
+    public ResponderRegistry Responders { get; }
 
     /// <summary>Returns the flood's service, and starts it on the first call.</summary>
     public static Task<ScatterGatherService> OfAsync(Flood flood) => Services.GetAsync(flood);
-
-    /// <summary>
-    /// Registers the handler that answers a named query on this node, and waits until the peers have acknowledged the
-    /// advertisement that announces it.
-    /// </summary>
-    /// <exception cref="InvalidOperationException">The query already has a responder on this node.</exception>
-    public async Task<IAsyncDisposable> RegisterAsync(string name, Func<DirectMessage, Task<EmbeddedValue>> answer)
-    {
-        var responder = new QueryResponder(_flood, answer, _waitingBytes);
-        lock (_gate)
-        {
-            if (!_responders.TryAdd(name, responder))
-                throw new InvalidOperationException(
-                    $"This node already answers '{UntrustedTextSanitizer.Escape(name)}'. Dispose the existing "
-                    + "responder first.");
-        }
-        await _presence.PublishAsync(WithCurrentResponders).ConfigureAwait(false);
-        using var timeout = new CancellationTokenSource(_flood.Settings.PeerTimeout);
-        try
-        {
-            await _flood.FlushAsync(timeout.Token).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
-        {
-            // The handler is registered even if the wait fails. A slow peer receives this node's advertisement later,
-            // and a node that has stopped has nothing to advertise.
-        }
-        return new ResponderRegistration(this, name, responder);
-    }
 
     /// <summary>
     /// Sends a query to every node that answers it, or only to the node at the address <c>only</c>. Returns each node's
@@ -74,7 +43,7 @@ internal sealed class ScatterGatherService
     public async Task<(FloodNode[] Nodes, DirectMessage?[] Responses)> QueryAsync(
         string name, string? only, EmbeddedValue question, TimeSpan timeout, CancellationToken cancellation)
     {
-        var start = Stopwatch.GetTimestamp();
+        var (start, change) = (Stopwatch.GetTimestamp(), _presence.Changed);
         var nodes = KnownResponder(name, only) is { } known ? [known] : await FindRespondersAsync(
             name, only, timeout / 2 < DiscoveryTimeout ? timeout / 2 : DiscoveryTimeout, cancellation)
             .ConfigureAwait(false);
@@ -84,10 +53,12 @@ internal sealed class ScatterGatherService
         {
             TimeoutMs = (long)timeout.TotalMilliseconds, Body = question.Body, Type = question.Type,
         };
-        using var query = _queries.Expect(request.Id, asked);
+        using var query = _queries.Expect(request, asked);
+        // WatchDeparturesAsync has not seen this query if the nodes changed while it was prepared.
+        if (change.IsCompleted) FailDepartedRecipients(request);
         try
         {
-            if (request.To.Length < asked.Length) _ = RespondAsync(request, null, isLocal: true);
+            if (request.To.Length < asked.Length) _ = AnswerLocallyAsync(request);
             if (request.To.Length > 0) _router.Send(request, null, failure => query.Done.TrySetException(failure));
             await WaitSilently(query.Done.Task, timeout - Stopwatch.GetElapsedTime(start), cancellation);
             if (query.Done.Task.IsCompleted) await query.Done.Task.ConfigureAwait(false);
@@ -104,7 +75,9 @@ internal sealed class ScatterGatherService
     {
         var service = new ScatterGatherService(flood, await PresenceService.OfAsync(flood).ConfigureAwait(false));
         await service._router.StartAsync().ConfigureAwait(false);
-        BackgroundWork.AfterEnd(flood, service.StopResponders);
+        flood.Responders = service.Responders;
+        BackgroundWork.AfterEnd(flood, service.Responders.StopAll);
+        BackgroundWork.Start(flood, "end the queries to nodes that have left", service.WatchDeparturesAsync);
         return service;
     }
 
@@ -112,18 +85,6 @@ internal sealed class ScatterGatherService
     private static ConfiguredTaskAwaitable WaitSilently(Task task, TimeSpan timeout, CancellationToken cancellation) =>
         task.WaitAsync(timeout > TimeSpan.Zero ? timeout : TimeSpan.Zero, cancellation)
             .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-
-    private NodeAdvertisement WithCurrentResponders(NodeAdvertisement own)
-    {
-        lock (_gate) return own with { Answers = [.. _responders.Keys] };
-    }
-
-    private void StopResponders()
-    {
-        QueryResponder[] responders;
-        lock (_gate) responders = [.. _responders.Values];
-        foreach (var responder in responders) responder.Stop();
-    }
 
     /// <summary>
     /// Returns the node at an address if it is known to answer the query. An ended flood knows no node, because its
@@ -162,61 +123,41 @@ internal sealed class ScatterGatherService
         bool IsAsked(FloodNode node) => (only ?? node.Address) == node.Address && node.Answers.Contains(name);
     }
 
-    private void OnMessage(DirectMessage message, ulong[]? replyPath)
+    private void OnMessage(DirectMessage message, ulong[]? replyPath, long arrivedAt)
     {
         if (message.RequestId is { } requestId) _queries.OnReply(requestId, message.From, message);
-        else _ = RespondAsync(message, replyPath, isLocal: false);
+        else _ = Responders.RespondAsync(message, replyPath, arrivedAt);
     }
 
-    /// <summary>Runs the responder, and replies unless the requester has stopped waiting before its turn.</summary>
-    private async Task RespondAsync(DirectMessage request, ulong[]? replyPath, bool isLocal)
+    private async Task AnswerLocallyAsync(DirectMessage request)
     {
-        try
-        {
-            QueryResponder? responder;
-            lock (_gate) responder = _responders.GetValueOrDefault(request.Name);
-            if (responder is null) Reply(null, QueryResponder.Removed);
-            else if (await responder.AnswerAsync(request).ConfigureAwait(false) is { } answer) Reply(answer, null);
-            else if (!isLocal) _router.Release(request);
-        }
-        // The responder is application code and may throw any exception.
-        catch (Exception e)
-        {
-            Reply(null, e.Message[..Math.Min(e.Message.Length, MaxFailureLength)]);
-        }
+        if (await Responders.AnswerAsync(request, Stopwatch.GetTimestamp()).ConfigureAwait(false) is { } response)
+            _queries.OnReply(request.Id, response.From, response);
+    }
 
-        void Reply(EmbeddedValue? answer, string? failure)
+    private async Task WatchDeparturesAsync()
+    {
+        while (true)
         {
-            var response = new DirectMessage(DirectMessage.NewId(), _presence.Address, [request.From], request.Name)
-            {
-                TimeoutMs = request.TimeoutMs, RequestId = request.Id, Body = answer?.Body, Type = answer?.Type,
-                Failure = failure,
-            };
-            if (isLocal) OnMessage(response, null);
-            else Send(response, replyPath);
+            var (change, hasEnded) = (_presence.Changed, _flood.Completion.IsCompleted);
+            foreach (var request in _queries.Messages) FailDepartedRecipients(request);
+            if (hasEnded) return;
+            await Task.WhenAny(change, _flood.Completion).ConfigureAwait(false);
         }
     }
 
-    private void Send(DirectMessage response, ulong[]? replyPath) => _router.Send(response, replyPath, failure =>
+    /// <summary>
+    /// Stops waiting for the responses that can no longer arrive. A node that is merely unreachable is still awaited,
+    /// because it may return within the timeout.
+    /// </summary>
+    private void FailDepartedRecipients(DirectMessage request)
     {
-        // The response could not be sent, perhaps because it is too large, so send the error instead. If that fails
-        // too, the node logs the rejected append and the requester lists this node as silent.
-        if (response.Body is not null)
-            Send(response with { Id = DirectMessage.NewId(), Body = null, Failure = failure.Message }, replyPath);
-    });
-
-    private sealed class ResponderRegistration(ScatterGatherService service, string name, QueryResponder responder)
-        : IAsyncDisposable
-    {
-        private int _isDisposed;
-
-        public ValueTask DisposeAsync()
+        foreach (var address in request.To)
         {
-            if (Interlocked.Exchange(ref _isDisposed, 1) != 0) return default;
-            lock (service._gate) service._responders.Remove(name);
-            responder.Stop();
-            service._presence.Describe(service.WithCurrentResponders);
-            return default;
+            var failure = _presence.HasLeft(address) ? "The node left the flood before it answered."
+                : _flood.Completion.IsCompleted ? "The asking node has stopped." : null;
+            if (failure is not null)
+                _queries.OnReply(request.Id, address, request.CreateResponse(address, null, failure));
         }
     }
 }

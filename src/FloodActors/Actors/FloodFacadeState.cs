@@ -48,6 +48,9 @@ internal sealed record FloodFacadeState(
     /// </summary>
     public Action? LinkObserver { get; set; }
 
+    /// <summary>Null until the node has asked a query or registered a responder.</summary>
+    public IQueryResponders? Responders { get; set; }
+
     public ConsumerGroupLagRegistry GroupLags { get; } = new();
 
     /// <summary>The instances of <see cref="Flood.StateOf{T}()"/>, guarded by a lock on this dictionary.</summary>

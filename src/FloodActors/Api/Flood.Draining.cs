@@ -20,6 +20,9 @@ public sealed partial class Flood
     /// <summary>Makes this node's members leave their consumer groups. Null until a member has started.</summary>
     internal Func<Task>? LeaveGroups { get; set; }
 
+    /// <inheritdoc cref="Actors.FloodFacadeState.Responders"/>
+    internal IQueryResponders? Responders { get => _shared.Responders; set => _shared.Responders = value; }
+
     /// <summary>
     /// Retains messages until shortly after <paramref name="startup"/> completes, so that the subscriptions created
     /// during the startup can receive them.
@@ -91,13 +94,24 @@ public sealed partial class Flood
     [EditorBrowsable(EditorBrowsableState.Never)]
     public void DrainBeforeLeave(CancellationToken deadline) => _drainDeadline = deadline;
 
-    /// <summary>Performs a requested drain, and leaves enough of the shutdown phase for the graceful leave.</summary>
-    internal async Task DrainIfRequestedAsync(TimeSpan phaseTimeout)
+    /// <summary>Performs a requested drain of the subscriptions.</summary>
+    internal Task DrainIfRequestedAsync(TimeSpan phaseTimeout) =>
+        _drainDeadline is null ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, DrainSubscriptionsAsync);
+
+    /// <summary>Lets the query responders finish their calls.</summary>
+    internal Task DrainRespondersAsync(TimeSpan phaseTimeout) =>
+        Responders is null ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, Responders.DrainAsync);
+
+    /// <summary>
+    /// Runs a drain until the host's deadline, or for <c>leave-timeout</c> without a host. The drain leaves enough of
+    /// the shutdown phase for the graceful leave.
+    /// </summary>
+    private async Task DrainWithinAsync(TimeSpan phaseTimeout, Func<CancellationToken, Task> drain)
     {
-        if (_drainDeadline is not { } hostDeadline) return;
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_drainDeadline ?? CancellationToken.None);
         var available = phaseTimeout - Settings.LeaveTimeout - DrainMargin;
-        deadline.CancelAfter(TimeSpan.FromMilliseconds(Math.Clamp(available.TotalMilliseconds, 0, int.MaxValue)));
-        await DrainSubscriptionsAsync(deadline.Token).ConfigureAwait(false);
+        var limitMs = _drainDeadline is null ? Settings.LeaveTimeoutMs : int.MaxValue;
+        deadline.CancelAfter(TimeSpan.FromMilliseconds(Math.Clamp(available.TotalMilliseconds, 0, limitMs)));
+        await drain(deadline.Token).ConfigureAwait(false);
     }
 }

@@ -205,6 +205,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// </returns>
     public new async Task<FlushResult> LeaveAsync()
     {
+        Responders?.Withdraw();
         Actor.Tell(new FloodCommand.Leave(), ActorRefs.NoSender);
         await Released.ConfigureAwait(false);
         return _shared.LeaveResult ?? new FlushResult([]);

@@ -117,6 +117,7 @@ internal sealed class ShutdownLeaveTask
     private async Task LeaveAsync(Flood flood, string phase)
     {
         await flood.DrainIfRequestedAsync(_shutdown.Timeout(phase)).ConfigureAwait(false);
+        await flood.DrainRespondersAsync(_shutdown.Timeout(phase)).ConfigureAwait(false);
         // If the flush times out, the leave rejects its remaining messages, and the adapter reports them.
         if (FinalFlushes.TryGetValue(flood, out var flush))
             await flush().WaitAsync(flood.Settings.LeaveTimeout + Margin)

@@ -5,7 +5,7 @@ using Microsoft.Extensions.Hosting;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests queries between nodes that <c>AddFloodNode</c> has started.</summary>
-public sealed class QueryTests : IAsyncLifetime
+public sealed partial class QueryTests : IAsyncLifetime
 {
     private readonly List<IHost> _hosts = [];
 
@@ -149,6 +149,25 @@ public sealed class QueryTests : IAsyncLifetime
         await Task.WhenAll(waiting, AskAsync(node, self, "held", "c"));
 
         Assert.Equal(["first", "a", "b", "c"], held.Questions.Where(text => text != "later"));
+    }
+
+    [Fact]
+    public async Task After_a_missed_timeout_excess_queries_fail_with_the_reason_and_patient_ones_still_wait()
+    {
+        var (node, self, held, _) = await StartBusyResponderAsync();
+        var patient = AskAsync(node, self, "held", "patient");
+        Exception? error = null;
+
+        await Eventually.HoldsAsync(
+            async () => (error = await Record.ExceptionAsync(AskImpatientlyAsync)) is not TimeoutException,
+            "a query fails before its timeout");
+        held.Release();
+
+        Assert.Contains("overloaded", Assert.IsType<InvalidOperationException>(error).Message);
+        Assert.Equal("patient", await patient);
+        Assert.Equal(["first", "patient"], held.Questions);
+
+        Task AskImpatientlyAsync() => node.AskAsync<string, string>(self, "held", "", TimeSpan.FromMilliseconds(300));
     }
 
     [Fact]
