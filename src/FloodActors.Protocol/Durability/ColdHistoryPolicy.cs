@@ -11,24 +11,26 @@ namespace FloodActors.Durability;
 /// </summary>
 internal sealed class ColdHistoryPolicy(FloodSettings settings, FloodState state)
 {
-    // The initial syncs that may complete a copy. An entry leaves when its sync or its link ends.
-    private readonly List<(Peer Peer, InitialSyncState Sync, bool IsEarlierRelease)> _syncs = [];
+    private bool _isCopyComplete;
 
     public void OnConnected(Peer peer)
     {
         Update();
         peer.History.HasShortLog = peer.Link?.Node?.Dropped < peer.DeduplicationDepth;
-        if (peer.CopiesWholeLog || (peer.LogId != 0 && !peer.History.HasShortLog))
-            _syncs.Add((peer, peer.InitialSync, !peer.CopiesWholeLog));
     }
+
+    /// <summary>
+    /// Notes a complete copy for the next <see cref="Update"/>. The short log of an earlier release does not count,
+    /// because it cannot have supplied cold messages.
+    /// </summary>
+    public void OnCopyCompleted(Peer source) => _isCopyComplete |= source.CopiesWholeLog || !source.History.HasShortLog;
 
     /// <summary>When a copy is complete, offers the recent history that was withheld while it ran.</summary>
     public void Update()
     {
-        // A store that was itself still copying has supplied only the beginning of the log.
-        var isComplete = _syncs.Exists(one => one.Sync.IsDone && (one.IsEarlierRelease || one.Sync.HadPeerCaughtUp));
-        _syncs.RemoveAll(one => one.Sync.IsDone || !one.Peer.Connected || one.Peer.InitialSync != one.Sync);
-        if (!isComplete || state.StoredLog.Summary is not { RecentFrom: long.MaxValue } summary) return;
+        if (!_isCopyComplete) return;
+        _isCopyComplete = false;
+        if (state.StoredLog.Summary is not { RecentFrom: long.MaxValue } summary) return;
         summary.OnCopyComplete(state.Log.Next, settings.SeenMaxCount / 2);
         foreach (var peer in state.Peers)
         {

@@ -27,6 +27,7 @@ internal sealed class DurabilityCoordinator
     {
         _state = state;
         _coldHistory = new ColdHistoryPolicy(settings, state);
+        state.StoreCopy.Completed += _coldHistory.OnCopyCompleted;
         var (log, storedLog, call) = (state.Log, state.StoredLog, state.Shared);
         var refused = new RecentMessageIdSet();
         Checkpoints = new ReplicationCheckpoints(settings, storedLog, log, call, state.Retention);

@@ -19,15 +19,6 @@ internal sealed partial class GapDetector
     // begun runs could wait for each other.
     private int _leadingSlot = -1;
 
-    /// <summary>
-    /// True while a new replica with a store has not synced. A link to another store may be coming up.
-    /// </summary>
-    public bool ExpectsStore { get; set; }
-
-    /// <summary>True while the node is copying a peer's stored log, and that copy is making progress.</summary>
-    private bool IsCopyingStore =>
-        peers.All.Exists(peer => peer.IsSendingStoredLog && shared.Now - peer.InitialSync.HistoryAt < MaxHistoryWaitMs);
-
     /// <summary>The number of changes to <see cref="Backfills"/>.</summary>
     public long BackfillChanges { get; private set; }
 
@@ -58,7 +49,8 @@ internal sealed partial class GapDetector
     /// </summary>
     public bool MustWaitForHistory(in ReceivedRecord entry, Peer orderedBy)
     {
-        if (MustWaitForStore(entry, orderedBy)) return true;
+        if (_hasStore && !orderedBy.InitialSync.IsDone
+            && storeCopy.MustWait(entry, orderedBy, Find(entry.Author.Incarnation)?.RunEnd ?? 0)) return true;
         if (!MayWait(orderedBy) || entry.Number == 0) return false;
         if (Find(entry.Author.Incarnation) is not { Received.Count: > 0 } progress)
             return IsSendingPartialHistory(orderedBy) && OtherPeerAt(_leadingSlot, orderedBy) is { } leader
@@ -122,15 +114,6 @@ internal sealed partial class GapDetector
                 progress.PeerBackfillEnd = Math.Max(progress.PeerBackfillEnd, end);
         }
     }
-
-    /// <summary>
-    /// True if a message from a peer without a store must wait for its predecessors from a store. That peer has only
-    /// the newest messages, which would otherwise enter the log ahead of an older backlog of jobs.
-    /// </summary>
-    private bool MustWaitForStore(in ReceivedRecord entry, Peer orderedBy) =>
-        _hasStore && orderedBy is { LogId: 0, InitialSync.IsDone: false }
-        && entry.Number > (Find(entry.Author.Incarnation)?.RunEnd ?? 0) + 1
-        && (IsCopyingStore || (ExpectsStore && shared.Now - orderedBy.InitialSync.Since < SettleMs));
 
     private bool MayWait(Peer peer) => shared.Now - peer.InitialSync.Since < MaxHistoryWaitMs;
 

@@ -20,7 +20,7 @@ namespace FloodActors.Ingest;
 /// </remarks>
 internal sealed partial class GapDetector(
     FloodSettings settings, Origin self, FloodLog log, SharedNodeContext shared, PeerList peers,
-    Subscribers subscribers)
+    Subscribers subscribers, StoreCopyTracker storeCopy)
 {
     /// <summary>
     /// How long to wait for another link to deliver missing messages before reporting them as lost. This is also the
@@ -254,7 +254,11 @@ internal sealed partial class GapDetector(
     {
         var request = new CatchUpRequest(shared.UptimeMs + 1, []) { DowntimeMs = _downtimeMs };
         foreach (var progress in _origins.Values)
+        {
             if (progress.Received.Count > 0) request.Received.Add(progress.Origin, progress.Received);
+            // An empty run tells a new store that this store lacks the origin's messages.
+            else if (_hasStore && progress.Highest > 0) request.Received.Add(progress.Origin, new(progress.Highest, 0));
+        }
         return request;
     }
 
@@ -264,7 +268,7 @@ internal sealed partial class GapDetector(
         var now = shared.Now;
         if (!IsPending || now < _nextReportAt) return;
         var isSyncing = peers.All.Exists(static peer => peer.Connected && !peer.InitialSync.IsDone);
-        var foundBefore = IsCopyingStore ? long.MinValue : now - MaxSettleMs;
+        var foundBefore = storeCopy.IsCopying ? long.MinValue : now - MaxSettleMs;
         // A HashSet allows removal during enumeration.
         foreach (var progress in _withHoles)
             Expire(progress, idleBefore: isSyncing ? long.MinValue : now - SettleMs, foundBefore, Passed(progress));

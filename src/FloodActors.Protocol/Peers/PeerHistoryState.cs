@@ -22,6 +22,15 @@ internal sealed class PeerHistoryState
     /// </summary>
     public long StoredBacklog { get; set; }
 
+    /// <summary>True if the peer has deleted messages, or knows of messages that it never received.</summary>
+    public bool LacksOldMessages { get; set; }
+
+    /// <summary>When the initial sync last had a message ready to enter the log, on the monotonic clock.</summary>
+    public long MessageReadyAt { get; set; }
+
+    /// <summary>When such a message last had to wait for a longer log, on the monotonic clock.</summary>
+    public long HeldAt { get; set; }
+
     /// <summary>True if the peer's log was too short at the handshake for it to have forgotten an id.</summary>
     public bool HasShortLog { get; set; }
 

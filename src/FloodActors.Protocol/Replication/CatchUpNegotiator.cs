@@ -64,13 +64,16 @@ internal sealed class CatchUpNegotiator(
         var startedAt = peer.Link!.HeardAt - request.UptimeMs;
         peer.Gaps.PeerStartMs = startedAt - shared.StartedAt;
         if (storedLog.Summary is not null) peer.History.Request = request;
+        peer.History.LacksOldMessages =
+            peer.Link.Node?.Deleted > 0 || request.Received.Values.Any(run => run.Count < run.Last);
         if (!peer.AwaitsStart) return;
         var (_, from) = FirstPosition(Math.Min(window.PositionSince(startedAt - request.DowntimeMs), peer.WindowStart));
         if (from > window.RestoredEnd)
             peer.Gaps.UnsentUpToMs =
                 Math.Max(peer.Gaps.UnsentUpToMs, shared.UptimeMs - log.AgeBefore(from, shared.Now));
         if (peer.AwaitsCatchUpRequest) Rewind(peer, from);
-        if (request.Received.Count > 0 && (peer.AwaitsCheckpoint || storedLog.Serves(peer.Cursor.Acked)))
+        if (request.Received.Values.Any(run => run.Count > 0)
+            && (peer.AwaitsCheckpoint || storedLog.Serves(peer.Cursor.Acked)))
             peer.Outbox.StoreFilter = request;
         for (var position = Math.Max(peer.Cursor.Acked, log.First); position < log.Next; position++)
         {

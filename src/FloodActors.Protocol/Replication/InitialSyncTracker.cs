@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Runtime.CompilerServices;
+using FloodActors.Ingest;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -16,7 +17,8 @@ namespace FloodActors.Replication;
 /// <para>The node has caught up when every linked peer has sent its history and at least one of them had caught up
 /// itself. Nodes that start together have no such peer; they have caught up once no old message has arrived for a
 /// while. The state then holds, even when new peers link, until the node is isolated.</para></remarks>
-internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap keys, SharedNodeContext shared)
+internal sealed class InitialSyncTracker(
+    PeerList peers, FloodLog log, KeyMap keys, StoreCopyTracker storeCopy, SharedNodeContext shared)
 {
     /// <summary>
     /// The sync counts as complete when no old message has arrived for this long. This applies only when no
@@ -33,11 +35,6 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
     private bool _hasCaughtUp;
     private long _checkedUpTo;
     private long _oldAt;
-
-    /// <summary>
-    /// True if a peer without a store cannot end the sync at once, because it lacks the stored history.
-    /// </summary>
-    public bool ExpectsStore { get; set; }
 
     /// <summary>True if the node has only part of a peer's stored log, and must wait for the rest.</summary>
     public bool HasPartialCopy { get; set; }
@@ -79,7 +76,7 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
             if (!IsLinkedNode(peer)) continue;
             isLinked = true;
             areDone &= peer.InitialSync.IsDone;
-            hasOneCaughtUp |= peer.InitialSync.HadPeerCaughtUp && (peer.LogId != 0 || !ExpectsStore);
+            hasOneCaughtUp |= peer.InitialSync.HadPeerCaughtUp && (peer.LogId != 0 || !storeCopy.ExpectsStore);
             needsCaughtUpPeer &= !peer.InitialSync.HadPeerCaughtUp;
             since = Math.Min(since, peer.InitialSync.Since);
             _oldAt = Math.Max(_oldAt, peer.InitialSync.OldKeyAt);
@@ -130,6 +127,7 @@ internal sealed class InitialSyncTracker(PeerList peers, FloodLog log, KeyMap ke
         var state = peer.InitialSync;
         state.HadPeerCaughtUp |= hadPeerCaughtUp;
         shared.PendingWork |= PendingWork.CheckCaughtUp;
+        storeCopy.OnHistorySent(peer);
         if (state.IsDone) return;
         state.IsDone = true;
         keys.OnPeerDroppedTombstones(peer.Link?.Node?.DroppedTombstoneVersion ?? 0);

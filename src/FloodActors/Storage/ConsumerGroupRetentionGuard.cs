@@ -59,7 +59,7 @@ internal sealed class ConsumerGroupRetentionGuard
         await _updating.WaitAsync().ConfigureAwait(false);
         try
         {
-            var syncedEnd = await _flood.Invoke(node => node.Expected.StoreCopy.SyncedLogEnd).ConfigureAwait(false);
+            var syncedEnd = await _flood.Invoke(node => node.State.StoreCopy.SyncedLogEnd).ConfigureAwait(false);
             await UpdateAsync().ConfigureAwait(false);
             await _flood.Invoke(node => ReleaseCopies(node.State, syncedEnd)).ConfigureAwait(false);
         }

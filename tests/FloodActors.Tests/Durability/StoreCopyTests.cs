@@ -6,7 +6,7 @@ using FloodActors.Wire;
 namespace FloodActors.Tests.Durability;
 
 /// <summary>Tests a new store that copies a log which is longer than its deduplication window.</summary>
-public sealed class StoreCopyTests
+public sealed partial class StoreCopyTests
 {
     private const int Window = 1000;
     private static readonly TimeSpan s_second = TimeSpan.FromSeconds(1);
@@ -240,15 +240,19 @@ public sealed class StoreCopyTests
     }
 
     /// <summary>Links a peer that has so many messages in its store alone, or that has no store.</summary>
-    private ScriptedPeerLink Link(string name, long? stored, ProtocolCapabilities? release = null, long uptimeMs = 1)
+    private ScriptedPeerLink Link(
+        string name, long? stored, ProtocolCapabilities? release = null, long uptimeMs = 1, NumberRun run = default,
+        long deleted = 0)
     {
         _node.Connect(name);
         var (link, id) = (_node.Links[^1], 100 + (ulong)_node.Links.Count);
         var info = ScriptedNodeHarness.InfoOf(name, id, release);
-        link.Ready(info with { Log = stored is null ? 0 : id, Dropped = stored ?? 0 });
+        link.Ready(info with { Log = stored is null ? 0 : id, Dropped = deleted + (stored ?? 0), Deleted = deleted });
         var checkpoint = new WireReplicationCheckpoint(0, 0, Window / 2).ToBytes(WireReplicationCheckpoint.Size);
+        var request = new CatchUpRequest(uptimeMs, []);
+        if (run != default) request.Received.Add(LinkSamples.Author.Incarnation, run);
         link.Receive(
-            new LinkRecord(RecordType.CatchUpRequest, null, new CatchUpRequest(uptimeMs, []).ToBytes()),
+            new LinkRecord(RecordType.CatchUpRequest, null, request.ToBytes()),
             new LinkRecord(RecordType.Place, null, checkpoint));
         link.AckAll();
         return link;

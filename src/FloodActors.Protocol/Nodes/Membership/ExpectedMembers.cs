@@ -192,9 +192,7 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
         var isLinked = node.Links.All.Exists(link => link is { IsUp: true, Peer.IsStream: false });
         if (isWaiting && !isLinked && TryResumeAlone()) isWaiting = false;
         var sync = node.State.CatchUp;
-        StoreCopy.Update(isNewStore: !HasStoredPeers);
-        sync.HasPartialCopy = StoreCopy.IsIncomplete && HasPeerSource && AloneAfter == TimeSpan.Zero;
-        sync.ExpectsStore = node.State.Gaps.ExpectsStore = IsNewcomer && node.State.StoredLog.HasStore;
+        if (node.State.StoredLog.HasStore) UpdateStoreCopy();
         // New replicas that have met only each other lack the data if a replica that they cannot reach has it.
         sync.Check(isWaiting, needsCaughtUpPeer: IsNewcomer && AloneAfter == TimeSpan.Zero
             && _views.Values.Any(view => view.MissingReplicas is not null));
@@ -229,6 +227,20 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
             + "store (flood.stay-ready). If other members are running, that data is outdated: check the network");
         return true;
     }
+
+    private void UpdateStoreCopy()
+    {
+        var (copy, sync) = (node.State.StoreCopy, node.State.CatchUp);
+        copy.Update(HasStoredPeers, sync.HasCaughtUp);
+        copy.IsDialling = copy.IsNewStore && targets.Exists(MayLinkSoon);
+        copy.ExpectsStore = IsNewcomer;
+        sync.HasPartialCopy = copy.IsIncomplete && HasPeerSource && AloneAfter == TimeSpan.Zero;
+        StoreCopy.Update();
+    }
+
+    private bool MayLinkSoon(DialledAddress target) =>
+        target.Answer.Outcome is not (DialOutcome.Refused or DialOutcome.Failed or DialOutcome.AnsweredBySelf)
+        && !node.Links.All.Exists(link => link.IsUp && target.IsReachedBy(link));
 
     private bool ExpectsOthers(MemberView view)
     {

@@ -226,7 +226,7 @@ internal sealed partial class GroupRunner
         {
             HasBacklog = hasBacklog,
             IsNewcomer = !isCaughtUp && await _flood.Invoke(
-                node => node.Expected.IsNewcomer || node.Expected.StoreCopy.IsIncomplete).ConfigureAwait(false),
+                node => node.Expected.IsNewcomer || node.State.StoreCopy.IsIncomplete).ConfigureAwait(false),
         };
     }
 
