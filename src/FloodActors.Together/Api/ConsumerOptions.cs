@@ -47,7 +47,8 @@ public sealed record ConsumerOptions<T>
     /// An attempt that takes longer is cancelled, and counts as failed. Time in an actor's mailbox does not count. The
     /// default is 5 minutes; null means no limit.
     /// </summary>
-    public TimeSpan? HandlerTimeout { get; init => field = OptionCheck.Positive(value); } = TimeSpan.FromMinutes(5);
+    public TimeSpan? HandlerTimeout { get; init => field = OptionCheck.Positive(value); } =
+        SubscriptionOptions.DefaultHandlerTimeout;
 
     /// <summary>
     /// A circuit breaker: the member pauses after this many different messages have failed with no success in between.

@@ -1,5 +1,6 @@
 using System.ComponentModel;
 using Akka.Actor;
+using FloodActors.Subscriptions;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Presence;
 using FloodActors.Topics;
@@ -191,7 +192,13 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(topic);
         LocalActorGuard.ThrowIfRemote(actor, "join the group on its own node");
         var definition = Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum);
-        policy = policy with { CallsQueueInMailbox = true };
+        var isRegion = new SubscriberMailbox(actor).IsShardRegion;
+        policy = policy with
+        {
+            CallsQueueInMailbox = true, MayLoseCalls = isRegion,
+            HasMailboxPerKey = isRegion && options.OrderingKey is not null,
+        };
+        ShardDropDetector.WarnOfDefaultTimeout(topic.Flood.Log, actor, policy.HandlerTimeoutMs);
         var handler = new ActorHandler<T>(topic, options.OrderingKey, options.StartFrom, actor, policy, wrap);
         return await GroupRunner.StartAsync(topic.Flood, definition, policy, handler, cancellation)
             .ConfigureAwait(false);

@@ -36,6 +36,7 @@ public sealed class FloodExtension : IExtension
         system.Settings.InjectTopLevelFallback(MessageEventSerializer.BindingsFor(system));
         _leaveTask = new ShutdownLeaveTask(system, Floods);
         UnhandledDeliveryWarning.Enable(system);
+        if (system.Settings.HasCluster) ShardDropDetector.Enable(system);
         var config = system.Settings.Config;
         if (config.HasPath("akka.extensions")
             && config.GetStringList("akka.extensions")

@@ -57,7 +57,9 @@ public sealed record SubscriptionOptions
                 ArgumentOutOfRangeException.ThrowIfGreaterThan(timeout, TimeSpan.FromDays(24), nameof(HandlerTimeout));
             field = value;
         }
-    } = TimeSpan.FromMinutes(5);
+    } = DefaultHandlerTimeout;
+
+    internal static TimeSpan DefaultHandlerTimeout => TimeSpan.FromMinutes(5);
 
     /// <summary>
     /// Whether to also deliver the removals of keys. For a removal, <see cref="FloodMessage.IsRemoval"/> is true and

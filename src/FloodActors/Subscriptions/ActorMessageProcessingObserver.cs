@@ -34,7 +34,8 @@ internal sealed class ActorMessageProcessingObserver(
     private readonly TaskCompletionSource _started = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<Exception> _failed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private LinkedListNode<ActorMessageProcessingObserver>? _node;
-    private volatile IActorRef? _replyTo;
+    private volatile IInternalActorRef? _replyTo;
+    private CancellationTokenRegistration _cancellation;
     private volatile bool _isProcessing; // between the replies to the two probes
 
     /// <summary>Completes when the message has reached the front of the mailbox.</summary>
@@ -54,21 +55,23 @@ internal sealed class ActorMessageProcessingObserver(
         }
         var observers = Active.GetValue(system, ListenForFailures);
         lock (observers) _node = observers.AddLast(this);
+        // Akka's Ask does the same, but cannot name the sender.
+        var provider = ((ExtendedActorSystem)system).Provider;
+        var reply = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
+        _replyTo = new FutureActorRef<object>(reply, ShardDropDetector.CreateSenderPath(provider), provider);
+        provider.RegisterTempActor(_replyTo, _replyTo.Path);
+        _cancellation = cancellation.Register(() => reply.TrySetCanceled(cancellation));
         var probe = new InlineActorRef(actor, OnIdentity);
         actor.Tell(Before, probe);
-        var reply = actor.Ask<object>(RequestFrom, Timeout.InfiniteTimeSpan, cancellation);
+        actor.Tell(request, _replyTo);
         actor.Tell(After, probe);
-        return reply;
-
-        object RequestFrom(IActorRef sender)
-        {
-            _replyTo = sender;
-            return request;
-        }
+        return reply.Task;
     }
 
     public void Dispose()
     {
+        _cancellation.Unregister();
+        _replyTo?.Provider.UnregisterTempActor(_replyTo.Path);
         if (_node?.List is { } observers)
             lock (observers) observers.Remove(_node);
     }

@@ -23,6 +23,9 @@ internal sealed class SubscriberMailbox(IActorRef actor)
 
     public Type ActorType => _owner?.Underlying.Props.Type ?? actor.GetType();
 
+    /// <summary>True for a shard region or its proxy.</summary>
+    public bool IsShardRegion => ActorType.FullName == "Akka.Cluster.Sharding.ShardRegion";
+
     public int Count => _owner?.Underlying.NumberOfMessages ?? 0;
 
     public bool IsBounded => Queue is Akka.Dispatch.IBoundedMessageQueueSemantics;

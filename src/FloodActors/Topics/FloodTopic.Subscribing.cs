@@ -85,6 +85,7 @@ public sealed partial class FloodTopic<T>
         var filter = FilterOf(options, subscriber);
         if (options.DurableName is null)
             return StartAsync(SinkOf(subscriber, _strictReader, filter), invoker: null, cancellation);
+        ShardDropDetector.WarnOfDefaultTimeout(Flood.Log, subscriber, options.HandlerTimeout?.TotalMilliseconds);
         // The adapter applies the timeout, which starts when the actor begins to process the message.
         var invoker = InvokerOf(AskAsync, source: subscriber, timeout: null);
         return StartAsync(SinkOf(invoker, filter), invoker, cancellation);

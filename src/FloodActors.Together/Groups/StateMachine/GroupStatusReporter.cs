@@ -146,6 +146,10 @@ internal sealed class GroupStatusReporter(
                 && (calls.IsStuck || context.Policy.HandlerTimeoutMs is null), 0,
             () => $"The handler has been running for over {2 * stallMs / 1000} s with message {calls.Oldest!.Item.Id}, "
                 + "and other messages may be waiting for it. Set a HandlerTimeout that fits the work."),
+        new(() => context.Policy.MayLoseCalls && context.Now - calls.Oldest?.StartedAt >= stallMs * 3 / 2, 0,
+            () => $"The shard region has not replied to message {calls.Oldest!.Item.Id} for over "
+                + $"{stallMs * 3 / 2000} s. Akka may have lost it while a shard moved, and it is retried only after "
+                + "HandlerTimeout. Set that option to a little more than an entity needs."),
         new(() => calls.AbandonedCount > 0, 0,
             () => $"{calls.AbandonedCount} handler calls ignore their cancellation and still run after their time-out. "
                 + "Pass the cancellation token to everything that the handler awaits."),

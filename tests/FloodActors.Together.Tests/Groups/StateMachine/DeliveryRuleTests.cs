@@ -144,6 +144,34 @@ public sealed class DeliveryRuleTests
         Assert.Equal(8, node.Run(11_000).Calls.Count(call => call.IsAbandoned));
     }
 
+    [Theory, InlineData(true, 8), InlineData(false, 1)]
+    public void Calls_that_a_keyed_shard_region_has_lost_time_out_together(bool isKeyedRegion, int timedOut)
+    {
+        var node = new GroupMemberTestHarness(new()
+        {
+            MaxConcurrency = 8, HandlerTimeoutMs = 10_000, CallsQueueInMailbox = true, HasMailboxPerKey = isKeyedRegion,
+        });
+        for (var i = 0; i < 8; i++) node.Publish();
+
+        Assert.DoesNotContain(node.Run(9_000).Calls, call => call.IsCancelled);
+        Assert.Equal(timedOut, node.Run(5_000).Calls.Count(call => call.IsAbandoned));
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Unanswered_call_is_a_problem_within_a_minute_only_for_a_shard_region(bool isRegion)
+    {
+        var node = new GroupMemberTestHarness(
+            new() { HandlerTimeoutMs = 300_000, CallsQueueInMailbox = true, MayLoseCalls = isRegion });
+        node.Publish();
+        Assert.Empty(node.Run(40_000).Member.Status.Problems);
+
+        Assert.Equal(isRegion ? 1 : 0, node.Run(15_000).Member.Status.Problems.Count);
+        Assert.False(Assert.Single(node.Calls).IsCancelled);
+
+        node.End(node.Calls[0], HandlerCallOutcome.Succeeded);
+        Assert.Empty(node.Run(2_000).Member.Status.Problems);
+    }
+
     [Fact]
     public void A_message_that_never_arrived_is_not_checkpointed_as_finished_even_if_the_log_has_gaps()
     {

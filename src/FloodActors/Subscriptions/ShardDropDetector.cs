@@ -1,0 +1,60 @@
+using Akka.Actor;
+using Akka.Event;
+
+namespace FloodActors.Subscriptions;
+
+/// <summary>
+/// Fails a handler call whose message Akka.Cluster.Sharding has dropped, as it may while it hands a shard over. The
+/// call would otherwise block its ordering key or subscription until the handler timeout.
+/// </summary>
+/// <remarks>
+/// Akka reports a drop only on the member where it happens, and the application may have wrapped or replaced the
+/// message. Every node therefore recognizes a call by the name of its sender, and replies with a failure. Drops outside
+/// sharding are ignored, because an actor may forward a copy to a stopped actor and still reply itself.
+/// </remarks>
+internal static class ShardDropDetector
+{
+    /// <summary>Nodes recognize each other's calls by this prefix, so it must not change.</summary>
+    private const string SenderPrefix = "flood-call-";
+
+    /// <summary>The depth of the path <c>/system/sharding/TYPE/SHARD</c>.</summary>
+    private const int ShardDepth = 4;
+
+    /// <summary>Returns a new temporary path for the sender of a handler call.</summary>
+    public static ActorPath CreateSenderPath(IActorRefProvider provider)
+    {
+        var unique = provider.TempPath();
+        return unique.Parent / (SenderPrefix + unique.Name);
+    }
+
+    public static void Enable(ActorSystem system) => system.EventStream.Subscribe(
+        new InlineActorRef(system.DeadLetters, letter => OnDeadLetter((AllDeadLetters)letter, system)),
+        typeof(AllDeadLetters));
+
+    /// <summary>Warns if a drop that no node reports would block a shard region's messages for minutes.</summary>
+    public static void WarnOfDefaultTimeout(ILoggingAdapter log, IActorRef actor, double? timeoutMs)
+    {
+        var timeout = SubscriptionOptions.DefaultHandlerTimeout;
+        if (timeoutMs != timeout.TotalMilliseconds || !new SubscriberMailbox(actor).IsShardRegion) return;
+        log.Warning(
+            "The shard region {Actor} handles messages with the default HandlerTimeout of {Timeout}. Akka can lose a "
+                + "message when a shard moves, and later messages then wait for that timeout. Set HandlerTimeout to a "
+                + "little more than an entity needs",
+            actor.Path, timeout);
+    }
+
+    private static void OnDeadLetter(AllDeadLetters letter, ActorSystem system)
+    {
+        // A region or shard wraps each message that it drops from a buffer, and sends that to the dead letters itself.
+        var (lost, location) =
+            letter.Message is Dropped dropped ? (dropped, letter.Sender) : (letter, letter.Recipient);
+        if (lost.Sender?.Path.Name.StartsWith(SenderPrefix, StringComparison.Ordinal) != true) return;
+        // A shard leaves messages unhandled during its hand-off. An entity that does so may still reply.
+        var maxDepth = letter is UnhandledMessage ? ShardDepth : ShardDepth + 1;
+        if (location?.Path is not { Elements: ["system", var guardian, ..] } path || path.Depth > maxDepth
+            || guardian != system.Settings.Config.GetString("akka.cluster.sharding.guardian-name")) return;
+        var error = new InvalidOperationException(
+            $"Akka dropped the message at {path}, probably because the shard is moving or the entity has stopped.");
+        lost.Sender.Tell(new Status.Failure(error), ActorRefs.NoSender);
+    }
+}
