@@ -52,6 +52,8 @@ public sealed partial record IntendedDifference
             "A seed that worked was logged as a warning about a missing link."),
         new([Main9], "EventTypeFormatTests.Other_discriminator_is_refused.*Paid", "No exception",
             "A discriminator that differed only in case was refused, although main.8 had read the message."),
+        new([Main8, Main9], "OverloadTests.One_slow_or_frozen_peer_leaves.*nodes: 2", "Assert.InRange",
+            "A publisher kept the floor while its only peer was starved and lost messages."),
 
         // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
         new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",
