@@ -27,6 +27,7 @@ spec:
   # With the default policy, one unready pod keeps later pods from starting, and blocks the rollout of its own fix.
   podManagementPolicy: Parallel
   # A new pod must stay ready this long before the next one stops, so that an image that soon crashes stops the rollout.
+  # This needs Kubernetes 1.34. For earlier versions, see "Rollouts before Kubernetes 1.34" in deploy/README.md.
   minReadySeconds: 10
   selector:
     matchLabels:

@@ -39,6 +39,12 @@ public sealed class ContainerGuideTests : IDisposable
             File.ReadAllText(Repository.PathOf($"deploy/service/{file}")), strict: true)
             .Select(parsed => parsed.GetType()));
 
+    [Theory]
+    [InlineData("deploy/service/statefulset.yaml"), InlineData("deploy/README.md")]
+    [InlineData("docs/guides/containers.md")]
+    public void File_that_relies_on_minReadySeconds_of_a_StatefulSet_names_the_Kubernetes_version(string file) =>
+        Assert.Matches(@"Kubernetes\s1\.34", File.ReadAllText(Repository.PathOf(file)));
+
     [Fact]
     public async Task Replica_is_ready_after_its_sync_and_stays_ready_when_its_only_peer_leaves()
     {
