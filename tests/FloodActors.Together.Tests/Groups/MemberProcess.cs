@@ -116,6 +116,7 @@ internal static class MemberProgram
     {
         ["share", .. var rest] => ShareProgram.RunAsync(rest),
         ["singleton", .. var rest] => HostedSingletonProgram.RunAsync(rest),
+        ["import", .. var rest] => ImportProgram.RunAsync(rest),
         ["backlog", var folder] => JobQueueTests.ConsumeBacklogAsync(folder),
         ["cost", var scenario, var folder] => GroupCostProgram.RunAsync(scenario, folder),
         _ => RunAsync(arguments),
