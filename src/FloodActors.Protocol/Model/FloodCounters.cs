@@ -157,7 +157,7 @@ public abstract class FloodCounters
 
     /// <summary>
     /// Addressed messages, such as queries and their answers, that this node could not pass on because the next link
-    /// was missing or its queue was full. Their senders retry.
+    /// was missing, its queue was full, or they had waited too long in that queue. Their senders retry.
     /// </summary>
     [Counter("flood.addressed.dropped", "Queries and answers that could not be passed on; their senders retry.")]
     public long AddressedDropped { get; internal set; }

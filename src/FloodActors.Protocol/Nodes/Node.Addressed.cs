@@ -1,3 +1,4 @@
+using FloodActors.Peers;
 using FloodActors.Wire;
 
 namespace FloodActors.Nodes;
@@ -9,10 +10,11 @@ internal sealed partial class Node
     /// Sends addressed messages whose paths start at this node. The caller must retry lost messages. Returns false if
     /// the node has stopped.
     /// </summary>
-    public bool SendAddressed(IEnumerable<AddressedRecord> messages, MonotonicAndWallTime at)
+    public bool SendAddressed(
+        IEnumerable<(AddressedRecord Message, AddressedMessageTicket? Ticket)> messages, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return false;
-        foreach (var message in messages) State.Addressed.Forward(message);
+        foreach (var (message, ticket) in messages) State.Addressed.Forward(message, ticket);
         RunPendingWork();
         return true;
     }

@@ -3,9 +3,20 @@ using FloodActors.Wire;
 namespace FloodActors.Peers;
 
 /// <summary>The addressed messages that wait for one link, in FIFO order.</summary>
+/// <remarks>
+/// An overloaded FIFO queue would send only messages that are about to expire. After a message has expired here, the
+/// queue therefore also sheds the late ones, until it has shed none for one timeout. Messages with a longer timeout
+/// than the missed one are exempt, so that an impatient caller cannot make them fail.
+/// </remarks>
 internal sealed class AddressedMessageQueue
 {
-    private readonly Queue<(byte[] Record, long Position, long KeyChange, ulong? Sender)> _queue = new();
+    /// <summary>How long the result of <see cref="IsCongested"/> is reused, because it scans the queue.</summary>
+    private const int CongestionCheckMs = 50;
+
+    private readonly Queue<Entry> _queue = new();
+    private (long MissedTimeoutMs, long Until) _overload;
+    private (bool IsCongested, long Until) _lastCheck;
+    private long _graceUntil;
 
     public int Count => _queue.Count;
 
@@ -20,19 +31,71 @@ internal sealed class AddressedMessageQueue
     /// <param name="position">The record waits until the log has been sent up to this position.</param>
     /// <param name="keyChange">The record waits until the dirty keys up to this change have been sent.</param>
     /// <param name="sender">The incarnation of the first node on the record's path; null if it is unknown.</param>
-    public void Enqueue(byte[] record, long position, long keyChange, ulong? sender)
+    /// <param name="ticket">The message's ticket; null if the message has no known deadline.</param>
+    public void Enqueue(byte[] record, long position, long keyChange, ulong? sender, AddressedMessageTicket? ticket)
     {
-        _queue.Enqueue((record, position, keyChange, sender));
-        Bytes += record.Length + LinkRecord.EntryOverheadBytes;
+        var entry = new Entry(record, position, keyChange, sender, ticket);
+        _queue.Enqueue(entry);
+        Bytes += entry.Bytes;
+        if (ticket is not null) (ticket.Queue, ticket.SentAt) = (this, null);
     }
 
     /// <summary>Dequeues the next record if the peer has been sent everything that must precede it.</summary>
-    public bool TryDequeue(Peer peer, out byte[] record)
+    public bool TryDequeue(Peer peer, long now, out byte[] record)
     {
-        var isReady = _queue.TryPeek(out var next) && next.Position <= peer.Cursor.Sent
-            && peer.DirtyKeys?.HasSent(next.KeyChange) != false;
+        var isReady = _queue.TryPeek(out var next) && next.IsReady(peer);
         record = next.Record;
-        if (isReady) Bytes -= _queue.Dequeue().Record.Length + LinkRecord.EntryOverheadBytes;
-        return isReady;
+        if (!isReady) return false;
+        Bytes -= _queue.Dequeue().Bytes;
+        if (next.Ticket?.Queue == this) next.Ticket.SentAt = now;
+        return true;
+    }
+
+    /// <summary>Drops the first records while <see cref="Sheds"/> applies to them. Returns their number.</summary>
+    public int Shed(Peer peer, long now)
+    {
+        var before = Count;
+        while (_queue.TryPeek(out var next) && next.Ticket is { } ticket && now > ticket.LateAt)
+        {
+            // Shedding cannot shorten a wait for the log or for values, so the queue gets time to drain after one.
+            if (!next.IsReady(peer)) _graceUntil = Math.Max(_graceUntil, now + (ticket.TimeoutMs / 2));
+            if (!Sheds(ticket, now)) break;
+            Bytes -= _queue.Dequeue().Bytes;
+            if (ticket.Queue == this) ticket.Queue = null;
+        }
+        return before - Count;
+    }
+
+    /// <summary>Returns true, and begins or extends an overload, if the message must not be sent now.</summary>
+    public bool Sheds(AddressedMessageTicket ticket, long now)
+    {
+        if (now <= ticket.LateAt) return false;
+        if (now > _overload.Until) _overload = default;
+        if (now <= ticket.ExpiresAt && (ticket.TimeoutMs > _overload.MissedTimeoutMs || !IsCongested(now)))
+            return false;
+        if (ticket.TimeoutMs >= _overload.MissedTimeoutMs) _overload = (ticket.TimeoutMs, now + ticket.TimeoutMs);
+        return true;
+    }
+
+    /// <summary>
+    /// True if shedding would shorten the wait. It would not if the queue is short, or if most of it is exempt.
+    /// </summary>
+    private bool IsCongested(long now)
+    {
+        if (now < _graceUntil) return false;
+        if (now < _lastCheck.Until) return _lastCheck.IsCongested;
+        long bytes = 0;
+        foreach (var entry in _queue)
+            if (entry.Ticket?.TimeoutMs <= _overload.MissedTimeoutMs) bytes += entry.Bytes;
+        _lastCheck = (bytes > Math.Max(Bytes / 2, AddressedRecord.MaxBodyBytes), now + CongestionCheckMs);
+        return _lastCheck.IsCongested;
+    }
+
+    private readonly record struct Entry(
+        byte[] Record, long Position, long KeyChange, ulong? Sender, AddressedMessageTicket? Ticket)
+    {
+        public long Bytes => Record.Length + LinkRecord.EntryOverheadBytes;
+
+        public bool IsReady(Peer peer) => Position <= peer.Cursor.Sent && peer.DirtyKeys?.HasSent(KeyChange) != false;
     }
 }

@@ -32,19 +32,22 @@ internal sealed class AddressedMessageRelay(
 
     /// <summary>
     /// Queues a message for the node after its current hop. Drops and counts the message if that node is not a linked
-    /// peer, or if <c>flood.window</c> bytes are already queued for it.
+    /// peer, if <c>flood.window</c> bytes are already queued for it, or if the queue sheds the message.
     /// </summary>
-    public void Forward(AddressedRecord message)
+    /// <param name="message">The message.</param>
+    /// <param name="ticket">For a message that this node repeats, the ticket of all its attempts.</param>
+    public void Forward(AddressedRecord message, AddressedMessageTicket? ticket = null)
     {
-        var peer = FindLinked(message.Path[message.Hop + 1]);
-        if (peer is null || IsFull(peer))
+        ticket?.PostponedMs = null;
+        if (FindLinked(message.Path[message.Hop + 1]) is not { } peer)
         {
             shared.Counters.AddressedDropped++;
             return;
         }
+        if (!Admit(peer, ticket)) return;
         var sender = message.Hop == 0 ? self.Incarnation : FindLinked(message.Path[0])?.Incarnation;
         var record = (message with { Hop = message.Hop + 1 }).Encode();
-        peer.Outbox.EnsureAddressed().Enqueue(record, log.End, keys.Changes, sender);
+        peer.Outbox.EnsureAddressed().Enqueue(record, log.End, keys.Changes, sender, ticket);
         shared.PendingWork |= PendingWork.DispatchUnordered;
     }
 
@@ -59,18 +62,22 @@ internal sealed class AddressedMessageRelay(
     /// <summary>Adds the queued messages that may be sent now to the peer's batch.</summary>
     /// <param name="builder">The peer's batch.</param>
     /// <param name="values">Sends the values that must precede a message.</param>
+    /// <param name="shared">The node's clock and counters.</param>
     /// <param name="reservedBytes">The part of the batch to leave for other records.</param>
     [MethodImpl(Compilation.Untiered)]
-    public static void Send(OutboundBatchBuilder builder, KeyReplicator values, long reservedBytes)
+    public static void Send(
+        OutboundBatchBuilder builder, KeyReplicator values, SharedNodeContext shared, long reservedBytes)
     {
         var peer = builder.Peer;
         if (peer.Outbox.Addressed is not { Count: > 0 } queue) return;
+        shared.Counters.AddressedDropped += queue.Shed(peer, shared.Now);
         while (builder.RemainingBytes > reservedBytes && peer.Cursor.InFlight.HasCapacity && queue.Count > 0
             && values.TrySendDeferredValues(builder, queue.First.Sender, queue.First.KeyChange)
-            && queue.TryDequeue(peer, out var bytes))
+            && queue.TryDequeue(peer, shared.Now, out var bytes))
         {
             builder.AddOrdered(
                 new LinkRecord(RecordType.Addressed, null, bytes), InFlightBatches.EntryOverhead + bytes.Length);
+            shared.Counters.AddressedDropped += queue.Shed(peer, shared.Now);
         }
         // The next message may be waiting for log entries whose announcement is normally delayed.
         peer.Outbox.MustAnnounce |= queue.Count > 0;
@@ -79,11 +86,25 @@ internal sealed class AddressedMessageRelay(
     /// <summary>Counts the messages that were queued for a link that has ended.</summary>
     public void OnLinkLost(Peer peer) => shared.Counters.AddressedDropped += peer.Outbox.Addressed?.Count ?? 0;
 
-    /// <summary>True if the message's next link is up, but has no room in its queue.</summary>
-    public bool IsNextLinkFull(AddressedRecord message) =>
-        FindLinked(message.Path[message.Hop + 1]) is { } peer && IsFull(peer);
-
-    private bool IsFull(Peer peer) => peer.Outbox.Addressed?.Bytes >= settings.Window;
+    private bool Admit(Peer peer, AddressedMessageTicket? ticket)
+    {
+        var (queue, now) = (peer.Outbox.EnsureAddressed(), shared.Now);
+        shared.Counters.AddressedDropped += queue.Shed(peer, now);
+        // A link loses nothing while it is up, so a second copy close behind the first would only use its capacity.
+        if (ticket?.Queue == queue
+            && (ticket.SentAt ?? now) + AddressedMessageTicket.MinRetryMs - now is > 0 and var waitMs)
+        {
+            ticket.PostponedMs = waitMs;
+            return false;
+        }
+        if (ticket is null || !queue.Sheds(ticket, now))
+        {
+            if (queue.Bytes < settings.Window) return true;
+            ticket?.PostponedMs = 0;
+        }
+        shared.Counters.AddressedDropped++;
+        return false;
+    }
 
     private Peer? FindLinked(ulong nodeId)
     {

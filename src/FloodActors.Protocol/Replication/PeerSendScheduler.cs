@@ -38,9 +38,9 @@ internal sealed class PeerSendScheduler(
         keys.SendControlRecords(builder);
         // Addressed messages go before new log entries, or a saturated log would never leave room for them, and again
         // after the entries that they were waiting for.
-        AddressedMessageRelay.Send(builder, keys, reservedBytes: peer.DemandBytes / 2);
+        AddressedMessageRelay.Send(builder, keys, shared, reservedBytes: peer.DemandBytes / 2);
         SendLogAndKeys(builder);
-        AddressedMessageRelay.Send(builder, keys, reservedBytes: 0);
+        AddressedMessageRelay.Send(builder, keys, shared, reservedBytes: 0);
         gaps.Send(builder);
         if (peer.Routes.PrunesDue.Count > 0 && (outbox.MustAnnounce || !builder.IsEmpty)) routes.SendPrunes(builder);
         outbox.MustAnnounce &= peer.Cursor.PendingAnnouncements.Count > 0;

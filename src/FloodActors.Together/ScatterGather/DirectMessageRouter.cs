@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Threading.Channels;
 using FloodActors.Nodes;
+using FloodActors.Peers;
 using FloodActors.Together.Presence;
 using FloodActors.Wire;
 
@@ -18,7 +19,7 @@ namespace FloodActors.Together.ScatterGather;
 internal sealed class DirectMessageRouter
 {
     private const int IdBytes = 16;
-    private const int FirstRetryMs = 500;
+    private const int FirstRetryMs = AddressedMessageTicket.MinRetryMs;
     private const int MaxRetryMs = 4000;
 
     /// <summary>How often the unacknowledged messages are checked, while there are any.</summary>
@@ -41,6 +42,9 @@ internal sealed class DirectMessageRouter
     private readonly Channel<ArrivedRecord> _received = Channel.CreateBounded<ArrivedRecord>(MaxQueued);
     private readonly RequestDeduplicator _requests = new();
     private readonly Dictionary<Guid, Transmission> _unacknowledged = [];
+
+    // The Stopwatch timestamp at which each unreleased request arrived. Its response has only the rest of the timeout.
+    private readonly Dictionary<Guid, long> _arrivals = [];
 
     // The calls limit this channel, because retries and acknowledgements stop while the node is blocked.
     private readonly Channel<OutgoingRecord> _outgoing =
@@ -101,7 +105,7 @@ internal sealed class DirectMessageRouter
             SendByFallback(message, onFailure);
             return;
         }
-        var transmission = new Transmission(message, bytes, replyPath, onFailure);
+        var transmission = new Transmission(message, bytes, replyPath, onFailure, ElapsedMsOf(message));
         bool wasRetrying;
         lock (_gate)
         {
@@ -145,7 +149,21 @@ internal sealed class DirectMessageRouter
     /// <param name="message">The request or its response.</param>
     public void Release(DirectMessage message)
     {
-        lock (_gate) _requests.Release(message.RequestId ?? message.Id, message.LifetimeMs, Environment.TickCount64);
+        var request = message.RequestId ?? message.Id;
+        lock (_gate)
+        {
+            _requests.Release(request, message.LifetimeMs, Environment.TickCount64);
+            _arrivals.Remove(request);
+        }
+    }
+
+    /// <summary>Returns how much of a message's timeout is known to have passed.</summary>
+    private long ElapsedMsOf(DirectMessage message)
+    {
+        if (message.RequestId is not { } request) return 0;
+        lock (_gate)
+            return _arrivals.TryGetValue(request, out var at)
+                ? (long)Stopwatch.GetElapsedTime(at).TotalMilliseconds : 0;
     }
 
     /// <summary>Makes one attempt. An unreachable recipient is skipped, because it may be back at the next.</summary>
@@ -206,13 +224,14 @@ internal sealed class DirectMessageRouter
     {
         return node.SendAddressed(Records(), now);
 
-        // The node queues each record before it takes the next, so the check predicts whether it drops that record.
-        IEnumerable<AddressedRecord> Records()
+        // The node handles each record before it takes the next, so the ticket then has the result.
+        IEnumerable<(AddressedRecord, AddressedMessageTicket?)> Records()
         {
             foreach (var (record, source) in batch)
             {
-                if (node.State.Addressed.IsNextLinkFull(record)) source?.RetryEarly();
-                yield return record;
+                var ticket = source?.TicketFor(record.Path[^1], now.Now);
+                yield return (record, ticket);
+                if (ticket?.PostponedMs is { } delayMs) source!.RetryEarly(delayMs);
             }
         }
     }
@@ -266,7 +285,8 @@ internal sealed class DirectMessageRouter
         // The record is this router's own copy, so its path can be reversed in place.
         var back = record.Path;
         Array.Reverse(back);
-        if (!Deliver(message, back, arrivedAt) || message.RequestId is not null) Enqueue(back, message.Id.ToByteArray());
+        if (!Deliver(message, back, arrivedAt) || message.RequestId is not null)
+            Enqueue(back, message.Id.ToByteArray());
     }
 
     private void OnAcknowledged(Guid message, ulong node)
@@ -282,7 +302,10 @@ internal sealed class DirectMessageRouter
         if (message.RequestId is null)
         {
             lock (_gate)
+            {
                 if (!_requests.TryAdd(message.Id)) return false;
+                _arrivals[message.Id] = arrivedAt;
+            }
         }
         _onMessage(message, replyPath, arrivedAt);
         return true;
@@ -295,10 +318,12 @@ internal sealed class DirectMessageRouter
 
     /// <summary>A sent message, with the recipients that have not acknowledged it and its retry schedule.</summary>
     private sealed record Transmission(
-        DirectMessage Message, byte[] Bytes, ulong[]? ReplyPath, Action<Exception> OnFailure)
+        DirectMessage Message, byte[] Bytes, ulong[]? ReplyPath, Action<Exception> OnFailure, long ElapsedMs)
     {
         private readonly List<ulong> _missing = new(Array.ConvertAll(Message.To, AddressedRecord.NodeIdOf));
-        private readonly long _deadline = Environment.TickCount64 + Message.LifetimeMs;
+        private readonly long _deadline =
+            Environment.TickCount64 + Math.Min(Message.LifetimeMs, Message.TimeoutMs - ElapsedMs);
+        private readonly List<(ulong Node, AddressedMessageTicket Ticket)> _tickets = new(Message.To.Length);
         private int _delayMs = FirstRetryMs;
 
         public long RetryAt { get; private set; } = Environment.TickCount64 + FirstRetryMs;
@@ -308,11 +333,21 @@ internal sealed class DirectMessageRouter
         /// <summary>Returns true if the node was the last missing recipient.</summary>
         public bool Acknowledge(ulong node) => _missing.Remove(node) && _missing.Count == 0;
 
+        /// <summary>Returns a recipient's ticket. Runs on the node's actor, and takes the node's time.</summary>
+        public AddressedMessageTicket TicketFor(ulong recipient, long now)
+        {
+            foreach (var (node, ticket) in _tickets)
+                if (node == recipient) return ticket;
+            _tickets.Add((recipient, new(Message.LifetimeMs, Math.Max(0, _deadline - Environment.TickCount64), now)));
+            return _tickets[^1].Ticket;
+        }
+
         /// <summary>
-        /// Retries at the next check, because the message did not fit into the queue of this node's link. That attempt
-        /// caused no traffic, and a backoff would leave the link idle while messages time out.
+        /// Restarts the backoff, because the node has postponed an attempt. That attempt caused no traffic, and a
+        /// backoff would leave the link idle while messages time out.
         /// </summary>
-        public void RetryEarly() => (RetryAt, _delayMs) = (0, FirstRetryMs / 2);
+        public void RetryEarly(long delayMs) => (RetryAt, _delayMs) =
+            (Math.Min(RetryAt, Environment.TickCount64 + delayMs), delayMs == 0 ? FirstRetryMs / 2 : FirstRetryMs);
 
         /// <summary>Schedules the retry after the one that is due. Returns false if the lifetime has ended.</summary>
         public bool TryScheduleRetry(long now)

@@ -40,6 +40,63 @@ public sealed class ScatterGatherTests : InFolder
     }
 
     [Fact]
+    public async Task Question_that_still_waits_for_its_link_is_not_queued_again()
+    {
+        await using var first = new TogetherNode("first", Folder).Start();
+        await using var last = new TogetherNode("last", Folder, first).Start();
+        await AnswerAsync(last, "name", _ => Task.FromResult("last"));
+        await Eventually.HoldsAsync(
+            async () => (await first.Flood.NodesAsync()).Any(node => node.Answers.Count > 0), "the responder is known");
+        var queue = await first.Flood.Invoke(node =>
+        {
+            var stalled = node.State.Peers[0].Outbox.EnsureAddressed();
+            stalled.Enqueue([], position: long.MaxValue, keyChange: 0, sender: null, ticket: null);
+            return stalled;
+        });
+
+        await AskAsync(first, "name", TimeSpan.FromSeconds(2));
+
+        Assert.InRange(await first.Flood.Invoke(_ => queue.Count - 1), 0, 1);
+    }
+
+    [Fact]
+    public async Task Answer_waits_for_its_link_only_for_the_time_that_its_responder_has_left()
+    {
+        const int TimeoutMs = 300_000, AnswerBytes = 10_000;
+        await using var first = new TogetherNode("first", Folder).Start();
+        await using var last = new TogetherNode("last", Folder, first).Start();
+        var returnedAt = 0L;
+        await AnswerAsync(last, "name", async _ =>
+        {
+            await Task.Delay(1000);
+            await last.Flood.Invoke(node =>
+            {
+                // This record stalls the queue until it expires.
+                node.State.Peers[0].Outbox.EnsureAddressed().Enqueue(
+                    [], position: long.MaxValue, keyChange: 0, sender: null, new(0, TimeoutMs / 2, node.At.Now));
+                return returnedAt = node.At.Now;
+            });
+            return new string('x', AnswerBytes);
+        });
+        await Eventually.HoldsAsync(
+            async () => (await first.Flood.NodesAsync()).Any(node => node.Answers.Count > 0), "the responder is known");
+        _ = AskAsync(first, "name", TimeSpan.FromMilliseconds(TimeoutMs));
+        await Eventually.HoldsAsync(
+            () => last.Flood.Invoke(node => node.State.Peers[0].Outbox.Addressed?.Bytes > AnswerBytes),
+            "the answer is queued");
+
+        var shed = await last.Flood.Invoke(node =>
+        {
+            var (peer, later, count) = (node.State.Peers[0], returnedAt + TimeoutMs - 100, 0);
+            do count += peer.Outbox.Addressed!.Shed(peer, later);
+            while (peer.Outbox.Addressed.TryDequeue(peer, later, out _));
+            return count;
+        });
+
+        Assert.Equal(2, shed);
+    }
+
+    [Fact]
     public async Task Scatter_gather_supports_large_requests_to_peers_and_concurrent_requests_to_indirect_nodes()
     {
         await using var first = new TogetherNode("first", Folder).Start();

@@ -56,7 +56,8 @@ public sealed class ValueBeforeMessageTests
                     return true;
                 };
                 ulong[] ids = [.. path.Select(node => AddressedRecord.NodeIdOf(world.Network.AddressOf(node).Text))];
-                sender.Post(() => sender.Node.SendAddressed([new(0, ids, write.FullName, default)], sender.Time));
+                sender.Post(
+                    () => sender.Node.SendAddressed([(new(0, ids, write.FullName, default), null)], sender.Time));
                 sender.Process.Run();
             });
         }

@@ -134,7 +134,7 @@ public sealed class AddressedMessageTests
             BitConverter.TryWriteBytes(body, _sent.Count);
             _sent.Add((path[^1], size, sender.Record.Delivered.Copy()));
             ulong[] ids = [.. path.Select(node => AddressedRecord.NodeIdOf(world.Network.AddressOf(node).Text))];
-            sender.Post(() => sender.Node.SendAddressed([new AddressedRecord(0, ids, "test", body)], sender.Time));
+            sender.Post(() => sender.Node.SendAddressed([(new(0, ids, "test", body), null)], sender.Time));
             sender.Process.Run();
         });
 

@@ -1,0 +1,35 @@
+namespace FloodActors.Peers;
+
+/// <summary>
+/// The deadline and the progress of an addressed message that this node repeats to one recipient. The sender passes the
+/// same ticket with each attempt. A ticket is not on the wire, so relays have none. Times are monotonic milliseconds.
+/// </summary>
+/// <param name="timeoutMs">The timeout of the call to which the message belongs.</param>
+/// <param name="remainingMs">The part of that timeout that remains at the first attempt.</param>
+/// <param name="now">The time of the first attempt.</param>
+internal sealed class AddressedMessageTicket(long timeoutMs, long remainingMs, long now)
+{
+    /// <summary>The time that a sent copy gets for its acknowledgement, before the same link takes another.</summary>
+    public const int MinRetryMs = 500;
+
+    public long TimeoutMs => timeoutMs;
+
+    public long ExpiresAt { get; } = now + remainingMs;
+
+    /// <summary>
+    /// The end of the message's wait in an overload. It leaves two thirds of the time to the network and the recipient.
+    /// </summary>
+    public long LateAt { get; } = now + (remainingMs / 3);
+
+    /// <summary>The queue that holds or has sent the latest copy; null if there is no such copy.</summary>
+    public AddressedMessageQueue? Queue { get; set; }
+
+    /// <summary>When the latest copy was sent; null while it waits.</summary>
+    public long? SentAt { get; set; }
+
+    /// <summary>
+    /// The delay after which the latest attempt should be repeated, because the link's queue was full or had a recent
+    /// copy. Null if the sender's own backoff applies.
+    /// </summary>
+    public long? PostponedMs { get; set; }
+}
