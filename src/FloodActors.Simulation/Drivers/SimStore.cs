@@ -25,7 +25,10 @@ internal sealed class SimStore(SimWorld world, int node, SeededRandom random)
     /// <summary>The current maximum latency of an operation.</summary>
     public long MaxLatencyMicros { get; set; } = world.Options.DiskMicros;
 
-    /// <summary>The highest value that <see cref="MaxLatencyMicros"/> had during any operation.</summary>
+    /// <summary>The rate at which message bodies are written, or 0 for no limit.</summary>
+    public long BytesPerSecond { get; set; }
+
+    /// <summary>The highest maximum latency of any operation, including the time to write its messages.</summary>
     public long PeakLatencyMicros { get; private set; }
 
     /// <summary>The number of active faults that make writes fail.</summary>
@@ -78,7 +81,9 @@ internal sealed class SimStore(SimWorld world, int node, SeededRandom random)
     {
         if (_inFlight is not null) world.Oracle.Break(Guarantee.Bounded, $"n{node} has two store writes in progress");
         _inFlight = writeBatch;
-        Later(user, () =>
+        var transferMicros = BytesPerSecond == 0
+            ? 0 : writeBatch.Messages.Sum(message => 1_000_000L * message.Encoded.Length) / BytesPerSecond;
+        Later(user, transferMicros, () =>
         {
             _inFlight = null;
             HasFailed |= WriteFaults > 0;
@@ -87,7 +92,7 @@ internal sealed class SimStore(SimWorld world, int node, SeededRandom random)
         });
     }
 
-    public void Read(PendingRangeRead range, SimNode user) => Later(user, () =>
+    public void Read(PendingRangeRead range, SimNode user) => Later(user, transferMicros: 0, () =>
     {
         HasFailed |= ReadFaults > 0;
         return new StoreResponse.Read(range, ReadFaults > 0 ? null : Content.Read(range));
@@ -167,10 +172,10 @@ internal sealed class SimStore(SimWorld world, int node, SeededRandom random)
         while (_writtenAt.Count < Content.Next) _writtenAt.Add(world.Time);
     }
 
-    private void Later(SimNode user, Func<StoreResponse> work)
+    private void Later(SimNode user, long transferMicros, Func<StoreResponse> work)
     {
-        PeakLatencyMicros = Math.Max(PeakLatencyMicros, MaxLatencyMicros);
-        world.Later(random.Between(1, MaxLatencyMicros), () =>
+        PeakLatencyMicros = Math.Max(PeakLatencyMicros, MaxLatencyMicros + transferMicros);
+        world.Later(random.Between(1, MaxLatencyMicros) + transferMicros, () =>
         {
             // Do nothing if the node's process has stopped. Close or Kill has already completed or discarded its store
             // operations.
