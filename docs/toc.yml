@@ -61,6 +61,7 @@
     - href: internals/store.md
     - href: internals/memory.md
     - href: internals/tables.md
+    - href: internals/deadlines.md
     - href: internals/consumer-groups.md
     - href: internals/lifecycle.md
     - href: internals/adapters.md
