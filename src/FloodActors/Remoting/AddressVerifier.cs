@@ -64,7 +64,8 @@ internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
     {
         if (address.HasLocalScope || address.Equals(system.Provider.DefaultAddress)) return true;
         // Akka's own transport reports no failure, so its latest answer may be out of date.
-        if (_fastPath.HasTransport && HasMatched(address) is { } hasMatched) return hasMatched;
+        if (_fastPath.HasTransport && HasMatched(address) == false) return false;
+        // A match ends with its connection, because no transport reports a handshake that a frozen process ignores.
         return _fastPath.Connections.Find(address) is not null
             || _trustedUntil.GetValueOrDefault(address) > Environment.TickCount64;
     }

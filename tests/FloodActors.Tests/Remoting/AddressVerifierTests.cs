@@ -66,6 +66,30 @@ public sealed class AddressVerifierTests : InFolder
         await node.Flood.WhenConnectedAsync().WaitAsync(Eventually.DefaultTimeout);
     }
 
+    [Theory]
+    [InlineData("sockets"), InlineData("dot-netty")]
+    public async Task System_that_has_answered_is_probed_again_only_after_its_connection_has_ended(string transport)
+    {
+        var port = FreePort.Next();
+        using var proxy = new TcpProxy(port);
+        await using var peer = TestNode.Start(
+            "peer", $"akka.remote.dot-netty.tcp {{ port = {port}, public-port = {proxy.Port} }}");
+        await using var node = TestNode.Start("node", HoconOf(transport));
+        var (address, verifier) = (AddressOf(peer), AddressVerifier.Of(node.System));
+        DialResultRegistry.Of(node.System).Add(address);
+        await node.System.ActorSelection($"{address}/user").ResolveOne(Eventually.DefaultTimeout);
+
+        proxy.Pause();
+        Assert.True(await verifier.VerifyAsync(address));
+        Assert.Equal(0, proxy.DelayedDials);
+
+        // The port still accepts connections, but the system behind it no longer answers.
+        proxy.Cut();
+        var connections = TransportFastPath.Of(node.System).Connections;
+        await Eventually.Holds(() => connections.Find(address) is null, "the connection has ended");
+        Assert.Null((await FailToVerifyAsync(node, address)).Announced);
+    }
+
     [Fact]
     public async Task Probe_of_an_IP_address_validates_the_certificate_against_the_advertised_name()
     {
