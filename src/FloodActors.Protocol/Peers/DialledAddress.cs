@@ -32,7 +32,7 @@ internal sealed class DialledAddress(FloodAddress address, string? id)
     /// <summary>True if the address comes only from lookups or members, so that a stranger may have it now.</summary>
     public bool IsLearned => !IsWantedBy(PeerSource.Application | PeerSource.Cluster | PeerSource.ConfiguredSeed);
 
-    /// <summary>The transport's latest finding since the address last had a link.</summary>
+    /// <summary>The latest finding of the transport or of a dial since the address last had a link.</summary>
     public DialAnswer Answer { get; private set; }
 
     /// <summary>When the address began to refuse every connection; null unless it refused the latest one.</summary>

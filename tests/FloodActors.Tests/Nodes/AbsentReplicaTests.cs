@@ -57,6 +57,43 @@ public sealed class AbsentReplicaTests
         Assert.True(restarted.Node.HasCaughtUp);
     }
 
+    /// <summary>If the peer first ignores hellos for 200 s, the replica has already warned of its address.</summary>
+    [Theory]
+    [InlineData(false, 0), InlineData(true, 0), InlineData(false, 200)]
+    public void Restarted_replica_is_ready_once_a_peer_that_rejected_it_has_frozen(bool usesDiscovery, int seconds)
+    {
+        RunAndKillAll(usesDiscovery);
+        Start(2, usesDiscovery, label: "shop");
+        var restarted = Start(1, usesDiscovery, label: "wrong");
+        _network.IgnoringHellos.Add(2);
+        _network.Advance(seconds, tickMs: 1000);
+        _network.IgnoringHellos.Clear();
+        _network.Advance(60);
+
+        _network.Kill(2);
+        _network.Frozen.Add(2);
+        _network.Advance(44);
+        Assert.False(restarted.Node.HasCaughtUp);
+        _network.Advance(8);
+        Assert.True(restarted.Node.HasCaughtUp);
+    }
+
+    [Fact]
+    public void Restarted_replica_stays_unready_while_a_rejecting_peer_freezes_only_briefly()
+    {
+        RunAndKillAll();
+        var restarted = Start(1, label: "wrong");
+        _network.Frozen.Add(2);
+        for (var i = 0; i < 4; i++)
+        {
+            Start(2, label: "shop");
+            _network.Advance(10);
+            _network.Kill(2);
+            _network.Advance(30);
+        }
+        Assert.False(restarted.Node.HasCaughtUp);
+    }
+
     [Fact]
     public void Stranger_at_an_address_that_is_no_longer_listed_does_not_delay_a_survivor()
     {

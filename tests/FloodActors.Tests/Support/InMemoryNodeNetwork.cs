@@ -30,6 +30,12 @@ internal sealed class InMemoryNodeNetwork(int seed)
     /// <summary>The machines that refuse connections while no node runs on them. All others stay silent.</summary>
     public HashSet<int> Refusing { get; } = [];
 
+    /// <summary>The nodes whose connections stay open after a kill, so that the transport reports nothing.</summary>
+    public HashSet<int> Frozen { get; } = [];
+
+    /// <summary>The nodes whose actor systems accept connections, but answer no hello.</summary>
+    public HashSet<int> IgnoringHellos { get; } = [];
+
     /// <summary>Returns the replicas to which a host name resolves for a node.</summary>
     public Func<Instance, string, int[]> Dns { get; set; } = (_, _) => [];
 
@@ -221,7 +227,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
         public DialAnswer AnswerOf(Link link)
         {
             var (address, id) = (link.Address!, IdOf(link.Address!));
-            if (!((Endpoint)link.Driver).HasTried) return default;
+            if (!((Endpoint)link.Driver).HasTried || _network.Frozen.Contains(id)) return default;
             if (_network.HasCustomTransport) return new(DialOutcome.Unverifiable);
             if (Reach(id) is not { } remote)
                 return new(_network.Refusing.Contains(id) && !IsCutFrom(id) ? DialOutcome.Refused : DialOutcome.Failed);
@@ -380,7 +386,7 @@ internal sealed class InMemoryNodeNetwork(int seed)
                 Node.OnDialUnanswered(link, network.At);
             }
             if (owner.Reach(owner.IdOf(link.Address!)) is not { } remote || owner.Silenced.Contains(remote)) return;
-            if (owner.FailsTls(link.Address!)) return;
+            if (owner.FailsTls(link.Address!) || network.IgnoringHellos.Contains(remote.Id)) return;
             if (!owner.IsMisaddressed(link.Address!))
                 remote.Node.OnHello(new Hello(setup.Session, LinkMessage.Version, setup.Self), this, network.At);
             else if (!setup.VerifiesAddress) owner.Silenced.Add(remote);

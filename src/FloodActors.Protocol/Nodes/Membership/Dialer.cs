@@ -162,10 +162,13 @@ internal sealed class Dialer(NodeServices node)
     /// <summary>Handles a dial that has gone unanswered for a while. Returns true if an event was raised.</summary>
     public bool OnDialUnanswered(Link link)
     {
-        if (link.Target is not { UnreachableReport: not UnreachableAddressLogState.Warned } target) return false;
-        if (link.HasEnded) return false;
-        var (hint, isFault) = node.Driver.DiagnoseUnreachable(link);
+        if (link is not { HasEnded: false, Target: { } target }) return false;
+        // The silence outdates the answer to an earlier dial. The transport reports nothing new while its connection
+        // stays open, as it does to a frozen process.
+        if (target.Answer.Outcome == DialOutcome.Answered) target.SetAnswer(new(DialOutcome.Failed), node.At.Now);
         ReadAnswer(target);
+        if (target.UnreachableReport == UnreachableAddressLogState.Warned) return false;
+        var (hint, isFault) = node.Driver.DiagnoseUnreachable(link);
         // A seed that advertises another address is no fault if the node dials that address instead.
         isFault &= target.IsWantedBy(PeerSource.Application) || SeedAliases.UsableAddress(node, target) is null;
         target.UnansweredDial = !isFault && node.At.Now < target.SuppressWarningUntil ? link : null;
