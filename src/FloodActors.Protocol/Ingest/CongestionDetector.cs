@@ -43,6 +43,12 @@ internal sealed class CongestionDetector
     /// <inheritdoc cref="BrokenRouteMs"/>
     internal const int BrokenRouteBytes = 1 << 20;
 
+    /// <summary>
+    /// Twice the peak queueing delay of a dozen links that share a slow path. The peer's RTT cannot replace this
+    /// value, because probes also wait behind this node's outbound backlog.
+    /// </summary>
+    private const long IdlePathMs = 4000;
+
     private long _endsAt; // the latest end of the current suppression
     private (long At, long BytesAnnouncedSince) _lastLateArrival;
 
@@ -65,9 +71,20 @@ internal sealed class CongestionDetector
         + (peer.Rtt.RoundTripMs * (2 + BitOperations.Log2((uint)(size / CongestionWindow.InitialBytes) + 1))));
 
     /// <summary>True if a request must wait, given the bytes that are requested or waiting ahead of it.</summary>
-    public bool Defers(Peer peer, long bytesAhead, long now) =>
+    public static bool Defers(Peer peer, long bytesAhead, long suppressedUntil, long now) =>
         peer.Rtt.IsFar && now >= peer.Inbox.Wants.UncongestedUntil
-            && (now < SuppressedUntil || bytesAhead >= InitialRequestBytes);
+            && (now < suppressedUntil || bytesAhead >= InitialRequestBytes);
+
+    /// <summary>
+    /// Returns <see cref="SuppressedUntil"/> for one message. A saturated path keeps delivering, so the message is not
+    /// queued there if no late message has arrived for its transit time plus <see cref="IdlePathMs"/>.
+    /// </summary>
+    /// <param name="size">The message's size in bytes.</param>
+    /// <param name="peer">The peer that would be asked.</param>
+    /// <param name="since">The earliest time from which the path may count as idle.</param>
+    public long SuppressionEndFor(int size, Peer peer, long since) => Math.Min(
+        SuppressedUntil,
+        Math.Max(_lastLateArrival.At, since) + TransitTimeEstimator.MsFor(size, peer.Paths.In) + IdlePathMs);
 
     /// <summary>Records the first announcement of a missing message.</summary>
     public void OnAnnounced(int size)
@@ -76,7 +93,7 @@ internal sealed class CongestionDetector
         if (size <= TransitTimeEstimator.SmallMessageBytes) _lastLateArrival.BytesAnnouncedSince += size;
     }
 
-    /// <summary>Records the arrival of a message that a distant peer had announced.</summary>
+    /// <summary>Records the arrival of a pushed message that a distant peer had announced.</summary>
     /// <param name="announced">The announcement.</param>
     /// <param name="since">When the wait for the message began.</param>
     /// <param name="at">When the message arrived.</param>
@@ -102,15 +119,14 @@ internal sealed class CongestionDetector
         if (now - announced.RequestedAt <= announced.ExpectedTransitMs) wants.UncongestedUntil = now + UncongestedForMs;
     }
 
-    /// <summary>Records a response from the peer that was most recently asked for the message.</summary>
-    /// <param name="announced">The announcement.</param>
-    /// <param name="wants">That peer's outstanding requests, before this response is recorded.</param>
-    /// <param name="now">Milliseconds of the monotonic clock.</param>
-    public void OnResponse(in AnnouncedMessageFetchState announced, OutstandingMessageRequests wants, long now)
+    /// <summary>
+    /// Records a response from the peer that was most recently asked for the message. A late response limits requests
+    /// to <see cref="InitialRequestBytes"/> again. It does not suppress them, because it does not show that other
+    /// messages are on their way: a peer sends a stored backlog only on request.
+    /// </summary>
+    public static void OnResponse(in AnnouncedMessageFetchState announced, OutstandingMessageRequests wants, long now)
     {
-        wants.UncongestedUntil = now - announced.RequestedAt <= announced.ExpectedTransitMs
-            ? now + UncongestedForMs : 0;
-        // Do not count the time that the peer spent on earlier requests.
-        OnArrived(announced, Math.Max(announced.RequestedAt, wants.LastProgressBefore(announced.RequestNumber)), now);
+        var isTimely = now - announced.RequestedAt <= announced.ExpectedTransitMs;
+        wants.UncongestedUntil = isTimely ? now + UncongestedForMs : 0;
     }
 }

@@ -266,7 +266,7 @@ internal sealed partial class PendingMessageTracker(
         {
             message.Announced.IsAnswered |= !message.Copy.HasArrived;
             if (message.Announced.LastRequestedFrom == peer && peer.Rtt.IsFar)
-                Schedule.Congestion.OnResponse(message.Announced, peer.Inbox.Wants, now);
+                CongestionDetector.OnResponse(message.Announced, peer.Inbox.Wants, now);
         }
         if (!peer.Inbox.Wants.Received(id, now)) return false;
         Resume();

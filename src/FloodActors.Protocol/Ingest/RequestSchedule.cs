@@ -65,8 +65,12 @@ internal sealed class RequestSchedule
         if (dueAt != requestAt) reason = RequestReason.Backlog;
 
         // A request to a distant peer waits while the path may be saturated.
-        if (dueAt <= now && announced.ExpectedTransitMs > 0 && Congestion.Defers(peer, bytesAhead, now))
-            (dueAt, reason) = (Math.Max(Congestion.SuppressedUntil, now + MinDelayMs), RequestReason.Congestion);
+        if (dueAt <= now && announced.ExpectedTransitMs > 0)
+        {
+            var until = Congestion.SuppressionEndFor(announced.Size, peer, isLargeArriving ? now : announced.Since);
+            if (CongestionDetector.Defers(peer, bytesAhead, until, now))
+                (dueAt, reason) = (Math.Max(until, now + MinDelayMs), RequestReason.Congestion);
+        }
         if (dueAt <= now || announced.Attempts > 0 || isLargeArriving) return (dueAt, reason);
 
         // A wait is checked once no message has arrived for a second, because it may rest on estimates from a time when
