@@ -48,7 +48,13 @@ internal sealed class ActorSystemService(IServiceProvider services, bool stopsLa
     protected override Task StopAfterWebServerAsync(CancellationToken deadline)
     {
         foreach (var flood in Handlers.Floods) flood.DrainBeforeLeave(deadline);
-        // The deadline does not apply here, so a node always has its leave-timeout to hand over its messages.
+        return Handlers.DrainAsync(this, StopSystemAsync, deadline);
+    }
+
+    private Task StopSystemAsync(CancellationToken responderDeadline)
+    {
+        foreach (var flood in Handlers.Floods) flood.ResponderDeadline = responderDeadline;
+        // No deadline applies here, so a node always has its leave-timeout to hand over its messages.
         return _akka.StopAsync(CancellationToken.None);
     }
 

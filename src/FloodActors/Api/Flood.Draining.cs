@@ -24,6 +24,12 @@ public sealed partial class Flood
     internal IQueryResponders? Responders { get => _shared.Responders; set => _shared.Responders = value; }
 
     /// <summary>
+    /// Ends a host's wait for the responders. It leaves time for the host's remaining steps, because a responder may
+    /// await a service that has already stopped.
+    /// </summary>
+    internal CancellationToken? ResponderDeadline { get; set; }
+
+    /// <summary>
     /// Retains messages until shortly after <paramref name="startup"/> completes, so that the subscriptions created
     /// during the startup can receive them.
     /// </summary>
@@ -95,22 +101,23 @@ public sealed partial class Flood
     public void DrainBeforeLeave(CancellationToken deadline) => _drainDeadline = deadline;
 
     /// <summary>Performs a requested drain of the subscriptions.</summary>
-    internal Task DrainIfRequestedAsync(TimeSpan phaseTimeout) =>
-        _drainDeadline is null ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, DrainSubscriptionsAsync);
+    internal Task DrainIfRequestedAsync(TimeSpan phaseTimeout) => _drainDeadline is null
+        ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, _drainDeadline, DrainSubscriptionsAsync);
 
     /// <summary>Lets the query responders finish their calls.</summary>
-    internal Task DrainRespondersAsync(TimeSpan phaseTimeout) =>
-        Responders is null ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, Responders.DrainAsync);
+    internal Task DrainRespondersAsync(TimeSpan phaseTimeout) => Responders is null
+        ? Task.CompletedTask : DrainWithinAsync(phaseTimeout, ResponderDeadline, Responders.DrainAsync);
 
     /// <summary>
     /// Runs a drain until the host's deadline, or for <c>leave-timeout</c> without a host. The drain leaves enough of
     /// the shutdown phase for the graceful leave.
     /// </summary>
-    private async Task DrainWithinAsync(TimeSpan phaseTimeout, Func<CancellationToken, Task> drain)
+    private async Task DrainWithinAsync(
+        TimeSpan phaseTimeout, CancellationToken? hostDeadline, Func<CancellationToken, Task> drain)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(_drainDeadline ?? CancellationToken.None);
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline ?? CancellationToken.None);
         var available = phaseTimeout - Settings.LeaveTimeout - DrainMargin;
-        var limitMs = _drainDeadline is null ? Settings.LeaveTimeoutMs : int.MaxValue;
+        var limitMs = hostDeadline is null ? Settings.LeaveTimeoutMs : int.MaxValue;
         deadline.CancelAfter(TimeSpan.FromMilliseconds(Math.Clamp(available.TotalMilliseconds, 0, limitMs)));
         await drain(deadline.Token).ConfigureAwait(false);
     }

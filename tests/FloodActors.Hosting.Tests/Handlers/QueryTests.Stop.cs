@@ -67,6 +67,27 @@ public sealed partial class QueryTests
         Assert.Single((await query.WaitAsync(Eventually.DefaultTimeout)).Failed);
     }
 
+    [Fact]
+    [Trait("Tier", "Integration")]
+    public async Task Responder_that_never_returns_leaves_time_for_the_last_stage_of_other_services()
+    {
+        var (caller, held, last) = ((await StartChainAsync(1))[0], new HeldResponder(), new LastStageService());
+        var builder = TestHostBuilder.Create();
+        builder.Services.AddSingleton<IHostedService>(last)
+            .Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromSeconds(12))
+            .AddFloodNode(TestHostHelpers.Configuration(("Peers", TestHostHelpers.AddressOf(_hosts[0]))));
+        _hosts.Add(builder.Build());
+        await _hosts[1].StartAsync();
+        await _hosts[1].Services.GetRequiredService<Flood>().AnswerAsync<string, string>("held", held.AnswerAsync);
+        await UntilRespondersAsync(caller, 1);
+        _ = caller.AskAllAsync<string, string>("held", "", TimeSpan.FromHours(1));
+        await Eventually.Holds(() => !held.Questions.IsEmpty, "the responder runs");
+
+        await _hosts[1].StopAsync();
+
+        Assert.True(last.HadTime);
+    }
+
     private static Task StopWithoutTimeoutAsync(IHost host)
     {
         host.Services.GetRequiredService<Microsoft.Extensions.Options.IOptions<HostOptions>>().Value.ShutdownTimeout =
@@ -83,5 +104,21 @@ public sealed partial class QueryTests
         var query = nodes[0].AskAllAsync<string, string>("held", "running", TimeSpan.FromHours(1));
         await Eventually.Holds(() => !held.Questions.IsEmpty, "the responder runs");
         return (nodes, held, query.WaitAsync(Eventually.DefaultTimeout));
+    }
+
+    private sealed class LastStageService : BackgroundService, IHostedLifecycleService
+    {
+        public bool HadTime { get; private set; }
+
+        public Task StartingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StartedAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public Task StoppingAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+
+        public async Task StoppedAsync(CancellationToken cancellationToken) =>
+            HadTime = !cancellationToken.IsCancellationRequested;
+
+        protected override Task ExecuteAsync(CancellationToken stoppingToken) => Task.CompletedTask;
     }
 }
