@@ -1,4 +1,3 @@
-using System.Net;
 using System.Net.Mime;
 using System.Reflection;
 
@@ -14,15 +13,16 @@ internal readonly struct HttpResponseReader(object response)
         "Microsoft.AspNetCore.Http.HttpResponse, Microsoft.AspNetCore.Http.Abstractions";
 
     private static readonly PropertyInfo? Response = Type.GetType(ContextType)?.GetProperty("Response");
-    private static readonly PropertyInfo? StatusCode = Type.GetType(ResponseType)?.GetProperty("StatusCode");
     private static readonly PropertyInfo? ContentType = Type.GetType(ResponseType)?.GetProperty("ContentType");
     private static readonly MethodInfo? AddCallback =
         Type.GetType(ResponseType)?.GetMethod("OnStarting", [typeof(Func<Task>)]);
 
-    /// <summary>True for server-sent events, and for an upgraded connection such as a WebSocket.</summary>
-    public bool IsDeclaredStream => StatusCode?.GetValue(response) is (int)HttpStatusCode.SwitchingProtocols
-        || (ContentType?.GetValue(response) is string type
-            && type.StartsWith(MediaTypeNames.Text.EventStream, StringComparison.OrdinalIgnoreCase));
+    /// <summary>
+    /// True for server-sent events, and for a response without a content type, such as a WebSocket. Any other response
+    /// is expected to end by itself.
+    /// </summary>
+    public bool IsStream => ContentType?.GetValue(response) is not string type
+        || type.StartsWith(MediaTypeNames.Text.EventStream, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns the response of an <c>HttpContext</c>, or null for any other object.</summary>
     public static HttpResponseReader? Of(object context) =>

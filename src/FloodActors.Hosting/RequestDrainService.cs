@@ -12,8 +12,8 @@ namespace FloodActors.Hosting;
 /// services. It does so after every <c>StoppingAsync</c> of the application, which may wait for a load balancer. The
 /// host normally calls this service last; otherwise a <see cref="StoppingBarrier"/> finds that moment. If the host
 /// accepts no barrier, the server stays open, and only the requests that have already begun finish first.
-/// <para>If services stop together with the server, open streams are not awaited, because a service may end them.
-/// </para>
+/// <para>A service that is registered after the server expects to stop while the server still runs. Open streams are
+/// then not awaited, because that service may have to end them.</para>
 /// </remarks>
 internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticListener? listener = null)
     : IHostedLifecycleService
@@ -32,12 +32,9 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
         if (handlers.WebServer is null) return Task.CompletedTask;
         var isServiceStillStopping = handlers.ServiceStillStopping is not null;
         _hasBarrier = isServiceStillStopping && StoppingBarrier.TryAdd(handlers.Host, this, DrainAsync);
-        if (listener is null) return Task.CompletedTask;
-        // A service that is registered after the web server expects to stop while responses are still being written.
         var hasLaterService = handlers.ServiceAfterWebServer is not null;
-        if (handlers.ServicesStopWithWebServer)
-            _requests = new RunningRequests(listener, response => hasLaterService || response.IsDeclaredStream);
-        else if (isServiceStillStopping && !hasLaterService) _requests = new RunningRequests(listener, isStream: null);
+        if (listener is not null && (hasLaterService ? handlers.ServicesStopConcurrently : isServiceStillStopping))
+            _requests = new RunningRequests(listener, detectsStreams: hasLaterService);
         return Task.CompletedTask;
     }
 
@@ -68,15 +65,17 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
                     + "handler can fail. Add the service with AddHostedService before the web server, and turn off "
                     + "ServicesStopConcurrently",
                 service.GetType());
-            if (handlers.ServiceAfterWebServer is null)
-                await handlers.DrainAsync(this, WaitForRequestsAsync, deadline).ConfigureAwait(false);
+            await handlers.DrainAsync(this, WaitForRequestsAsync, deadline).ConfigureAwait(false);
         }
         else if (_hasBarrier || handlers.ServiceAfterWebServer is not null)
             // Leave time for the other services, because one of them may have to end a long-running request.
             await handlers.DrainAsync(stopping: null, limit => StopServerAsync(server, limit, deadline), deadline)
                 .ConfigureAwait(false);
-        else if (_requests is not null) await StopServerAsync(server, deadline, deadline).ConfigureAwait(false);
-        else await server.StopAsync(deadline).ConfigureAwait(false);
+        else
+        {
+            await server.StopAsync(deadline).ConfigureAwait(false);
+            WarnIfExpired(deadline);
+        }
         await handlers.StopDurableAsync(deadline).ConfigureAwait(false);
     }
 
@@ -89,16 +88,24 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
         var stopped = server.StopAsync(deadline).WaitAsync(limit);
         do
         {
-            await stopped.WaitAsync(StreamCheckInterval, limit).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await stopped.WaitAsync(StreamCheckInterval, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         while (!stopped.IsCompleted && _requests?.HasOnlyStreams != true);
         // Unlike Kestrel, the server of WebApplicationFactory does not wait for its requests.
         await WaitForRequestsAsync(limit).ConfigureAwait(false);
+        WarnIfExpired(limit);
+    }
+
+    private void WarnIfExpired(CancellationToken limit)
+    {
         if (limit.IsCancellationRequested)
             handlers.Floods.First().Log.Warning(
                 "Running requests have delayed the stop of the durable subscriptions and the hosted services until "
                 + "the time limit. End long-running requests when IHostApplicationLifetime.ApplicationStopping fires");
     }
 
-    private Task WaitForRequestsAsync(CancellationToken limit) => _requests?.WaitAsync(limit) ?? Task.CompletedTask;
+    private Task WaitForRequestsAsync(CancellationToken limit) =>
+        handlers.ServiceAfterWebServer is null && _requests is not null
+            ? _requests.WaitAsync(limit) : Task.CompletedTask;
 }

@@ -13,13 +13,13 @@ internal sealed class RunningRequests : IObserver<KeyValuePair<string, object?>>
 
     // Each task completes when its request ends, or proves to be a stream.
     private readonly ConcurrentDictionary<object, TaskCompletionSource> _requests = [];
-    private readonly Func<HttpResponseReader, bool>? _isStream;
+    private readonly bool _detectsStreams;
 
     /// <param name="listener">The host's listener.</param>
-    /// <param name="isStream">Recognizes a stream when its response starts. If null, no request is a stream.</param>
-    public RunningRequests(DiagnosticListener listener, Func<HttpResponseReader, bool>? isStream)
+    /// <param name="detectsStreams">If false, no request counts as a stream.</param>
+    public RunningRequests(DiagnosticListener listener, bool detectsStreams)
     {
-        _isStream = isStream;
+        _detectsStreams = detectsStreams;
         listener.Subscribe(this, name => name.StartsWith(RequestActivity, StringComparison.Ordinal));
     }
 
@@ -46,10 +46,10 @@ internal sealed class RunningRequests : IObserver<KeyValuePair<string, object?>>
     private void OnStarted(object context)
     {
         var request = _requests[context] = new(TaskCreationOptions.RunContinuationsAsynchronously);
-        if (_isStream is null || HttpResponseReader.Of(context) is not { } response) return;
+        if (!_detectsStreams || HttpResponseReader.Of(context) is not { } response) return;
         response.OnStarting(() =>
         {
-            if (_isStream(response)) request.TrySetResult();
+            if (response.IsStream) request.TrySetResult();
             return Task.CompletedTask;
         });
     }

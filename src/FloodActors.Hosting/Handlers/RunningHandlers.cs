@@ -63,10 +63,6 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
 
     public bool ServicesStopConcurrently => HostOptionsReader.ServicesStopConcurrently(services);
 
-    /// <summary>True if the host stops any of the application's services at the same time as the web server.</summary>
-    public bool ServicesStopWithWebServer =>
-        ServicesStopConcurrently && HostedServices.Any(service => service != WebServer && NeedsTimeToStop(service));
-
     public IHostedService? WebServer =>
         HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);
 

@@ -17,12 +17,12 @@ public sealed partial class DelayedStopTests
     private readonly TaskCompletionSource _requestBegun = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     [Theory]
-    [InlineData(true, false, "text/plain"), InlineData(true, true, "text/plain")]
-    [InlineData(false, false, "text/event-stream"), InlineData(false, true, "text/event-stream")]
-    public async Task Service_ends_an_open_stream_after_the_other_requests_and_the_durable_handlers(
-        bool isAfterServer, bool hasDelay, string type)
+    [InlineData(false, ""), InlineData(true, "")]
+    [InlineData(false, "text/event-stream"), InlineData(true, "text/event-stream")]
+    public async Task Later_service_ends_an_open_stream_after_the_other_requests_and_the_durable_handlers(
+        bool hasDelay, string type)
     {
-        using var host = await StartStreamingHostAsync(isAfterServer, hasDelay);
+        using var host = await StartStreamingHostAsync(isAfterServer: true, hasDelay);
         using var stream = new StreamReader(await _http.GetStreamAsync($"/open?type={type}"));
         var request = _http.GetStringAsync("/slow");
         await _requestBegun.Task;
@@ -34,11 +34,14 @@ public sealed partial class DelayedStopTests
         Assert.DoesNotContain(_log.Warnings, line => line.Contains("requests", StringComparison.Ordinal));
     }
 
-    [Fact]
-    public async Task Started_response_that_is_no_event_stream_still_reaches_the_durable_handler()
+    [Theory]
+    [InlineData(true, false, "application/json"), InlineData(false, false, "text/event-stream")]
+    [InlineData(false, true, "text/event-stream"), InlineData(false, false, "")]
+    public async Task Any_other_started_response_still_reaches_the_durable_handler(
+        bool isAfterServer, bool hasDelay, string type)
     {
-        using var host = await StartStreamingHostAsync(isAfterServer: false, hasDelay: false);
-        using var response = new StreamReader(await _http.GetStreamAsync("/slow?type=application/json"));
+        using var host = await StartStreamingHostAsync(isAfterServer, hasDelay);
+        using var response = new StreamReader(await _http.GetStreamAsync($"/slow?type={type}"));
 
         await host.StopAsync();
 
