@@ -34,7 +34,7 @@ internal sealed class QueryResponder(
 
     private readonly SemaphoreSlim _turns = new(flood.Settings.MaxConcurrentQueries);
     private readonly QueryWaitPolicy _policy = new(flood.Settings.MaxConcurrentQueries);
-    private readonly ResponderCallQueue _calls = new();
+    private readonly ResponderCallQueue _calls = new(item => ThreadPool.UnsafeQueueUserWorkItem(item, false));
     private readonly CancellationTokenSource _stopped = new();
     private long _nextWarningAt;
 
@@ -93,21 +93,28 @@ internal sealed class QueryResponder(
                     $"The node is already answering {flood.Settings.MaxConcurrentQueries} queries, and its queue is "
                     + "full. Send fewer queries at once, or raise flood.max-concurrent-queries on that node.");
             }
-            var limitMs = Math.Clamp(
-                _policy.MaxWaitMs(request.TimeoutMs) - MillisecondsSince(arrivedAt), 0, int.MaxValue);
-            var hasTurn = await _turns.WaitAsync((int)limitMs, _stopped.Token).ConfigureAwait(false);
-            // A turn can overtake the cancellation on a busy thread pool. A stopped responder needs no turn back.
-            _stopped.Token.ThrowIfCancellationRequested();
-            return hasTurn;
-        }
-        catch (OperationCanceledException e)
-        {
-            throw new InvalidOperationException(Removed, e);
+            return await WaitInQueueAsync(request, arrivedAt).ConfigureAwait(false);
         }
         finally
         {
             Interlocked.Add(ref waitingBytes.Value, -bytes);
         }
+    }
+
+    /// <summary>Waits until the policy's limit, which rises if an overload ends during the wait.</summary>
+    private async Task<bool> WaitInQueueAsync(DirectMessage request, long arrivedAt)
+    {
+        using var wait = CancellationTokenSource.CreateLinkedTokenSource(_stopped.Token);
+        var turn = _turns.WaitAsync(wait.Token);
+        while (!turn.IsCompleted
+            && _policy.MaxWaitMs(request.TimeoutMs) - MillisecondsSince(arrivedAt) is >= 1 and var remainingMs)
+            await turn.WaitAsync(TimeSpan.FromMilliseconds(Math.Min(remainingMs, int.MaxValue)))
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (!turn.IsCompleted) await wait.CancelAsync().ConfigureAwait(false);
+        await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        // A turn can overtake the stop on a busy thread pool. A stopped responder needs no turn back.
+        return _stopped.IsCancellationRequested
+            ? throw new InvalidOperationException(Removed) : turn.IsCompletedSuccessfully;
     }
 
     private void Warn(DirectMessage request, string reason)

@@ -62,7 +62,8 @@ internal sealed class QueryWaitPolicy(int concurrency)
         callMs = Math.Min(callMs, timeoutMs);
         lock (_gate)
         {
-            if (callMs < timeoutMs && waitedMs + callMs >= timeoutMs) OnMissed(timeoutMs);
+            // An unusually slow call proves no overload, so a mean call must also have been too late.
+            if (callMs < timeoutMs && waitedMs + Math.Min(callMs, _meanCallMs) >= timeoutMs) OnMissed(timeoutMs);
             _fastestCallMs = Math.Min(_fastestCallMs, callMs);
             var (count, total, fastest) = _sample;
             _sample = (count + 1, total + callMs, count == 0 ? callMs : Math.Min(fastest, callMs));

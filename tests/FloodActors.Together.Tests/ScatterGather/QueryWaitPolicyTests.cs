@@ -91,17 +91,29 @@ public sealed class QueryWaitPolicyTests
         Assert.Equal(1000, _answered.Count);
     }
 
-    private void Ask(Query query) => _events.Enqueue(
-        () =>
-        {
-            var entry = _waiting.AddLast(query);
-            _events.Enqueue(() => Expire(entry), _now + _policy.MaxWaitMs(query.TimeoutMs));
-        },
-        query.At);
+    [Fact]
+    public void Rare_slow_call_that_misses_its_timeout_fails_no_other_query()
+    {
+        for (var i = 0; i < 2400; i++) Ask(new(At: i / 300 * 2400, CallMs: i % 150 == 0 ? 2500 : 700, TimeoutMs: 3000));
+
+        Run();
+
+        Assert.Equal(2400 - 16, _answered.Count(query => query.CallMs == 700));
+        Assert.NotEqual(2400, _answered.Count);
+    }
+
+    private void Ask(Query query) => _events.Enqueue(() => Wait(_waiting.AddLast(query)), query.At);
+
+    private void Wait(LinkedListNode<Query> entry)
+    {
+        if (entry.List is null) return;
+        var limit = entry.Value.At + _policy.MaxWaitMs(entry.Value.TimeoutMs);
+        if (_now < limit) _events.Enqueue(() => Wait(entry), limit);
+        else Expire(entry);
+    }
 
     private void Expire(LinkedListNode<Query> entry)
     {
-        if (entry.List is null) return;
         _waiting.Remove(entry);
         _policy.OnMissed(entry.Value.TimeoutMs);
         _refusedAfter.Add(_now - entry.Value.At);
