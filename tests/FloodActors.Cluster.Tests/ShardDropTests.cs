@@ -66,6 +66,27 @@ public sealed class ShardDropTests : InFolder
     }
 
     [Theory, InlineData(true), InlineData(false)]
+    public async Task Copy_that_another_region_drops_does_not_fail_the_attempt(bool isRegion)
+    {
+        await using var node = (await StartAsync(1))[0];
+        var (sharding, jobs) = (ClusterSharding.Get(node.System), node.Flood.Topic<string>("jobs"));
+        var audit = await sharding.StartAsync(
+            "job", Props.Empty, sharding.Settings, HashCodeMessageExtractor.Create(1, _ => null));
+        var props = Props.Create(() => new AuditedWorker(audit, _received));
+        var worker = isRegion
+            ? await sharding.StartAsync(
+                "jobs", props, sharding.Settings, HashCodeMessageExtractor.Create(1, _ => "entity"))
+            : node.System.ActorOf(props);
+        await JoinAsync(jobs, worker, isGroup: true, TimeSpan.FromHours(1));
+
+        await jobs.PublishAsync("first");
+        await jobs.PublishAsync("next");
+
+        await Eventually.Holds(() => _received.Count >= 2, "the worker is called again");
+        Assert.Equal(["first", "next"], _received);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
     public async Task Only_a_region_with_the_default_timeout_causes_a_warning(bool isGroup)
     {
         await using var node = (await StartAsync(1))[0];
@@ -93,6 +114,18 @@ public sealed class ShardDropTests : InFolder
         return sharding.StartAsync(
             "jobs", Props.Create(() => new Entity(_received)), sharding.Settings, s_extractor,
             sharding.DefaultShardAllocationStrategy(sharding.Settings), handOffStopMessage: "leave");
+    }
+
+    private sealed class AuditedWorker : ReceiveActor
+    {
+        public AuditedWorker(IActorRef audit, ConcurrentQueue<string> received) =>
+            ReceiveAsync<MessageContext<string>>(async job =>
+            {
+                received.Enqueue(job.Value);
+                audit.Forward(job.Value);
+                await audit.Ask<ActorIdentity>(new Identify("after the drop"));
+                Sender.Tell("done");
+            });
     }
 
     private sealed class Entity(ConcurrentQueue<string> received) : UntypedActor

@@ -192,12 +192,7 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(topic);
         LocalActorGuard.ThrowIfRemote(actor, "join the group on its own node");
         var definition = Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum);
-        var isRegion = new SubscriberMailbox(actor).IsShardRegion;
-        policy = policy with
-        {
-            CallsQueueInMailbox = true, MayLoseCalls = isRegion,
-            HasMailboxPerKey = isRegion && options.OrderingKey is not null,
-        };
+        policy = policy with { CallsQueueInMailbox = true, MayLoseCalls = new SubscriberMailbox(actor).IsShardRegion };
         ShardDropDetector.WarnOfDefaultTimeout(topic.Flood.Log, actor, policy.HandlerTimeoutMs);
         var handler = new ActorHandler<T>(topic, options.OrderingKey, options.StartFrom, actor, policy, wrap);
         return await GroupRunner.StartAsync(topic.Flood, definition, policy, handler, cancellation)

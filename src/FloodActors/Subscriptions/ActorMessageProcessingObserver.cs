@@ -58,8 +58,9 @@ internal sealed class ActorMessageProcessingObserver(
         // Akka's Ask does the same, but cannot name the sender.
         var provider = ((ExtendedActorSystem)system).Provider;
         var reply = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
-        _replyTo = new FutureActorRef<object>(reply, ShardDropDetector.CreateSenderPath(provider), provider);
-        provider.RegisterTempActor(_replyTo, _replyTo.Path);
+        var path = ShardDropDetector.CreateSenderPath(provider, actor.Path);
+        _replyTo = new FutureActorRef<object>(reply, path, provider);
+        provider.RegisterTempActor(_replyTo, path);
         _cancellation = cancellation.Register(() => reply.TrySetCanceled(cancellation));
         var probe = new InlineActorRef(actor, OnIdentity);
         actor.Tell(Before, probe);

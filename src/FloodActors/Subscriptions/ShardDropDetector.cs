@@ -10,25 +10,27 @@ namespace FloodActors.Subscriptions;
 /// <remarks>
 /// Akka reports a drop only on the member where it happens, and the application may have wrapped or replaced the
 /// message. Every node therefore recognizes a call by the name of its sender, and replies with a failure. Drops outside
-/// sharding are ignored, because an actor may forward a copy to a stopped actor and still reply itself.
+/// the called region are ignored, because an actor may forward a copy elsewhere and still reply itself.
 /// </remarks>
 internal static class ShardDropDetector
 {
     /// <summary>Nodes recognize each other's calls by this prefix, so it must not change.</summary>
     private const string SenderPrefix = "flood-call-";
 
+    private const string ProxySuffix = "Proxy";
+
     /// <summary>The depth of the path <c>/system/sharding/TYPE/SHARD</c>.</summary>
     private const int ShardDepth = 4;
 
     /// <summary>Returns a new temporary path for the sender of a handler call.</summary>
-    public static ActorPath CreateSenderPath(IActorRefProvider provider)
+    public static ActorPath CreateSenderPath(IActorRefProvider provider, ActorPath handler)
     {
         var unique = provider.TempPath();
-        return unique.Parent / (SenderPrefix + unique.Name);
+        return unique.Parent / (SenderPrefixOf(handler) + unique.Name);
     }
 
     public static void Enable(ActorSystem system) => system.EventStream.Subscribe(
-        new InlineActorRef(system.DeadLetters, letter => OnDeadLetter((AllDeadLetters)letter, system)),
+        new InlineActorRef(system.DeadLetters, letter => OnDeadLetter((AllDeadLetters)letter)),
         typeof(AllDeadLetters));
 
     /// <summary>Warns if a drop that no node reports would block a shard region's messages for minutes.</summary>
@@ -43,7 +45,18 @@ internal static class ShardDropDetector
             actor.Path, timeout);
     }
 
-    private static void OnDeadLetter(AllDeadLetters letter, ActorSystem system)
+    /// <summary>
+    /// Returns the prefix for calls to the region that contains an actor, or null outside sharding. A proxy has the
+    /// prefix of its region.
+    /// </summary>
+    private static string? SenderPrefixOf(ActorPath actor)
+    {
+        if (actor.Elements is not ["system", _, var type, ..]) return null;
+        while (type.EndsWith(ProxySuffix, StringComparison.Ordinal)) type = type[..^ProxySuffix.Length];
+        return $"{SenderPrefix}{type}$";
+    }
+
+    private static void OnDeadLetter(AllDeadLetters letter)
     {
         // A region or shard wraps each message that it drops from a buffer, and sends that to the dead letters itself.
         var (lost, location) =
@@ -51,8 +64,8 @@ internal static class ShardDropDetector
         if (lost.Sender?.Path.Name.StartsWith(SenderPrefix, StringComparison.Ordinal) != true) return;
         // A shard leaves messages unhandled during its hand-off. An entity that does so may still reply.
         var maxDepth = letter is UnhandledMessage ? ShardDepth : ShardDepth + 1;
-        if (location?.Path is not { Elements: ["system", var guardian, ..] } path || path.Depth > maxDepth
-            || guardian != system.Settings.Config.GetString("akka.cluster.sharding.guardian-name")) return;
+        if (location?.Path is not { } path || path.Depth > maxDepth || SenderPrefixOf(path) is not { } prefix
+            || !lost.Sender.Path.Name.StartsWith(prefix, StringComparison.Ordinal)) return;
         var error = new InvalidOperationException(
             $"Akka dropped the message at {path}, probably because the shard is moving or the entity has stopped.");
         lost.Sender.Tell(new Status.Failure(error), ActorRefs.NoSender);

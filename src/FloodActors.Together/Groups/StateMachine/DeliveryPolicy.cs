@@ -31,12 +31,6 @@ internal sealed record DeliveryPolicy
     /// <summary>Whether the handler is a shard region, which can lose a call's message without a notice.</summary>
     public bool MayLoseCalls { get; init; }
 
-    /// <summary>
-    /// Whether the handler is a shard region whose messages have ordering keys. A call that times out then does not
-    /// restart the timeouts of the others. Otherwise calls that are lost together would time out one after another.
-    /// </summary>
-    public bool HasMailboxPerKey { get; init; }
-
     /// <summary>Delivery pauses when this many different messages have failed with no success in between.</summary>
     public int? PauseAfterFailures { get; init; }
 }

@@ -154,7 +154,7 @@ internal sealed class HandlerCallScheduler(
             {
                 call.TimedOutAt = now;
                 Cancel(call);
-                if (!context.Policy.HasMailboxPerKey) RestartLaterClocks(call);
+                RestartLaterClocks(call);
             }
             var grace = context.Policy.CallsQueueInMailbox ? 0 : context.Timeouts.CancellationGraceMs;
             if (!(now - call.TimedOutAt >= grace)) continue;

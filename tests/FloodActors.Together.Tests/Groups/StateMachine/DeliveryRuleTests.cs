@@ -144,17 +144,17 @@ public sealed class DeliveryRuleTests
         Assert.Equal(8, node.Run(11_000).Calls.Count(call => call.IsAbandoned));
     }
 
-    [Theory, InlineData(true, 8), InlineData(false, 1)]
-    public void Calls_that_a_keyed_shard_region_has_lost_time_out_together(bool isKeyedRegion, int timedOut)
+    [Fact]
+    public void Timeout_of_a_call_to_a_shard_region_cancels_no_call_that_may_wait_behind_it()
     {
         var node = new GroupMemberTestHarness(new()
         {
-            MaxConcurrency = 8, HandlerTimeoutMs = 10_000, CallsQueueInMailbox = true, HasMailboxPerKey = isKeyedRegion,
+            MaxConcurrency = 8, HandlerTimeoutMs = 10_000, CallsQueueInMailbox = true, MayLoseCalls = true,
         });
         for (var i = 0; i < 8; i++) node.Publish();
 
         Assert.DoesNotContain(node.Run(9_000).Calls, call => call.IsCancelled);
-        Assert.Equal(timedOut, node.Run(5_000).Calls.Count(call => call.IsAbandoned));
+        Assert.Single(node.Run(5_000).Calls, call => call.IsCancelled);
     }
 
     [Theory, InlineData(true), InlineData(false)]
