@@ -33,7 +33,7 @@ internal sealed class QueryResponder(
     private const long WarningIntervalMs = 60_000;
 
     private readonly SemaphoreSlim _turns = new(flood.Settings.MaxConcurrentQueries);
-    private readonly QueryWaitPolicy _policy = new(flood.Settings.MaxConcurrentQueries);
+    private readonly QueryWaitPolicy _policy = new(flood.Settings.MaxConcurrentQueries, () => Environment.TickCount64);
     private readonly ResponderCallQueue _calls = new(item => ThreadPool.UnsafeQueueUserWorkItem(item, false));
     private readonly CancellationTokenSource _stopped = new();
     private long _nextWarningAt;
@@ -68,7 +68,7 @@ internal sealed class QueryResponder(
                 _turns.Release();
             }
         }
-        _policy.OnMissed(request.TimeoutMs);
+        _policy.OnRefused(waitedMs, request.TimeoutMs);
         if (hasTurn) _turns.Release();
         Warn(request, "it could not have finished within its timeout after its wait in the queue");
         if (waitedMs >= request.TimeoutMs - TimerToleranceMs) return null;

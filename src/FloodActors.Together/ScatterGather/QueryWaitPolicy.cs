@@ -7,11 +7,18 @@ namespace FloodActors.Together.ScatterGather;
 /// <remarks>
 /// The policy is CoDel (controlled delay) in its form for request queues: a long limit absorbs bursts, and a short
 /// limit applies during an overload. CoDel treats every standing queue as an overload. Here an overload begins only
-/// when the wait makes a query miss its timeout, so a queue in which all queries finish in time is never shortened.
+/// when the wait makes a query miss its timeout. It ends when the queue is almost empty, or when it expires.
 /// </remarks>
 /// <param name="concurrency">The number of calls that run at once.</param>
-internal sealed class QueryWaitPolicy(int concurrency)
+/// <param name="clock">Returns the monotonic time.</param>
+internal sealed class QueryWaitPolicy(int concurrency, Func<double> clock)
 {
+    /// <summary>
+    /// An overload expires this many timeouts after its last miss, because the short limit hides whether a standing
+    /// queue would now meet its timeouts. If it does not, the next miss begins a new overload.
+    /// </summary>
+    private const int OverloadTimeouts = 10;
+
     private readonly Lock _gate = new();
 
     // A sample has more calls than run at once, so that one stall of all running calls does not raise its minimum.
@@ -23,6 +30,7 @@ internal sealed class QueryWaitPolicy(int concurrency)
     // The longest timeout that a query has missed in the current overload, or 0. Queries with a longer timeout keep the
     // long limit, so that an impatient caller cannot make them fail.
     private double _missedTimeoutMs;
+    private double _missedAt;
 
     /// <summary>
     /// Returns the limit for a query's wait, which is normally its timeout. In an overload, the limit is half of the
@@ -43,16 +51,18 @@ internal sealed class QueryWaitPolicy(int concurrency)
     {
         lock (_gate)
         {
-            if (waitedMs < TargetMs(_missedTimeoutMs)) _missedTimeoutMs = 0;
+            if (waitedMs < TargetMs(_missedTimeoutMs) || clock() - _missedAt > OverloadTimeouts * _missedTimeoutMs)
+                _missedTimeoutMs = 0;
             return waitedMs < TargetMs(timeoutMs)
                 || waitedMs < Math.Min(MaxWaitMs(timeoutMs), timeoutMs - _fastestCallMs);
         }
     }
 
-    /// <summary>Records that a query has failed because of its wait.</summary>
-    public void OnMissed(double timeoutMs)
+    /// <summary>Records a query that was not started. It is a miss unless only the short limit refused it.</summary>
+    public void OnRefused(double waitedMs, double timeoutMs)
     {
-        lock (_gate) _missedTimeoutMs = Math.Max(_missedTimeoutMs, timeoutMs);
+        lock (_gate)
+            if (timeoutMs - waitedMs - _fastestCallMs <= TargetMs(timeoutMs)) OnMissed(timeoutMs);
     }
 
     /// <summary>Records a call that has returned or thrown.</summary>
@@ -70,6 +80,11 @@ internal sealed class QueryWaitPolicy(int concurrency)
             if (_sample.Count < _sampleSize) return;
             (_fastestCallMs, _meanCallMs, _sample) = (_sample.Fastest, _sample.Total / _sampleSize, default);
         }
+    }
+
+    private void OnMissed(double timeoutMs)
+    {
+        if (timeoutMs >= _missedTimeoutMs) (_missedTimeoutMs, _missedAt) = (timeoutMs, clock());
     }
 
     /// <summary>CoDel's target of 5%: a shorter wait is always allowed, and ends an overload.</summary>

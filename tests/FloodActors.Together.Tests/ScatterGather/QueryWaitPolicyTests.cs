@@ -8,7 +8,7 @@ public sealed class QueryWaitPolicyTests
     private const int Concurrency = 100;
     private const int RoundTripMs = 50;
 
-    private readonly QueryWaitPolicy _policy = new(Concurrency);
+    private readonly QueryWaitPolicy _policy;
     private readonly PriorityQueue<Action, double> _events = new();
     private readonly LinkedList<Query> _waiting = [];
     private readonly List<Query> _answered = [];
@@ -16,6 +16,8 @@ public sealed class QueryWaitPolicyTests
     private readonly Random _random = new(1);
     private int _running;
     private double _now;
+
+    public QueryWaitPolicyTests() => _policy = new(Concurrency, () => _now);
 
     public static TheoryData<double, int, int, int> Loads
     {
@@ -102,6 +104,25 @@ public sealed class QueryWaitPolicyTests
         Assert.NotEqual(2400, _answered.Count);
     }
 
+    [Fact]
+    public void Standing_queue_is_answered_again_after_a_spike()
+    {
+        for (var i = 0; i < 220; i++) AskInLoop();
+        for (var i = 0; i < 250; i++) Ask(new(At: 4000, CallMs: 1000, TimeoutMs: 3000));
+        var refusedEarly = 0;
+        _events.Enqueue(() => refusedEarly = _refusedAfter.Count, 45_000);
+
+        Run();
+
+        Assert.NotEqual(0, refusedEarly);
+        Assert.Equal(refusedEarly, _refusedAfter.Count);
+
+        void AskInLoop()
+        {
+            if (_now < 90_000) Ask(new(_now, _random.Next(800, 1200), TimeoutMs: 3000, OnEnded: AskInLoop));
+        }
+    }
+
     private void Ask(Query query) => _events.Enqueue(() => Wait(_waiting.AddLast(query)), query.At);
 
     private void Wait(LinkedListNode<Query> entry)
@@ -115,8 +136,9 @@ public sealed class QueryWaitPolicyTests
     private void Expire(LinkedListNode<Query> entry)
     {
         _waiting.Remove(entry);
-        _policy.OnMissed(entry.Value.TimeoutMs);
+        _policy.OnRefused(_now - entry.Value.At, entry.Value.TimeoutMs);
         _refusedAfter.Add(_now - entry.Value.At);
+        entry.Value.OnEnded?.Invoke();
     }
 
     private void Run()
@@ -142,9 +164,10 @@ public sealed class QueryWaitPolicyTests
                 _running--;
                 _policy.OnFinished(waitedMs, query.CallMs, query.TimeoutMs);
                 if (_now - query.At + RoundTripMs < query.TimeoutMs) _answered.Add(query);
+                query.OnEnded?.Invoke();
             },
             _now + query.CallMs);
     }
 
-    private sealed record Query(double At, int CallMs, int TimeoutMs);
+    private sealed record Query(double At, int CallMs, int TimeoutMs, Action? OnEnded = null);
 }
