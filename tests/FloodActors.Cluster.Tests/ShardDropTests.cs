@@ -66,7 +66,7 @@ public sealed class ShardDropTests : InFolder
     }
 
     [Theory, InlineData(true), InlineData(false)]
-    public async Task Copy_that_another_region_drops_does_not_fail_the_attempt(bool isRegion)
+    public async Task Dropped_message_that_the_handler_has_forwarded_does_not_fail_the_attempt(bool isRegion)
     {
         await using var node = (await StartAsync(1))[0];
         var (sharding, jobs) = (ClusterSharding.Get(node.System), node.Flood.Topic<string>("jobs"));
@@ -75,7 +75,7 @@ public sealed class ShardDropTests : InFolder
         var props = Props.Create(() => new AuditedWorker(audit, _received));
         var worker = isRegion
             ? await sharding.StartAsync(
-                "jobs", props, sharding.Settings, HashCodeMessageExtractor.Create(1, _ => "entity"))
+                "jobs", props, sharding.Settings, HashCodeMessageExtractor.Create(1, one => one is string ? null : "a"))
             : node.System.ActorOf(props);
         await JoinAsync(jobs, worker, isGroup: true, TimeSpan.FromHours(1));
 
@@ -122,8 +122,10 @@ public sealed class ShardDropTests : InFolder
             ReceiveAsync<MessageContext<string>>(async job =>
             {
                 received.Enqueue(job.Value);
-                audit.Forward(job.Value);
-                await audit.Ask<ActorIdentity>(new Identify("after the drop"));
+                audit.Forward(job);
+                Context.Parent.Forward(job.Value);
+                foreach (var recipient in (IActorRef[])[audit, Context.Parent])
+                    await recipient.Ask<ActorIdentity>(new Identify("after the drop"));
                 Sender.Tell("done");
             });
     }

@@ -58,7 +58,7 @@ internal sealed class ActorMessageProcessingObserver(
         // Akka's Ask does the same, but cannot name the sender.
         var provider = ((ExtendedActorSystem)system).Provider;
         var reply = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
-        var path = ShardDropDetector.CreateSenderPath(provider, actor.Path);
+        var path = ShardDropDetector.CreateSenderPath(provider, actor.Path, request);
         _replyTo = new FutureActorRef<object>(reply, path, provider);
         provider.RegisterTempActor(_replyTo, path);
         _cancellation = cancellation.Register(() => reply.TrySetCanceled(cancellation));

@@ -23,10 +23,11 @@ internal static class ShardDropDetector
     private const int ShardDepth = 4;
 
     /// <summary>Returns a new temporary path for the sender of a handler call.</summary>
-    public static ActorPath CreateSenderPath(IActorRefProvider provider, ActorPath handler)
+    public static ActorPath CreateSenderPath(IActorRefProvider provider, ActorPath handler, object message)
     {
         var unique = provider.TempPath();
-        return unique.Parent / (SenderPrefixOf(handler) + unique.Name);
+        return SenderPrefixOf(handler) is { } prefix
+            ? unique.Parent / (prefix + TypeNameOf(message) + unique.Name) : unique;
     }
 
     public static void Enable(ActorSystem system) => system.EventStream.Subscribe(
@@ -40,8 +41,8 @@ internal static class ShardDropDetector
         if (timeoutMs != timeout.TotalMilliseconds || !new SubscriberMailbox(actor).IsShardRegion) return;
         log.Warning(
             "The shard region {Actor} handles messages with the default HandlerTimeout of {Timeout}. Akka can lose a "
-                + "message when a shard moves, and later messages then wait for that timeout. Set HandlerTimeout to a "
-                + "little more than an entity needs",
+                + "message when a shard moves, and later messages then wait for that timeout. Set HandlerTimeout "
+                + "slightly longer than an entity takes to handle one message",
             actor.Path, timeout);
     }
 
@@ -56,6 +57,9 @@ internal static class ShardDropDetector
         return $"{SenderPrefix}{type}$";
     }
 
+    private static string TypeNameOf(object message) =>
+        $"{Uri.EscapeDataString((WrappedMessage.Unwrap(message) ?? message).GetType().Name)}$";
+
     private static void OnDeadLetter(AllDeadLetters letter)
     {
         // A region or shard wraps each message that it drops from a buffer, and sends that to the dead letters itself.
@@ -64,8 +68,10 @@ internal static class ShardDropDetector
         if (lost.Sender?.Path.Name.StartsWith(SenderPrefix, StringComparison.Ordinal) != true) return;
         // A shard leaves messages unhandled during its hand-off. An entity that does so may still reply.
         var maxDepth = letter is UnhandledMessage ? ShardDepth : ShardDepth + 1;
-        if (location?.Path is not { } path || path.Depth > maxDepth || SenderPrefixOf(path) is not { } prefix
-            || !lost.Sender.Path.Name.StartsWith(prefix, StringComparison.Ordinal)) return;
+        if (location?.Path is not { } path || path.Depth > maxDepth || SenderPrefixOf(path) is not { } prefix) return;
+        // Only an entity receives a converted message. Before that, another type is something that an entity has sent.
+        if (path.Depth <= ShardDepth) prefix += TypeNameOf(lost.Message);
+        if (!lost.Sender.Path.Name.StartsWith(prefix, StringComparison.Ordinal)) return;
         var error = new InvalidOperationException(
             $"Akka dropped the message at {path}, probably because the shard is moving or the entity has stopped.");
         lost.Sender.Tell(new Status.Failure(error), ActorRefs.NoSender);
