@@ -48,7 +48,7 @@ internal sealed class ActorSystemService(IServiceProvider services, bool stopsLa
     protected override Task StopAfterWebServerAsync(CancellationToken deadline)
     {
         foreach (var flood in Handlers.Floods) flood.DrainBeforeLeave(deadline);
-        return Handlers.DrainAsync(this, StopSystemAsync, deadline);
+        return Handlers.DrainWithReserveAsync(StopSystemAsync, deadline);
     }
 
     private Task StopSystemAsync(CancellationToken responderDeadline)

@@ -25,6 +25,7 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
     private static readonly TimeSpan StreamCheckInterval = TimeSpan.FromMilliseconds(200);
 
     private bool _hasBarrier;
+    private bool _hadTimeToDrain;
     private RunningRequests? _requests;
 
     public Task StartingAsync(CancellationToken cancellationToken)
@@ -56,6 +57,7 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
     {
         if (handlers.WebServer is not { } server || handlers.Floods.All(flood => flood.DurableSubscriptions.IsEmpty))
             return;
+        _hadTimeToDrain = !deadline.IsCancellationRequested;
         var stopsBeforeServer = handlers.ServicesStopConcurrently ? null : handlers.ServiceAfterWebServer;
         if ((stopsBeforeServer ?? (_hasBarrier ? null : handlers.ServiceStillStopping)) is { } service)
         {
@@ -99,7 +101,7 @@ internal sealed class RequestDrainService(RunningHandlers handlers, DiagnosticLi
 
     private void WarnIfExpired(CancellationToken limit)
     {
-        if (limit.IsCancellationRequested)
+        if (_hadTimeToDrain && limit.IsCancellationRequested)
             handlers.Floods.First().Log.Warning(
                 "Running requests have delayed the stop of the durable subscriptions and the hosted services until "
                 + "the time limit. End long-running requests when IHostApplicationLifetime.ApplicationStopping fires");

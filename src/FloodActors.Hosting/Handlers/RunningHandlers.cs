@@ -147,19 +147,21 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         Floods.Select(flood => flood.StopDurableSubscriptionsAsync(deadline))
             .Append(StopAsync(handler => handler.IsDurable, deadline)));
 
-    /// <summary>
-    /// Runs a drain while a service stops. If the application's services have yet to stop, the drain leaves them
-    /// <see cref="ServiceReserve"/>, but gets at least half the time.
-    /// </summary>
-    public async Task DrainAsync(IHostedService? stopping, StopHandler drain, CancellationToken hostDeadline)
+    /// <summary>Runs a drain while a service stops, with a reserve if other services have yet to stop.</summary>
+    public Task DrainAsync(IHostedService? stopping, StopHandler drain, CancellationToken hostDeadline)
     {
-        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline);
-        var left = HostOptionsReader.ShutdownTimeout(services) - _sinceStop.Elapsed; // negative if there is no timeout
         // The host stops its services in reverse order, and then calls the lifecycle services once more.
         var remaining = HostedServices.TakeWhile(service => service != stopping)
             .Concat(HostedServices.OfType<IHostedLifecycleService>());
-        if (left > TimeSpan.Zero && remaining.Any(NeedsTimeToStop))
-            deadline.CancelAfter(left > 2 * ServiceReserve ? left - ServiceReserve : left / 2);
+        return remaining.Any(NeedsTimeToStop) ? DrainWithReserveAsync(drain, hostDeadline) : drain(hostDeadline);
+    }
+
+    /// <summary>Runs a drain that leaves <see cref="ServiceReserve"/>, but gets at least half the time.</summary>
+    public async Task DrainWithReserveAsync(StopHandler drain, CancellationToken hostDeadline)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline);
+        var left = HostOptionsReader.ShutdownTimeout(services) - _sinceStop.Elapsed; // negative if there is no timeout
+        if (left > TimeSpan.Zero) deadline.CancelAfter(left > 2 * ServiceReserve ? left - ServiceReserve : left / 2);
         await drain(deadline.Token).ConfigureAwait(false);
     }
 

@@ -104,15 +104,15 @@ internal sealed class LinkStateDatabase(NodeAdvertisement own)
     public void OnPeerLeft(string address, long now)
     {
         if (_remote.TryGetValue(address, out var node))
-            OnAdvertisement(address, node.Advertisement with { Answers = [] }, now);
+            OnAdvertisement(address, node.Advertisement with { Answers = [], IsLeaving = true }, now);
     }
 
     /// <summary>
-    /// Whether a node that answered queries has left gracefully. Such a node withdraws its responders before it becomes
+    /// Whether a node that answered queries has left gracefully. Such a node announces its leave before it becomes
     /// unreachable, unlike one that has crashed or is cut off.
     /// </summary>
     public bool HasLeft(string address) =>
-        _remote.GetValueOrDefault(address) is { Advertisement.Answers.Count: 0 } && !IsReachable(address);
+        _remote.GetValueOrDefault(address) is { Advertisement.IsLeaving: true } && !IsReachable(address);
 
     /// <summary>Changes this node's advertisement.</summary>
     public void Update(Func<NodeAdvertisement, NodeAdvertisement> change, long now)

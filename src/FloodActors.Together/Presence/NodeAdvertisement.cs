@@ -41,6 +41,11 @@ internal sealed record NodeAdvertisement(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool SupportsAddressed { get; init; }
 
+    /// <summary>True if the node has withdrawn its responders because it is leaving.</summary>
+    [JsonPropertyName("leaving")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsLeaving { get; init; }
+
     /// <summary>The application's description of the node.</summary>
     [JsonPropertyName("about")]
     public JsonElement? About { get; init; }

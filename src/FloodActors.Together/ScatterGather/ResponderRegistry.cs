@@ -101,6 +101,9 @@ internal sealed class ResponderRegistry(Flood flood, PresenceService presence, D
     public async Task DrainAsync(CancellationToken deadline)
     {
         Withdraw();
+        // A backlog would delay the stop until its last timeout, so only running calls outlast the leave timeout.
+        using var queueTimeout = new CancellationTokenSource(flood.Settings.LeaveTimeout);
+        queueTimeout.Token.Register(StopAll);
         while (!deadline.IsCancellationRequested
             && RequestsOfReachableNodes().Exists(one => Environment.TickCount64 < one.AwaitedUntil))
             await Task.Delay(StopPollMs, CancellationToken.None).ConfigureAwait(false);
@@ -131,7 +134,7 @@ internal sealed class ResponderRegistry(Flood flood, PresenceService presence, D
 
     private NodeAdvertisement WithCurrentResponders(NodeAdvertisement own)
     {
-        lock (_gate) return own with { Answers = _isWithdrawn ? [] : [.. _responders.Keys] };
+        lock (_gate) return own with { Answers = _isWithdrawn ? [] : [.. _responders.Keys], IsLeaving = _isWithdrawn };
     }
 
     private void Send(DirectMessage response, ulong[]? replyPath) => router.Send(response, replyPath, failure =>

@@ -24,8 +24,8 @@ public sealed partial class Flood
     internal IQueryResponders? Responders { get => _shared.Responders; set => _shared.Responders = value; }
 
     /// <summary>
-    /// Ends a host's wait for the responders. It leaves time for the host's remaining steps, because a responder may
-    /// await a service that has already stopped.
+    /// Ends a host's wait for the responders. It leaves time for the leave and the host's remaining steps, because a
+    /// responder may await a service that has already stopped.
     /// </summary>
     internal CancellationToken? ResponderDeadline { get; set; }
 

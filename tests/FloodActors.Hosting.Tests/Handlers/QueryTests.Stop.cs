@@ -68,6 +68,23 @@ public sealed partial class QueryTests
     }
 
     [Fact]
+    public async Task Stop_fails_queued_queries_after_the_leave_timeout_and_still_finishes_the_running_one()
+    {
+        var (nodes, held, running) =
+            await StartRunningQueryAsync(chain: 2, ("LeaveTimeout", "2s"), ("MaxConcurrentQueries", "1"));
+        var other = (await nodes[0].NodesAsync()).Single(node => !node.IsSelf);
+        var queued = AskAsync(nodes[0], other, "held", "queued");
+
+        var stopped = StopWithoutTimeoutAsync(_hosts[1]);
+        var error = await Record.ExceptionAsync(() => queued);
+        held.Release();
+
+        Assert.Contains("no longer answers", error.Message);
+        Assert.Equal("running", Assert.Single((await running).Answers).Value);
+        await stopped;
+    }
+
+    [Fact]
     [Trait("Tier", "Integration")]
     public async Task Responder_that_never_returns_leaves_time_for_the_last_stage_of_other_services()
     {
@@ -96,9 +113,10 @@ public sealed partial class QueryTests
     }
 
     /// <summary>Starts a chain whose first node waits for the held responder of the last.</summary>
-    private async Task<(List<Flood>, HeldResponder, Task<FloodAnswers<string>>)> StartRunningQueryAsync(int chain)
+    private async Task<(List<Flood>, HeldResponder, Task<FloodAnswers<string>>)> StartRunningQueryAsync(
+        int chain, params (string, string)[] settings)
     {
-        var (nodes, held) = (await StartChainAsync(chain), new HeldResponder());
+        var (nodes, held) = (await StartChainAsync(chain, settings), new HeldResponder());
         await nodes[^1].AnswerAsync<string, string>("held", held.AnswerAsync);
         await UntilRespondersAsync(nodes[0], 1);
         var query = nodes[0].AskAllAsync<string, string>("held", "running", TimeSpan.FromHours(1));
