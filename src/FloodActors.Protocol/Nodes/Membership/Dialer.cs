@@ -163,8 +163,8 @@ internal sealed class Dialer(NodeServices node)
     public bool OnDialUnanswered(Link link)
     {
         if (link is not { HasEnded: false, Target: { } target }) return false;
-        // The silence outdates the answer to an earlier dial. The transport reports nothing new while its connection
-        // stays open, as it does to a frozen process.
+        // Forget an earlier dial's rejection, because this dial got no answer. The transport reports nothing new while
+        // its connection stays open, as it does to a frozen process.
         if (target.Answer.Outcome == DialOutcome.Answered) target.SetAnswer(new(DialOutcome.Failed), node.At.Now);
         ReadAnswer(target);
         if (target.UnreachableReport == UnreachableAddressLogState.Warned) return false;
