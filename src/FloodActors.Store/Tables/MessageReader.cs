@@ -172,6 +172,8 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
                 _ids.Reset();
                 budget -= (end - next) * LinkRecord.AnnouncementSize;
                 next = end;
+                // A page that is full within a row ends there, or the rest of the row would pass for unstored messages.
+                if (next < first + count) break;
             }
             else if (_groups.Number(3) >= query.UntilTicks)
             {

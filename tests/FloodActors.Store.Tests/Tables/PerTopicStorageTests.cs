@@ -53,6 +53,23 @@ public sealed class PerTopicStorageTests : StoreTestBase
     }
 
     [Fact]
+    public void Page_of_ids_that_fills_within_a_row_skips_no_message()
+    {
+        FloodMessage[] stored = [.. new SampleData(1).Messages(0, 29).Where(message => message.Position % 10 != 9)];
+        using var disk = Open();
+        WriteWithGaps(disk, stored);
+
+        for (var maxBytes = 1; maxBytes < stored.Length * LinkRecord.AnnouncementSize; maxBytes++)
+        {
+            var page = disk.Read(new LogRangeQuery(0, 29) { IdsOnly = true, MaxBytes = maxBytes });
+
+            Assert.Equal(
+                stored.Where(message => message.Position < page.Next).Select(message => message.Id),
+                page.Announcements.ToArray().Chunk(LinkRecord.AnnouncementSize).Select(id => MessageId.Read(id)));
+        }
+    }
+
+    [Fact]
     public void Lost_messages_are_counted_separately_from_unstored_messages()
     {
         var made = new SampleData(2);
