@@ -36,7 +36,7 @@ internal sealed partial class PendingMessageTracker
         foreach (var peer in peers)
         {
             if (_mustRestartScans) peer.Inbox.ScanStart = default;
-            _isScanUnfinished |= !RequestOverdue(peer, now);
+            _isScanUnfinished |= !RequestOverdue(peer, peers, now);
             // Schedule another check, so that the queue eventually skips a message that no peer can supply any more.
             if (peer.Inbox is { Length: > 0, Wants.Any: true })
                 NextRequestAt = Math.Min(NextRequestAt, now + GoneAfterMs);
@@ -51,7 +51,7 @@ internal sealed partial class PendingMessageTracker
     /// </summary>
     /// <returns>False if the scan ended before the end of the queue.</returns>
     [MethodImpl(Compilation.Untiered)]
-    private bool RequestOverdue(Peer peer, long now)
+    private bool RequestOverdue(Peer peer, List<Peer> peers, long now)
     {
         var inbox = peer.Inbox;
         // One peer's request buffer cannot saturate a high-RTT path, so distant peers share the initial sync.
@@ -66,6 +66,8 @@ internal sealed partial class PendingMessageTracker
             ref var announced = ref message.Announced;
             var (weight, before) = (OutOfOrderWeight(size), inbox.Wants.PendingBytes + waitingBytes);
             var dueAt = Schedule.DueAt(ref announced, peer, before, IsLargeMessageArriving?.Invoke() == true, now).At;
+            if (dueAt <= now && YieldsToFasterStore(peer, peers, announced, weight, isNext: waitingBytes == 0))
+                dueAt = now + MinRequestDelayMs;
             if (dueAt > now)
             {
                 waitingBytes += weight;
@@ -79,6 +81,24 @@ internal sealed partial class PendingMessageTracker
         }
         if (waitingBytes == 0) inbox.ScanStart = inbox.End;
         return true;
+    }
+
+    /// <summary>
+    /// True if a peer that is sending its stored log leaves the first request for a message to a nearby store with a
+    /// lower response time. A slow link whose requests are ahead would otherwise stay ahead for the whole copy. The
+    /// next message of a queue is not left to a link without buffer space, because that link may be waiting for it.
+    /// </summary>
+    private bool YieldsToFasterStore(
+        Peer peer, List<Peer> others, in AnnouncedMessageFetchState announced, long weight, bool isNext)
+    {
+        if (!peer.IsSendingStoredLog || announced.Attempts > 0) return false;
+        foreach (var other in others)
+        {
+            if (other is { IsSendingStoredLog: true, Rtt.IsFar: false } && announced.Holders.Contains(other.Slot)
+                && other.History.ResponseMs < peer.History.ResponseMs
+                && (!isNext || HasSpaceForResponse(other.Inbox, weight))) return true;
+        }
+        return false;
     }
 
     /// <summary>Scans every queue from its head, because a message that a scan has passed is missing again.</summary>
@@ -112,9 +132,17 @@ internal sealed partial class PendingMessageTracker
     private bool HasSpaceForResponse(PeerHoldBackQueue inbox, long weight) =>
         inbox.Wants.PendingBytes + inbox.OutOfOrderBytes + weight <= maxOutOfOrderBytes;
 
+    private static void MeasureResponse(in AnnouncedMessageFetchState announced, Peer peer, long now)
+    {
+        peer.History.ResponseMs = now - announced.RequestedAt;
+        if (peer.Rtt.IsFar) CongestionDetector.OnResponse(announced, peer.Inbox.Wants, now);
+    }
+
     private void SendRequest(
         ref AnnouncedMessageFetchState announced, in MessageId id, long weight, Peer peer, long now)
     {
+        if (announced is { GoneCount: 0, LastRequestedFrom.History: { } overdue })
+            overdue.ResponseMs = Math.Max(overdue.ResponseMs ?? 0, now - announced.RequestedAt);
         announced.RequestAt = RequestSchedule.ExpectedResponse(announced, weight, peer, now);
         (announced.LastRequestedFrom, announced.RequestedAt, announced.Size) =
             (peer, now, (int)Math.Min(weight, int.MaxValue));

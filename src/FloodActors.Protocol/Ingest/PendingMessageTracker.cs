@@ -265,8 +265,7 @@ internal sealed partial class PendingMessageTracker(
         if (TryFindAnnounced(id, out var message))
         {
             message.Announced.IsAnswered |= !message.Copy.HasArrived;
-            if (message.Announced.LastRequestedFrom == peer && peer.Rtt.IsFar)
-                CongestionDetector.OnResponse(message.Announced, peer.Inbox.Wants, now);
+            if (message.Announced.LastRequestedFrom == peer) MeasureResponse(message.Announced, peer, now);
         }
         if (!peer.Inbox.Wants.Received(id, now)) return false;
         Resume();
@@ -280,6 +279,7 @@ internal sealed partial class PendingMessageTracker(
         {
             var id = MessageId.Read(ids);
             if (!peer.Inbox.Wants.OnGone(id, now)) continue;
+            peer.History.GoneAt = now;
             if (TryFindAnnounced(id, out var message) && message.Announced.LastRequestedFrom == peer)
                 CongestionDetector.OnGone(message.Announced, peer.Inbox.Wants, now);
             OnUnavailable(id);

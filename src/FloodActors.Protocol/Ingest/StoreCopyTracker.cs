@@ -100,12 +100,20 @@ internal sealed class StoreCopyTracker(PeerList peers, FloodLog log, SharedNodeC
         foreach (var other in peers.All)
         {
             var surplus = other.History.StoredBacklog - peer.History.StoredBacklog;
-            if (other.IsSendingStoredLog && surplus > 0
+            if (other.IsSendingStoredLog && surplus > 0 && !IsOvertakenByRetention(other)
                 && IsRecent(Math.Max(other.InitialSync.HistoryAt, other.History.MessageReadyAt))
                 && (leavesGap || log.Next - other.History.LogEndAtStart < surplus)) return true;
         }
         return false;
     }
+
+    /// <summary>
+    /// True if the peer deletes its log faster than this node copies it. Other links must not wait for that log,
+    /// because their peers would delete the same messages meanwhile. The first seconds do not count, because even a
+    /// fast copy begins with the messages that are deleted next.
+    /// </summary>
+    private static bool IsOvertakenByRetention(Peer peer) =>
+        peer.History.GoneAt - peer.InitialSync.Since >= GapDetector.MaxHistoryWaitMs;
 
     private bool IsRecent(long time) => shared.Now - time < GapDetector.MaxHistoryWaitMs;
 }

@@ -31,6 +31,12 @@ internal sealed class PeerHistoryState
     /// <summary>When such a message last had to wait for a longer log, on the monotonic clock.</summary>
     public long HeldAt { get; set; }
 
+    /// <summary>When the peer last reported that a requested message was gone, on the monotonic clock.</summary>
+    public long? GoneAt { get; set; }
+
+    /// <summary>How long the peer's latest response took, or how long an overdue one was awaited.</summary>
+    public long? ResponseMs { get; set; }
+
     /// <summary>True if the peer's log was too short at the handshake for it to have forgotten an id.</summary>
     public bool HasShortLog { get; set; }
 

@@ -81,6 +81,44 @@ public sealed partial class StoreCopyTests
         Assert.Equal([4, 5], Numbers);
     }
 
+    [Theory, InlineData(0, true), InlineData(3, false)]
+    public void Shorter_log_waits_unless_retention_overtakes_the_copy_of_the_longer_one(int stepSeconds, bool waits)
+    {
+        var longer = Link("a", stored: 5);
+        Link("b", stored: 2, deleted: 3).Receive(Old(4), Old(5));
+        _node.Advance(stepSeconds * s_second);
+        longer.Receive(Old(1));
+        _node.Advance(stepSeconds * s_second);
+
+        OfferDeleted(longer, 2);
+        _node.Advance(2 * s_second);
+
+        Assert.Equal(waits ? [1] : [1, 4, 5], Numbers);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void Slow_store_is_asked_only_after_a_faster_one_has_failed_to_answer(bool fastIsLost)
+    {
+        var (slow, fast) = (Link("a", stored: 100), Link("b", stored: 100));
+        fast.Receive(OfferOfOld(1, count: 1));
+        fast.Receive(Old(1) with { Type = RecordType.Answer });
+        slow.Receive(OfferOfOld(1, count: 51));
+        _node.Advance(s_second / 10);
+        slow.Receive(Old(2) with { Type = RecordType.Answer });
+
+        fast.Receive(OfferOfOld(2, count: 51));
+        slow.Receive(OfferOfOld(52, count: 1));
+        slow.Receive([.. Enumerable.Range(3, 49).Select(number => Old(number) with { Type = RecordType.Answer })]);
+        Assert.Equal((50, 2), (RequestCount(slow), RequestCount(fast)));
+
+        if (fastIsLost) fast.CloseRemotely(LinkEnd.Timeout);
+        _node.Advance(s_second);
+        Assert.Equal(51, RequestCount(slow));
+
+        static int RequestCount(ScriptedPeerLink link) => SentTo(link)
+            .Where(record => record.Type == RecordType.Want).Sum(record => record.Control.Length / MessageId.Size);
+    }
+
     [Fact]
     public void Whole_log_waits_neither_for_a_dial_nor_for_an_equal_log()
     {
@@ -102,6 +140,22 @@ public sealed partial class StoreCopyTests
         Link("b", stored: 2, run: s_lastTwoOfFive).Receive(Old(4));
 
         Assert.Equal([4], Numbers);
+    }
+
+    /// <summary>Offers a message, and answers the node's request with the report that the message is gone.</summary>
+    private static void OfferDeleted(ScriptedPeerLink link, long number)
+    {
+        var offer = OfferOfOld(number, count: 1);
+        link.Receive(offer);
+        link.Receive(new LinkRecord(RecordType.Gone, null, offer.Control[..MessageId.Size]));
+    }
+
+    private static LinkRecord OfferOfOld(long first, int count)
+    {
+        var ids = new byte[count * LinkRecord.AnnouncementSize];
+        for (var i = 0; i < count; i++)
+            LinkRecord.WriteAnnouncement(Old(first + i).Message!, ids.AsSpan(i * LinkRecord.AnnouncementSize));
+        return new LinkRecord(RecordType.Offer, null, ids);
     }
 
     /// <summary>Returns a message that was published before the node started.</summary>
