@@ -66,7 +66,7 @@ internal sealed partial class PendingMessageTracker
             ref var announced = ref message.Announced;
             var (weight, before) = (OutOfOrderWeight(size), inbox.Wants.PendingBytes + waitingBytes);
             var dueAt = Schedule.DueAt(ref announced, peer, before, IsLargeMessageArriving?.Invoke() == true, now).At;
-            if (dueAt <= now && YieldsToFasterStore(peer, peers, announced, weight, isNext: waitingBytes == 0))
+            if (dueAt <= now && YieldsToFasterStore(peer, peers, announced, weight, isNext: waitingBytes == 0, now))
                 dueAt = now + MinRequestDelayMs;
             if (dueAt > now)
             {
@@ -84,17 +84,18 @@ internal sealed partial class PendingMessageTracker
     }
 
     /// <summary>
-    /// True if a peer that is sending its stored log leaves the first request for a message to a nearby store with a
-    /// lower response time. A slow link whose requests are ahead would otherwise stay ahead for the whole copy. The
-    /// next message of a queue is not left to a link without buffer space, because that link may be waiting for it.
+    /// True if a peer that is sending its stored log leaves the first request for a message to a faster, nearby store
+    /// whose shorter log has just had to wait. The slow link would otherwise keep its lead for the whole copy. The next
+    /// message of a queue is not left to a link without buffer space, because that link may be waiting for it.
     /// </summary>
     private bool YieldsToFasterStore(
-        Peer peer, List<Peer> others, in AnnouncedMessageFetchState announced, long weight, bool isNext)
+        Peer peer, List<Peer> others, in AnnouncedMessageFetchState announced, long weight, bool isNext, long now)
     {
         if (!peer.IsSendingStoredLog || announced.Attempts > 0) return false;
         foreach (var other in others)
         {
             if (other is { IsSendingStoredLog: true, Rtt.IsFar: false } && announced.Holders.Contains(other.Slot)
+                && other.History.LacksOldMessages && now - other.History.HeldAt < GapDetector.MaxHistoryWaitMs
                 && other.History.ResponseMs < peer.History.ResponseMs
                 && (!isNext || HasSpaceForResponse(other.Inbox, weight))) return true;
         }

@@ -42,7 +42,7 @@ internal static class ShardDropDetector
         log.Warning(
             "The shard region {Actor} handles messages with the default HandlerTimeout of {Timeout}. Akka can lose a "
                 + "message when a shard moves, and later messages then wait for that timeout. Set HandlerTimeout "
-                + "slightly longer than an entity takes to handle one message",
+                + "a few seconds longer than an entity takes to start and reply",
             actor.Path, timeout);
     }
 
@@ -69,7 +69,7 @@ internal static class ShardDropDetector
         // A shard leaves messages unhandled during its hand-off. An entity that does so may still reply.
         var maxDepth = letter is UnhandledMessage ? ShardDepth : ShardDepth + 1;
         if (location?.Path is not { } path || path.Depth > maxDepth || SenderPrefixOf(path) is not { } prefix) return;
-        // Only an entity receives a converted message. Before that, another type is something that an entity has sent.
+        // A region or shard sees the call's original type, so any other type was forwarded by an entity.
         if (path.Depth <= ShardDepth) prefix += TypeNameOf(lost.Message);
         if (!lost.Sender.Path.Name.StartsWith(prefix, StringComparison.Ordinal)) return;
         var error = new InvalidOperationException(

@@ -96,10 +96,10 @@ public sealed partial class StoreCopyTests
         Assert.Equal(waits ? [1] : [1, 4, 5], Numbers);
     }
 
-    [Theory, InlineData(true), InlineData(false)]
-    public void Slow_store_is_asked_only_after_a_faster_one_has_failed_to_answer(bool fastIsLost)
+    [Theory, InlineData(true, true), InlineData(true, false), InlineData(false, false)]
+    public void Faster_store_is_asked_first_only_if_it_has_waited(bool hasWaited, bool fastIsLost)
     {
-        var (slow, fast) = (Link("a", stored: 100), Link("b", stored: 100));
+        var (slow, fast) = (Link("a", stored: 100), hasWaited ? Link("b", 99, deleted: 1) : Link("b", 100));
         fast.Receive(OfferOfOld(1, count: 1));
         fast.Receive(Old(1) with { Type = RecordType.Answer });
         slow.Receive(OfferOfOld(1, count: 51));
@@ -109,7 +109,7 @@ public sealed partial class StoreCopyTests
         fast.Receive(OfferOfOld(2, count: 51));
         slow.Receive(OfferOfOld(52, count: 1));
         slow.Receive([.. Enumerable.Range(3, 49).Select(number => Old(number) with { Type = RecordType.Answer })]);
-        Assert.Equal((50, 2), (RequestCount(slow), RequestCount(fast)));
+        Assert.Equal(hasWaited ? (50, 2) : (51, 1), (RequestCount(slow), RequestCount(fast)));
 
         if (fastIsLost) fast.CloseRemotely(LinkEnd.Timeout);
         _node.Advance(s_second);

@@ -149,7 +149,7 @@ internal sealed class GroupStatusReporter(
         new(() => context.Policy.MayLoseCalls && context.Now - calls.Oldest?.StartedAt >= stallMs * 3 / 2, 0,
             () => $"The shard region has not replied to message {calls.Oldest!.Item.Id} for over "
                 + $"{stallMs * 3 / 2000} s. Akka may have lost it while a shard moved, and it is retried only after "
-                + "HandlerTimeout. Set that option slightly longer than an entity takes to handle one message."),
+                + "HandlerTimeout. Set that option a few seconds longer than an entity takes to start and reply."),
         new(() => calls.AbandonedCount > 0, 0,
             () => $"{calls.AbandonedCount} handler calls ignore their cancellation and still run after their time-out. "
                 + "Pass the cancellation token to everything that the handler awaits."),
