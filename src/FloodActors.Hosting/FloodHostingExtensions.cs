@@ -157,12 +157,20 @@ public static class FloodHostingExtensions
     /// <summary>Registers the publisher of the flood with this service key, which is null for the default.</summary>
     internal static IServiceCollection AddPublisher(this IServiceCollection services, string? key)
     {
+        services.TryAddSingleton<PublishFilterRunner>();
+        // A transient service gets its caller's scope, and unlike a scoped one can be injected into a singleton.
         if (key is null)
-            services.TryAddSingleton<IFloodPublisher>(
-                provider => new FloodPublisher(provider.GetRequiredService<Flood>));
+        {
+            services.TryAddSingleton(root => new FloodPublisher(root.GetRequiredService<Flood>));
+            services.TryAddTransient(scope => scope.GetRequiredService<FloodPublisher>().For(scope));
+        }
         else
-            services.TryAddKeyedSingleton<IFloodPublisher>(
-                key, (provider, _) => new FloodPublisher(() => provider.GetRequiredKeyedService<Flood>(key)));
+        {
+            services.TryAddKeyedSingleton(
+                key, (root, _) => new FloodPublisher(() => root.GetRequiredKeyedService<Flood>(key)));
+            services.TryAddKeyedTransient(
+                key, (scope, _) => scope.GetRequiredKeyedService<FloodPublisher>(key).For(scope));
+        }
         return services;
     }
 

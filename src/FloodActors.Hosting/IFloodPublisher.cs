@@ -5,6 +5,7 @@ namespace FloodActors.Hosting;
 /// <summary>
 /// Publishes messages. Unlike <see cref="Flood"/>, this service can be replaced in a test, and resolving it starts no
 /// node, so design-time tools can create a <c>DbContext</c> that takes it. A named flood has a keyed service.
+/// Each message first passes the <see cref="IFloodPublishFilter"/> services.
 /// </summary>
 public interface IFloodPublisher
 {
@@ -18,16 +19,4 @@ public interface IFloodPublisher
     [RequiresDynamicCode(FloodCodec.Reflects)]
     Task<MessageId> PublishAsync<T>(
         string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default);
-}
-
-/// <summary>Resolves its flood at the first publish.</summary>
-internal sealed class FloodPublisher(Func<Flood> resolve) : IFloodPublisher
-{
-    private Flood? _flood;
-
-    [RequiresUnreferencedCode(FloodCodec.Reflects)]
-    [RequiresDynamicCode(FloodCodec.Reflects)]
-    public Task<MessageId> PublishAsync<T>(
-        string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default) =>
-        (_flood ??= resolve()).Topic<T>(topic).PublishAsync(value, options, cancellation);
 }

@@ -4,7 +4,7 @@ using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Hosting;
 
-/// <summary>Warns of handler classes that are registered as services, but for no topic.</summary>
+/// <summary>Warns of handler and filter classes that are registered as services, but are never called.</summary>
 internal static partial class UnsubscribedHandlerWarning
 {
     public static void Write(IServiceCollection services, IServiceProvider provider)
@@ -20,6 +20,19 @@ internal static partial class UnsubscribedHandlerWarning
             var logger = loggers.CreateLogger(typeof(UnsubscribedHandlerWarning));
             LogUnsubscribed(logger, type.Name.Split('`')[0], value.Name);
         }
+        WarnOfUnusedFilters(services, loggers, typeof(IFloodHandlerFilter));
+        WarnOfUnusedFilters(services, loggers, typeof(IFloodPublishFilter));
+    }
+
+    private static void WarnOfUnusedFilters(IServiceCollection services, ILoggerFactory loggers, Type filter)
+    {
+        var used = services.Where(one => one.ServiceType == filter && !one.IsKeyedService).Select(ClassOf).ToHashSet();
+        // A factory may return any of the classes.
+        if (used.Contains(filter)) return;
+        foreach (var type in services.Select(ClassOf).Distinct())
+            if (type.IsAssignableTo(filter) && !used.Any(type.IsAssignableFrom))
+                LogUnusedFilter(
+                    loggers.CreateLogger(typeof(UnsubscribedHandlerWarning)), type.Name.Split('`')[0], filter.Name);
     }
 
     /// <summary>Returns the class of a service. For a factory, only the service type is known.</summary>
@@ -37,4 +50,10 @@ internal static partial class UnsubscribedHandlerWarning
         "The handler {Handler} of {Type} is registered only with dependency injection, so it gets no messages unless "
             + "your own code calls it. Register it with AddFloodSubscriber or AddFloodConsumer")]
     private static partial void LogUnsubscribed(ILogger logger, string handler, string type);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The filter {Filter} is not registered as {Interface}, so it never runs unless your own code calls it. "
+            + "Register it with that interface as the service type")]
+    private static partial void LogUnusedFilter(ILogger logger, string filter, string @interface);
 }
