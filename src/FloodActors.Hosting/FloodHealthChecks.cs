@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Discovery;
+using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace FloodActors.Hosting;
@@ -10,8 +11,8 @@ namespace FloodActors.Hosting;
 /// Adds a liveness check (<c>flood-live</c>) and a readiness check (<c>flood-ready</c>) for each flood.
 /// <para>
 /// <c>flood-live</c> is unhealthy if the flood's actor does not respond, which calls for a restart. It is degraded by
-/// problems that need an operator: failing store writes, or a hung handler or lost quorum in a consumer group or
-/// singleton task.
+/// problems that need an operator: failing store writes, a stalled outbox, or a hung handler or lost quorum in a
+/// consumer group or singleton task.
 /// </para>
 /// <para>
 /// <c>flood-ready</c> is degraded if the node has too few links or has not finished its initial sync. Failing store
@@ -49,10 +50,17 @@ internal static class FloodHealthChecks
         var flood = HostedFloodRegistry.GetOrStart(system, options.Name);
         var warning = stats.Store?.Failure is { } failure ? $"store writes are failing: {failure}"
             : DescribeGroupProblems(flood) ?? await FindSubscriptionProblem(flood).ConfigureAwait(false);
+        var data = Data(stats);
+        foreach (var outbox in HostedFloodRegistry.ServicesOf(system).GetServices<IOutboxStatus>())
+        {
+            if (outbox.FloodName != options.Name) continue;
+            outbox.AddHealthData(data);
+            if (outbox.Problem is { } stall) warning = warning is null ? stall : $"{warning}\n{stall}";
+        }
         return warning is not null
-            ? HealthCheckResult.Degraded(warning, data: Data(stats))
+            ? HealthCheckResult.Degraded(warning, data: data)
             : HealthCheckResult.Healthy(
-                $"{Plural.Count(stats.LogCount, "message")}, {Plural.Count(stats.Peers, "peer")}", Data(stats));
+                $"{Plural.Count(stats.LogCount, "message")}, {Plural.Count(stats.Peers, "peer")}", data);
     }
 
     private static async Task<HealthCheckResult> IsReady(

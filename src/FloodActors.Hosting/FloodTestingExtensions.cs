@@ -17,20 +17,21 @@ public static class FloodTestingExtensions
 
     /// <summary>
     /// Waits until this node's handlers and consumer groups have finished every published message, including those
-    /// that the handlers publish in turn. A failing message is finished when it has no retry left. The call does not
-    /// wait for subscribed actors, enumerations or singleton tasks.
+    /// that the handlers publish in turn and those that are committed to an outbox. A failing message is finished when
+    /// it has no retry left. The call does not wait for subscribed actors, enumerations or singleton tasks.
     /// </summary>
     /// <param name="services">The services of a host that has started.</param>
     /// <param name="timeout">The longest wait; null for 30 seconds.</param>
     /// <param name="flood">The name of the flood.</param>
     /// <param name="cancellation">Cancels the wait.</param>
-    /// <exception cref="TimeoutException">Work remains. The message names the subscription or group.</exception>
+    /// <exception cref="TimeoutException">Work remains. The message names its owner.</exception>
     public static async Task WhenFloodIdleAsync(
         this IServiceProvider services, TimeSpan? timeout = null, string flood = Flood.DefaultName,
         CancellationToken cancellation = default)
     {
         var hosted = HostedFloodRegistry.GetOrStart(services.GetRequiredService<ActorSystem>(), flood);
         var (started, limit) = (Stopwatch.GetTimestamp(), timeout ?? DefaultTimeout);
+        var outboxes = services.GetServices<IOutboxStatus>().Where(outbox => outbox.FloodName == flood).ToList();
         long? idleAt = null;
         while (true)
         {
@@ -41,6 +42,8 @@ public static class FloodTestingExtensions
             var work = busy is not null ? $"a subscription to '{busy.Topic}' has unfinished messages"
                 : group is not null ? $"the group '{group}' has unfinished messages"
                 : null;
+            foreach (var outbox in outboxes)
+                work ??= await outbox.FindUnfinishedWorkAsync(cancellation).ConfigureAwait(false);
             // One idle check is not enough, because a handler may have published and finished during the check.
             if (work is null && idleAt == end) return;
             if ((work is not null || idleAt is not null) && limit != Timeout.InfiniteTimeSpan

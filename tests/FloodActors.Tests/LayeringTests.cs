@@ -50,18 +50,18 @@ public sealed class LayeringTests
             .Select(a => a.AssemblyName).Where(IsNoTest).Order();
         Assert.Equal(
             [
-                "FloodActors", "FloodActors.Cluster", "FloodActors.Discovery", "FloodActors.FusionCache",
-                "FloodActors.Hosting", "FloodActors.PubSub", "FloodActors.SignalR", "FloodActors.Simulation",
-                "FloodActors.Store", "FloodActors.TestKit", "FloodActors.Together",
+                "FloodActors", "FloodActors.Cluster", "FloodActors.Discovery", "FloodActors.EntityFrameworkCore",
+                "FloodActors.FusionCache", "FloodActors.Hosting", "FloodActors.PubSub", "FloodActors.SignalR",
+                "FloodActors.Simulation", "FloodActors.Store", "FloodActors.TestKit", "FloodActors.Together",
             ],
             seen);
         var facade = typeof(Flood).Assembly.GetCustomAttributes<InternalsVisibleToAttribute>()
             .Select(a => a.AssemblyName).Where(IsNoTest).Order();
         Assert.Equal(
             [
-                "FloodActors.AspNetCore", "FloodActors.Cluster", "FloodActors.Discovery", "FloodActors.FusionCache",
-                "FloodActors.Host", "FloodActors.Hosting", "FloodActors.PubSub", "FloodActors.SignalR",
-                "FloodActors.TestKit", "FloodActors.Together",
+                "FloodActors.AspNetCore", "FloodActors.Cluster", "FloodActors.Discovery",
+                "FloodActors.EntityFrameworkCore", "FloodActors.FusionCache", "FloodActors.Host", "FloodActors.Hosting",
+                "FloodActors.PubSub", "FloodActors.SignalR", "FloodActors.TestKit", "FloodActors.Together",
             ],
             facade);
 

@@ -148,7 +148,7 @@ public static class FloodHandlerHosting
         return services.AddRegistration(registration);
     }
 
-    private static IServiceCollection AddRegistration(
+    internal static IServiceCollection AddRegistration(
         this IServiceCollection services, HandlerRegistration registration)
     {
         RunningHandlers.AddTo(services);

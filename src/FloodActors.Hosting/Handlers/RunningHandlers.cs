@@ -30,6 +30,14 @@ internal sealed record HandlerRegistration(
     public bool IsDurable => DurableName is not null;
 
     public bool IsSingleton => Topic.Length == 0;
+
+    /// <summary>The subject of an error message about the registration.</summary>
+    public string Description
+    {
+        get => field
+            ?? (IsSingleton ? $"The singleton task {Handler.Name}" : $"The handler {Handler.Name} of '{Topic}'");
+        init;
+    }
 }
 
 /// <summary>
@@ -236,10 +244,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
 
     private Flood FloodOf(HandlerRegistration registration)
     {
-        var name = registration.FloodName;
-        var user = registration.IsSingleton
-            ? $"The singleton task {registration.Handler.Name}"
-            : $"The handler {registration.Handler.Name} of '{registration.Topic}'";
+        var (name, user) = (registration.FloodName, registration.Description);
         var flood = FloodOf(name, user);
         if (!registration.IsDurable || flood.Settings.StorePath.Length > 0) return flood;
         throw new FloodConfigurationException(

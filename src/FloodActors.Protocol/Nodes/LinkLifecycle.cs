@@ -319,6 +319,7 @@ internal sealed class LinkLifecycle(
     {
         if (link.Peer is not { } peer) return;
         link.Demand = null;
+        dialer.Expected.PeerStores.OnDisconnected(peer, link.HasPeerLeft);
         pendingCalls.OnDisconnected(peer, link.HasPeerLeft);
         gracefulLeave.OnDisconnected(peer, link.HasPeerLeft);
         var keepCursor = link.IsPeerExpectedBack && link.End.Cause is not (LinkEnd.Disconnected or LinkEnd.Leaving);

@@ -32,12 +32,7 @@ public sealed partial class FloodTopic<T>
     public async Task<MessageId> PublishAsync(
         T value, PublishOptions? options, CancellationToken cancellation = default)
     {
-        ThrowIfPattern("publish to");
-        if (value is null) throw new ArgumentNullException(nameof(value));
-        cancellation.ThrowIfCancellationRequested();
-        var append = Prepare(
-            value, _subject, new() { MayRepeat = true, Headers = options?.Headers, Until = options?.Durability },
-            _publishesDiscriminator);
+        var append = PreparePublish(value, options, cancellation);
         var id = append.Request.ContentId;
         if (Flood.TrySubmit(append)) return id;
         var result = await Flood.SubmitAsync(append, mayAccept: true, cancellation).ConfigureAwait(false);
@@ -45,6 +40,17 @@ public sealed partial class FloodTopic<T>
         var appended = result as Appended ?? throw new FloodRejectedException(((Rejected)result).Rejection);
         FloodDurabilityException.ThrowIfNotReached(appended, options?.Durability, Name);
         return appended.Id;
+    }
+
+    /// <summary>Encodes the message of a publish, with a nonce that makes its content id unique.</summary>
+    internal PreparedAppend PreparePublish(T value, PublishOptions? options, CancellationToken cancellation)
+    {
+        ThrowIfPattern("publish to");
+        if (value is null) throw new ArgumentNullException(nameof(value));
+        cancellation.ThrowIfCancellationRequested();
+        return Prepare(
+            value, _subject, new() { MayRepeat = true, Headers = options?.Headers, Until = options?.Durability },
+            _publishesDiscriminator);
     }
 
     /// <summary>Appends a value, and throws unless it was accepted with the requested durability.</summary>

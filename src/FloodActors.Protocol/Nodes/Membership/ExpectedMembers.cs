@@ -41,6 +41,8 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
 
     public StoreCopyMonitor StoreCopy { get; } = new(node);
 
+    public PeerStoreTracker PeerStores => field ??= new(node, this);
+
     /// <summary>Whether a cluster or the application knows of other nodes; null if neither has reported.</summary>
     public bool? ExpectsPeers { get; set; }
 

@@ -1,0 +1,59 @@
+using FloodActors.Hosting;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Adds a transactional outbox to a host and to a model.</summary>
+public static class FloodOutboxExtensions
+{
+    /// <summary>
+    /// Registers the scoped <see cref="IFloodOutbox"/>, and a relay that runs on one instance at a time. The context's
+    /// <c>OnModelCreating</c> must call <see cref="AddFloodOutbox(ModelBuilder)"/>.
+    /// </summary>
+    /// <param name="services">The services. They must include the context, and a flood with a store.</param>
+    /// <param name="flood">The name of the flood.</param>
+    /// <typeparam name="TContext">The application's context.</typeparam>
+    /// <exception cref="InvalidOperationException">The context already has an outbox.</exception>
+    public static IServiceCollection AddFloodOutbox<TContext>(
+        this IServiceCollection services, string flood = Flood.DefaultName)
+        where TContext : DbContext
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        ArgumentException.ThrowIfNullOrEmpty(flood);
+        var name = typeof(TContext).Name;
+        if (services.Any(service => service.ServiceType == typeof(OutboxService<TContext>)))
+            throw new InvalidOperationException($"{name} already has an outbox. Call AddFloodOutbox only once for it.");
+        services.TryAddSingleton<PublishFilterRunner>();
+        services.AddSingleton(root => new OutboxService<TContext>(root, flood));
+        services.AddSingleton<IOutboxStatus>(root => root.GetRequiredService<OutboxService<TContext>>());
+        services.TryAddScoped<IFloodOutbox<TContext>, ScopedOutbox<TContext>>();
+        services.TryAddScoped<IFloodOutbox>(scope => scope.GetServices<IOutboxStatus>().Count() == 1
+            ? scope.GetRequiredService<IFloodOutbox<TContext>>()
+            : throw new InvalidOperationException(
+                $"The application has several outboxes. Inject one by its context, as in IFloodOutbox<{name}>."));
+        return services.AddRegistration(new(
+            typeof(OutboxService<TContext>), Topic: "", flood, $"outbox-{typeof(TContext)}",
+            (root, _, _) => root.GetRequiredService<OutboxService<TContext>>().StartAsync())
+        {
+            IsConsumer = true, Description = OutboxService<TContext>.Description,
+        });
+    }
+
+    /// <summary>
+    /// Adds the tables <c>FloodOutbox</c> and <c>FloodOutboxIdentity</c> to a model. Create them with a migration.
+    /// </summary>
+    /// <param name="modelBuilder">The model of the application's context.</param>
+    public static ModelBuilder AddFloodOutbox(this ModelBuilder modelBuilder)
+    {
+        ArgumentNullException.ThrowIfNull(modelBuilder);
+        var message = modelBuilder.Entity<FloodOutboxMessage>().ToTable("FloodOutbox");
+        message.Property(row => row.Topic).HasMaxLength(TopicCodecAndKey.MaxTopic);
+        message.Property(row => row.Error).HasMaxLength(FloodOutboxMessage.MaxErrorLength);
+        message.HasIndex(row => new { row.KeptBy, row.Id });
+        modelBuilder.Entity<FloodOutboxIdentity>().ToTable("FloodOutboxIdentity")
+            .Property(row => row.Id).ValueGeneratedNever();
+        return modelBuilder;
+    }
+}

@@ -1,0 +1,54 @@
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// A row of the outbox table. Use this entity type to rename the table, and to find or delete rejected rows. Only
+/// <see cref="IFloodOutbox"/> creates rows.
+/// </summary>
+/// <remarks>The entity types are public and unsealed, because compiled models and lazy loading require that.</remarks>
+public class FloodOutboxMessage
+{
+    internal const int MaxErrorLength = 1000;
+
+    /// <summary>The value of <see cref="KeptBy"/> until a relay has tried the row.</summary>
+    internal const long NoRelay = 0;
+
+    /// <summary>The key, which the database generates. Rows are published in its order.</summary>
+    public long Id { get; set; }
+
+    /// <summary>The topic's name, for queries. The relay reads the topic from <see cref="Header"/>.</summary>
+    public string Topic { get; set; } = "";
+
+    /// <summary>When the row was added to its context, in UTC.</summary>
+    public DateTime CreatedAt { get; set; }
+
+    /// <summary>The encoding of <see cref="Body"/>.</summary>
+    public PayloadKind Kind { get; set; }
+
+    /// <summary>The topic, codec, type, headers and trace, in the format of the link protocol.</summary>
+    public byte[] Header { get; set; } = [];
+
+    /// <summary>The encoded value, with a nonce that distinguishes the message from equal ones.</summary>
+    public byte[] Body { get; set; } = [];
+
+    /// <summary>
+    /// 0 for a new row. Otherwise, the random id of the relay run that has kept the row, because the message was
+    /// rejected or is not yet replicated. Set it to 0 to retry a rejected row.
+    /// </summary>
+    public long KeptBy { get; set; }
+
+    /// <summary>Why the node rejected the message, or null.</summary>
+    public string? Error { get; set; }
+}
+
+/// <summary>
+/// The only row of a table that identifies the outbox. Instances that read the same value share a relay, so services
+/// with separate databases get separate relays even if their code and connection strings are equal.
+/// </summary>
+public class FloodOutboxIdentity
+{
+    /// <summary>The key, which is always 1.</summary>
+    public int Id { get; set; }
+
+    /// <summary>A random number, which the first instance inserts.</summary>
+    public long Value { get; set; }
+}

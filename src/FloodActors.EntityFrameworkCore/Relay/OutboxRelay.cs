@@ -1,0 +1,148 @@
+using FloodActors.Nodes;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>One run of the relay, which publishes rows in the order of their ids, and deletes them.</summary>
+/// <remarks>
+/// The relay has no cursor for new rows, so a row that commits late is found like any other. A row that cannot be
+/// deleted yet gets this run's id in <see cref="FloodOutboxMessage.KeptBy"/>, and then blocks no others. The next run
+/// has another id, and publishes the row again; deduplication makes that harmless.
+/// </remarks>
+internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
+{
+    internal const int MaxBatchRows = 1000;
+    private const int MaxBatchBytes = 1 << 20;
+
+    /// <summary>The pause after a batch of unreplicated rows that is still not confirmed.</summary>
+    private const long ConfirmationRetryMs = 5000;
+
+    /// <summary>How long a batch waits for the stores, and thus how long a frozen peer delays the next one.</summary>
+    private static readonly TimeSpan DurabilityTimeout = TimeSpan.FromSeconds(2);
+
+    private readonly long _id = Random.Shared.NextInt64(1, long.MaxValue);
+    private readonly HashSet<RejectReason> _loggedReasons = [];
+    private int _batchRows = MaxBatchRows;
+    private bool _hasTakenOver; // whether this run has published the rows that earlier runs had kept
+    private long? _confirmAt; // the tick count from which to retry the unreplicated rows; null if there are none
+    private long _confirmAfterId = long.MinValue;
+    private long _unreplicatedFrom; // a log position before the messages of all unreplicated rows
+    private bool _hasWaivedReplication;
+
+    /// <summary>Relays a batch of new rows, and one of unreplicated rows. Returns true if more are ready.</summary>
+    public async Task<bool> RelayAsync(OutboxTable table, CancellationToken cancellation)
+    {
+        var (stores, logEnd) =
+            await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
+        if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
+        var id = _id;
+        // Two relays that are cut off from each other can delete nothing, and must not take each other's rows forever.
+        var query = stores == PeerStoreState.Unreachable && _hasTakenOver
+            ? table.Rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay)
+            : table.Rows.Where(row => row.KeptBy != id);
+        var (rows, hasMore) = await ReadAsync(query, cancellation).ConfigureAwait(false);
+        var (published, _) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
+        hasMore |= published < rows.Count;
+        _hasTakenOver |= !hasMore;
+        if (MustWaiveReplication(logEnd)) stores = PeerStoreState.None;
+        var mustConfirm = stores != PeerStoreState.Unreachable && _confirmAt <= Environment.TickCount64;
+        return (mustConfirm && await ConfirmAsync(table, stores, cancellation).ConfigureAwait(false)) || hasMore;
+    }
+
+    /// <summary>True if the node would reject every message for now, so that the row is not at fault.</summary>
+    private static bool IsNodeUnavailable(AppendResult result) => result is Rejected
+    {
+        Rejection.Reason: RejectReason.Busy or RejectReason.Leaving or RejectReason.Failed or RejectReason.StoreFailed,
+    };
+
+    /// <summary>
+    /// True once the unreplicated messages have passed half of the deduplication window. This node's store must then
+    /// suffice, because a row that outlives its message's id would become a second message.
+    /// </summary>
+    private bool MustWaiveReplication(long logEnd)
+    {
+        if (logEnd - _unreplicatedFrom <= flood.Settings.SeenMaxCount / 2) return false;
+        if (!_hasWaivedReplication) logger.ReplicationWaived(name);
+        return _hasWaivedReplication = true;
+    }
+
+    /// <summary>
+    /// Publishes the next unreplicated rows again, to learn whether they are durable by now. The cursor passes rows
+    /// that a peer never stores. Returns true if the next batch should follow at once.
+    /// </summary>
+    private async Task<bool> ConfirmAsync(OutboxTable table, PeerStoreState stores, CancellationToken cancellation)
+    {
+        var (id, afterId) = (_id, _confirmAfterId);
+        var query = table.Rows.Where(row => row.KeptBy == id && row.Id > afterId && row.Error == null);
+        var (rows, _) = await ReadAsync(query, cancellation).ConfigureAwait(false);
+        var (_, deleted) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
+        _confirmAfterId = rows.Count > 0 ? rows[^1].Id : long.MinValue;
+        if (rows.Count == 0 && afterId == long.MinValue) _confirmAt = null;
+        else if (rows.Count > 0 && deleted == 0) _confirmAt = Environment.TickCount64 + ConfirmationRetryMs;
+        return deleted > 0;
+    }
+
+    private async Task<(List<FloodOutboxMessage> Rows, bool HasMore)> ReadAsync(
+        IQueryable<FloodOutboxMessage> query, CancellationToken cancellation)
+    {
+        var (rows, bytes, limit) = (new List<FloodOutboxMessage>(), 0L, _batchRows);
+        var reader = query.OrderBy(row => row.Id).Take(limit).AsAsyncEnumerable();
+        await foreach (var row in reader.WithCancellation(cancellation).ConfigureAwait(false))
+        {
+            rows.Add(row);
+            bytes += row.Header.Length + row.Body.Length;
+            if (bytes >= MaxBatchBytes) break;
+        }
+        // The database sends every selected row, so select about as many as fit into a batch.
+        _batchRows = bytes >= MaxBatchBytes ? rows.Count : Math.Min(MaxBatchRows, 2 * limit);
+        return (rows, bytes >= MaxBatchBytes || rows.Count == limit);
+    }
+
+    /// <summary>Publishes as many rows as the node accepts, and deletes or keeps each of them.</summary>
+    private async Task<(int Published, int Deleted)> PublishAsync(
+        OutboxTable table, List<FloodOutboxMessage> rows, PeerStoreState stores, CancellationToken cancellation)
+    {
+        var results = await AppendAsync(rows, stores).WaitAsync(cancellation).ConfigureAwait(false);
+        var requiredPeers = stores == PeerStoreState.None ? 0 : 1;
+        var outcomes = rows.Zip(results).ToLookup(
+            pair => (
+                IsDurable: pair.Second is Appended { IsOnDisk: true } appended && appended.PeerDisks >= requiredPeers,
+                (pair.Second as Rejected)?.Rejection),
+            pair => pair.First.Id);
+        foreach (var ids in outcomes)
+        {
+            var (isDurable, rejection) = ids.Key;
+            if (isDurable)
+            {
+                await table.DeleteAsync([.. ids], cancellation).ConfigureAwait(false);
+                continue;
+            }
+            if (rejection is null) _confirmAt ??= Environment.TickCount64;
+            else if (_loggedReasons.Add(rejection.Reason))
+                logger.RowRejected(name, ids.First(), UntrustedTextSanitizer.EscapeMessage(rejection.Message));
+            await table.KeepAsync([.. ids], _id, rejection?.Message, cancellation).ConfigureAwait(false);
+        }
+        return (results.Length, outcomes[(IsDurable: true, null)].Count());
+    }
+
+    /// <summary>Returns the results of the first rows, up to one for which the node was unavailable.</summary>
+    /// <exception cref="FloodRejectedException">The node accepts no message.</exception>
+    private async Task<AppendResult[]> AppendAsync(List<FloodOutboxMessage> rows, PeerStoreState stores)
+    {
+        var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = DurabilityTimeout };
+        var appends = new List<Task<AppendResult>>(rows.Count);
+        // Concurrent appends keep their order, and share one fsync.
+        foreach (var row in rows)
+        {
+            var append = flood.AppendDeferredAsync(row.Kind, row.Header, row.Body, level);
+            appends.Add(append);
+            // A later row could find room in a full queue, and would overtake this one.
+            if (append.IsCompleted && IsNodeUnavailable(await append.ConfigureAwait(false))) break;
+        }
+        var results = await Task.WhenAll(appends).ConfigureAwait(false);
+        if (results is [Rejected first, ..] && IsNodeUnavailable(first))
+            throw new FloodRejectedException(first.Rejection);
+        return [.. results.TakeWhile(result => !IsNodeUnavailable(result))];
+    }
+}

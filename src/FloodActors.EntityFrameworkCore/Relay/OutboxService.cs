@@ -1,0 +1,168 @@
+using System.Diagnostics;
+using FloodActors.Hosting;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// Runs an outbox on one instance: joins the relay's singleton task, and measures the table. After a failure, the
+/// instance leaves the task until its database answers again, so the relay moves to an instance that can work.
+/// </summary>
+/// <remarks>
+/// Every instance measures, so that waiting rows are also reported while no relay runs. The poll and the measurements
+/// of all instances add up to less than one query a second.
+/// </remarks>
+internal sealed class OutboxService<TContext>(IServiceProvider root, string floodName) : IOutboxStatus
+    where TContext : DbContext
+{
+    private static readonly string Name = typeof(TContext).Name;
+    private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MeasureIntervalPerMember = TimeSpan.FromSeconds(3);
+    private static readonly RetryBackoff Backoff = new() { Max = TimeSpan.FromSeconds(5) };
+
+    private readonly OutboxMonitor _monitor = new(Name, root.GetRequiredService<ILogger<IFloodOutbox>>());
+    private string _databaseName = "";
+
+    public static string Description => $"The outbox of {Name}";
+
+    public string FloodName => floodName;
+
+    public string? Problem => _monitor.Problem;
+
+    public RelayWaker Waker { get; } = new();
+
+    public ILogger Logger => _monitor.Logger;
+
+    /// <summary>The flood, which starts on the first access.</summary>
+    public Flood Flood => field ??=
+        root.GetRequiredService<RunningHandlers>().FloodOf(floodName, Description)
+            is { Settings.MessageId: MessageIdMode.Content } flood
+            ? flood
+            : throw new FloodConfigurationException(
+                $"{Description} needs flood.message-id = content, because sequence ids cannot recognize a row that is "
+                + "published again. Change the setting on all nodes, or give the outbox its own named flood.");
+
+    /// <summary>Checks the settings and the model. The host starts without waiting for the database.</summary>
+    public async Task<StopHandler> StartAsync()
+    {
+        _databaseName = await UseTableAsync(table => Task.FromResult(table.DatabaseName)).ConfigureAwait(false);
+        Waker.Start(Flood);
+        var (stopping, abandoning) = (new CancellationTokenSource(), new CancellationTokenSource());
+        var running = Task.Run(() => RunAsync(stopping.Token, abandoning.Token));
+        _monitor.StartMetrics(Flood);
+        return async deadline =>
+        {
+            _monitor.StopMetrics();
+            // Do not wait for the cancellation's callbacks, in which a driver may contact an unreachable database.
+            _ = stopping.CancelAsync();
+            // An unfinished batch is safe to repeat, so a database that does not answer gets little time.
+            abandoning.CancelAfter(PollInterval);
+            using (deadline.Register(abandoning.Cancel)) await running.ConfigureAwait(false);
+        };
+    }
+
+    /// <summary>Refuses a context that has selected another database, where no relay would find the row.</summary>
+    public void ThrowIfOtherDatabase(TContext context)
+    {
+        if (_databaseName.Length > 0 && context.Database.GetDbConnection().Database is { Length: > 0 } database
+            && !database.Equals(_databaseName, StringComparison.OrdinalIgnoreCase))
+            throw new InvalidOperationException(
+                $"{Description} relays the database '{_databaseName}', but this context uses '{database}'. Give each "
+                + "database its own context type and outbox.");
+    }
+
+    public void AddHealthData(Dictionary<string, object> data) => _monitor.AddHealthData(data);
+
+    public async Task<string?> FindUnfinishedWorkAsync(CancellationToken cancellation)
+    {
+        var hasNewRows = await UseTableAsync(table =>
+            table.Rows.AnyAsync(row => row.KeptBy == FloodOutboxMessage.NoRelay, cancellation)).ConfigureAwait(false);
+        return hasNewRows ? Problem ?? $"the outbox of {Name} has unpublished rows" : null;
+    }
+
+    private async Task RunAsync(CancellationToken stopping, CancellationToken abandoning)
+    {
+        while (IsRunning())
+        {
+            try
+            {
+                await ParticipateAsync(stopping, abandoning).ConfigureAwait(false);
+            }
+            // The provider, the application's interceptors and its context may throw any exception.
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                // A provider reports a cancelled statement with an exception of its own.
+                if (!IsRunning()) return;
+                await Task.Delay(Backoff.DelayAfter(_monitor.OnFailure(e)), stopping)
+                    .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+
+        bool IsRunning() => !stopping.IsCancellationRequested && !Flood.Completion.IsCompleted;
+    }
+
+    /// <summary>Takes part in the singleton task, and throws when the host stops or anything fails.</summary>
+    private async Task ParticipateAsync(CancellationToken stopping, CancellationToken abandoning)
+    {
+        var identity = await QueryAsync(table => table.GetIdentityAsync(stopping)).ConfigureAwait(false);
+        var task = Waker.RelayName = $"outbox-{Name[..Math.Min(Name.Length, 64)]}-{identity:x16}";
+        await MeasureAsync().ConfigureAwait(false);
+        var relayFailure = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var leave = await ConsumerGroupStarter.StartSingletonAsync(
+            joining => Flood.RunSingletonAsync(task, run => RelayAsync(relayFailure, run.Cancellation), null, joining),
+            task, Logger).ConfigureAwait(false);
+        try
+        {
+            while (true)
+            {
+                var members = Flood.GetLocalGroups().FirstOrDefault(group => group.Name == task)?.Members.Count ?? 1;
+                var pause = Task.Delay(Math.Max(1, members) * MeasureIntervalPerMember, stopping);
+                await Task.WhenAny(relayFailure.Task, pause).Unwrap().ConfigureAwait(false);
+                await MeasureAsync().ConfigureAwait(false);
+                // Only now has the relay had time to fail again, for example because it may read but not delete.
+                _monitor.OnSuccess();
+            }
+        }
+        finally
+        {
+            await leave(abandoning).ConfigureAwait(false);
+        }
+
+        async Task MeasureAsync() =>
+            _monitor.Backlog = await QueryAsync(table => table.MeasureAsync(stopping)).ConfigureAwait(false);
+
+        Task<T> QueryAsync<T>(Func<OutboxTable, Task<T>> query) => UseTableAsync(query).WaitAsync(abandoning);
+    }
+
+    private async Task RelayAsync(TaskCompletionSource failure, CancellationToken cancellation)
+    {
+        // Keep the statements out of the singleton task's span, whose trace would otherwise grow for days.
+        Activity.Current = null;
+        try
+        {
+            await using var listening = (await Waker.ListenAsync(Flood).ConfigureAwait(false)).ConfigureAwait(false);
+            var relay = new OutboxRelay(Flood, Name, Logger);
+            while (true)
+            {
+                var hasMore = await UseTableAsync(table => relay.RelayAsync(table, cancellation)).ConfigureAwait(false);
+                _monitor.OnSuccess();
+                if (!hasMore) await Waker.WaitAsync(PollInterval, cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            if (cancellation.IsCancellationRequested) return;
+            failure.TrySetException(e);
+            // Returning would start another run before this instance has left the task.
+            await Task.Delay(Timeout.Infinite, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+    }
+
+    private async Task<T> UseTableAsync<T>(Func<OutboxTable, Task<T>> use)
+    {
+        var table = await OutboxTable.OpenAsync<TContext>(root).ConfigureAwait(false);
+        await using (table.ConfigureAwait(false)) return await use(table).ConfigureAwait(false);
+    }
+}

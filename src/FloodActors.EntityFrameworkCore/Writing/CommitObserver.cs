@@ -1,0 +1,55 @@
+using System.Data.Common;
+using System.Diagnostics;
+using System.Runtime.CompilerServices;
+using System.Transactions;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// Wakes a relay when a transaction has committed. The class observes EF Core's diagnostic events, because an
+/// interceptor would have to be part of the options with which the application creates its context.
+/// </summary>
+internal sealed class CommitObserver : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
+{
+    private static readonly string? Committed = RelationalEventId.TransactionCommitted.Name;
+    private static readonly ConditionalWeakTable<DbTransaction, HashSet<RelayWaker>> Waiting = [];
+    private static readonly Lazy<IDisposable> Subscription =
+        new(() => DiagnosticListener.AllListeners.Subscribe(new CommitObserver()));
+
+    public static void EnsureSubscribed() => _ = Subscription.Value;
+
+    /// <summary>Wakes the relay when the context's transaction commits, or now if the context has none.</summary>
+    public static void WakeAfterCommit(DbContext context, RelayWaker waker)
+    {
+        if (context.Database.CurrentTransaction is { } transaction)
+            Waiting.GetOrCreateValue(transaction.GetDbTransaction()).Add(waker);
+        else if ((context.Database.GetEnlistedTransaction() ?? Transaction.Current) is { } ambient)
+            ambient.TransactionCompleted += (_, _) => waker.Wake();
+        else
+            waker.Wake();
+    }
+
+    public void OnNext(DiagnosticListener value)
+    {
+        if (value.Name == DbLoggerCategory.Name) value.Subscribe(this, static name => name == Committed);
+    }
+
+    public void OnNext(KeyValuePair<string, object?> value)
+    {
+        if (value.Key == Committed && value.Value is TransactionEndEventData commit
+            && Waiting.Remove(commit.Transaction, out var wakers))
+            foreach (var waker in wakers) waker.Wake();
+    }
+
+    public void OnCompleted()
+    {
+    }
+
+    public void OnError(Exception error)
+    {
+        // A DiagnosticListener never reports errors to its observers.
+    }
+}

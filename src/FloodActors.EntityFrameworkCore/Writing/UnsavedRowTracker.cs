@@ -1,0 +1,97 @@
+using System.Runtime.CompilerServices;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Adds rows to one context, and wakes the relay when they are committed.</summary>
+/// <remarks>
+/// An execution strategy repeats the caller's code, while the context still tracks the rows of the failed attempt. A
+/// repeated publish therefore replaces the failed attempt's row with the same value. That attempt's other rows stay,
+/// because the entities that they describe stay in the context too.
+/// </remarks>
+internal sealed class UnsavedRowTracker
+{
+    private static readonly ConditionalWeakTable<DbContext, UnsavedRowTracker> Trackers = [];
+
+    private readonly DbContext _context;
+    private readonly DbContextId _lease;
+    private readonly RelayWaker _waker;
+    private readonly List<FloodOutboxMessage> _thisAttempt = [];
+    private readonly List<FloodOutboxMessage> _failedAttempts = [];
+    private Guid? _transaction; // the explicit transaction of the latest publish
+
+    private UnsavedRowTracker(DbContext context, RelayWaker waker)
+    {
+        OutboxTable.ThrowIfMissing(context);
+        (_context, _lease, _waker) = (context, context.ContextId, waker);
+        CommitObserver.EnsureSubscribed();
+        context.SavedChanges += (_, _) => OnSaved();
+        context.SaveChangesFailed += (_, _) => EndAttempt();
+    }
+
+    /// <summary>True if the caller has not tried to save since the latest publish.</summary>
+    public bool AwaitsFirstSave { get; private set; }
+
+    /// <summary>A pooled context needs a tracker for each lease, because the pool removes event handlers.</summary>
+    public static UnsavedRowTracker Of(DbContext context, RelayWaker waker)
+    {
+        if (!Trackers.TryGetValue(context, out var tracker) || tracker._lease != context.ContextId)
+            Trackers.AddOrUpdate(context, tracker = new UnsavedRowTracker(context, waker));
+        return tracker;
+    }
+
+    public void Add(FloodOutboxMessage row)
+    {
+        var transaction = _context.Database.CurrentTransaction?.TransactionId;
+        if (_transaction is not null && _transaction != transaction) EndAttempt();
+        _transaction = transaction;
+        var entry = _context.Add(row);
+        if (!entry.Property(nameof(row.Id)).IsTemporary)
+        {
+            entry.State = EntityState.Detached;
+            throw new InvalidOperationException(
+                "The database must generate the outbox's ids, because HiLo ids do not keep the order of transactions. "
+                + "Add modelBuilder.Entity<FloodOutboxMessage>().Property(row => row.Id).UseIdentityColumn().");
+        }
+        if (ExecutionStrategy.Current is not null) RemoveEarlierAttemptOf(row);
+        _thisAttempt.Add(row);
+        AwaitsFirstSave = true;
+    }
+
+    private static ReadOnlySpan<byte> ValueOf(FloodOutboxMessage row) =>
+        NonceEnvelope.ValueOf(row.Header, row.Kind, row.Body).Span;
+
+    private void RemoveEarlierAttemptOf(FloodOutboxMessage row)
+    {
+        var earlier = _failedAttempts.Find(one => one.Topic == row.Topic && ValueOf(one).SequenceEqual(ValueOf(row)));
+        if (earlier is null) return;
+        _failedAttempts.Remove(earlier);
+        _context.Entry(earlier).State = EntityState.Detached;
+    }
+
+    private void EndAttempt()
+    {
+        _failedAttempts.AddRange(_thisAttempt);
+        _thisAttempt.Clear();
+        AwaitsFirstSave = false;
+    }
+
+    private void OnSaved()
+    {
+        AwaitsFirstSave = false;
+        if (_thisAttempt.Count + _failedAttempts.Count == 0) return;
+        CommitObserver.WakeAfterCommit(_context, _waker);
+        _thisAttempt.RemoveAll(DetachIfSaved);
+        _failedAttempts.RemoveAll(DetachIfSaved);
+    }
+
+    /// <summary>Keeps a long-lived context small. After <c>SaveChanges(false)</c>, a row may be saved again.</summary>
+    private bool DetachIfSaved(FloodOutboxMessage row)
+    {
+        var entry = _context.Entry(row);
+        if (entry.State == EntityState.Added) return false;
+        entry.State = EntityState.Detached;
+        return true;
+    }
+}

@@ -1,0 +1,16 @@
+namespace FloodActors.Hosting;
+
+/// <summary>An outbox, as the health check and <c>WhenFloodIdleAsync</c> see it.</summary>
+internal interface IOutboxStatus
+{
+    string FloodName { get; }
+
+    /// <summary>Describes what needs an operator, or is null.</summary>
+    string? Problem { get; }
+
+    /// <summary>Adds the latest counts to the data of a health check.</summary>
+    void AddHealthData(Dictionary<string, object> data);
+
+    /// <summary>Queries the database. Returns null if the relay has tried every row, and otherwise a reason.</summary>
+    Task<string?> FindUnfinishedWorkAsync(CancellationToken cancellation);
+}

@@ -1,0 +1,51 @@
+using FloodActors.Peers;
+
+namespace FloodActors.Nodes;
+
+/// <summary>Whether another node's store can keep a copy of this node's messages.</summary>
+internal enum PeerStoreState
+{
+    /// <summary>This node knows of no other store.</summary>
+    None,
+
+    /// <summary>No peer with a store is linked, but one is expected back.</summary>
+    Unreachable,
+
+    /// <summary>A peer with a store is linked.</summary>
+    Linked,
+}
+
+/// <summary>
+/// Decides the <see cref="PeerStoreState"/>. A store whose link ends without a graceful leave is expected back for
+/// <c>alone-after</c>, or else for an hour. A restarted node expects the stores of its previous run for the same time,
+/// or until it has met one.
+/// </summary>
+internal sealed class PeerStoreTracker(NodeServices node, ExpectedMembers members)
+{
+    private static readonly TimeSpan DefaultWait = TimeSpan.FromHours(1);
+
+    // The time at which each lost store's link ended, by the id of its log. Each disconnect removes expired entries.
+    private readonly Dictionary<ulong, long> _lostAt = [];
+    private bool _hasMetStore;
+
+    public PeerStoreState State =>
+        node.State.Peers.Exists(static peer => peer.LogId != 0) ? PeerStoreState.Linked
+        : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
+        : PeerStoreState.None;
+
+    private bool ExpectsEarlierStores =>
+        !_hasMetStore && members.HasStoredPeers && members.ExpectsLink && IsRecent(node.State.Shared.StartedAt);
+
+    public void OnDisconnected(Peer peer, bool hasLeft)
+    {
+        if (peer.LogId == 0) return;
+        _hasMetStore = true;
+        foreach (var (log, lostAt) in _lostAt)
+            if (!IsRecent(lostAt)) _lostAt.Remove(log);
+        if (hasLeft) _lostAt.Remove(peer.LogId);
+        else _lostAt[peer.LogId] = node.At.Now;
+    }
+
+    private bool IsRecent(long at) => TimeSpan.FromMilliseconds(node.At.Now - at)
+        < (node.Settings.AloneAfter > TimeSpan.Zero ? node.Settings.AloneAfter : DefaultWait);
+}

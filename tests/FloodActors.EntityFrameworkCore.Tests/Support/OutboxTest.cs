@@ -1,0 +1,131 @@
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+
+namespace FloodActors.EntityFrameworkCore.Tests;
+
+/// <summary>Runs instances of a service that share an SQLite database, and record the topic <c>notes</c>.</summary>
+public abstract class OutboxTest : InFolder, IAsyncLifetime
+{
+    private readonly List<Instance> _instances = [];
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        foreach (var instance in _instances) await instance.DisposeAsync();
+    }
+
+    protected static string[] Numbers(int count) => [.. Enumerable.Range(0, count).Select(number => $"{number}")];
+
+    protected string ConnectionString(string database = "shop") => $"Data Source={Folder}/{database}.db;Pooling=false";
+
+    protected ShopDb Open(string database = "shop") =>
+        new(new DbContextOptionsBuilder<ShopDb>().UseSqlite(ConnectionString(database)).Options);
+
+    protected async Task<List<FloodOutboxMessage>> RowsAsync()
+    {
+        await using var db = Open();
+        return await db.Outbox.OrderBy(row => row.Id).ToListAsync();
+    }
+
+    protected Task WaitUntilEmptyAsync() =>
+        Eventually.HoldsAsync(async () => (await RowsAsync()).Count == 0, "the outbox is empty");
+
+    /// <summary>Builds an instance. A setting has the form <c>Key=Value</c>.</summary>
+    protected Instance Build(
+        string[]? settings = null, Action<IServiceCollection>? configure = null, string database = "shop")
+    {
+        using (var db = Open(database)) db.Database.EnsureCreated();
+        var (log, faults, port) = (new LogCollector(), new DatabaseFaults(), FreePort.Next());
+        var builder = TestHostBuilder.Create(log);
+        builder.ConfigureContainer(new DefaultServiceProviderFactory(
+            new ServiceProviderOptions { ValidateScopes = true, ValidateOnBuild = true }));
+        builder.Services.AddFloodNode(new ConfigurationBuilder().AddCommandLine(
+            [$"Port={port}", $"Store:Path={Folder}/{port}.db", "PeerTimeout=2m", .. settings ?? []]).Build());
+        builder.Services.AddSingleton<Recorder<string>>()
+            .AddFloodSubscriber<Recorder<string>, string>("notes").AddFloodOutbox<ShopDb>().AddHealthChecks();
+        configure?.Invoke(builder.Services);
+        if (builder.Services.All(service => service.ServiceType != typeof(ShopDb)))
+            builder.Services.AddDbContext<ShopDb>(
+                options => options.UseSqlite(ConnectionString(database)).AddInterceptors(faults));
+        _instances.Add(new Instance(builder.Build(), port, log, faults));
+        return _instances[^1];
+    }
+
+    protected sealed class Instance(IHost host, int port, LogCollector log, DatabaseFaults faults) : IAsyncDisposable
+    {
+        private bool _isRunning;
+
+        public IServiceProvider Services => host.Services;
+
+        public int Port => port;
+
+        public string AsPeer => $"Peers:0=127.0.0.1:{port}";
+
+        public LogCollector Log => log;
+
+        public DatabaseFaults Faults => faults;
+
+        public Flood Flood => Services.GetRequiredService<Flood>();
+
+        public string[] Notes => Recorded<string>().Values;
+
+        public GroupStatus? Relay => Flood.GetLocalGroups().FirstOrDefault(group => group.Topic is null);
+
+        public bool IsRelaying => Relay?.Members.Any(member => member is { IsSelf: true, Partitions: 1 }) == true;
+
+        public Recorder<T> Recorded<T>() => Services.GetRequiredService<Recorder<T>>();
+
+        public async Task<Instance> StartAsync()
+        {
+            await host.StartAsync();
+            _isRunning = true;
+            return this;
+        }
+
+        public async Task InScopeAsync(Func<ShopDb, IFloodOutbox, Task> work)
+        {
+            await using var scope = Services.CreateAsyncScope();
+            var services = scope.ServiceProvider;
+            await work(services.GetRequiredService<ShopDb>(), services.GetRequiredService<IFloodOutbox>());
+        }
+
+        public Task CommitAsync(params string[] notes) => InScopeAsync(async (db, outbox) =>
+        {
+            foreach (var note in notes) await outbox.PublishAsync("notes", note);
+            await db.SaveChangesAsync();
+        });
+
+        public Task WhenIdleAsync() => Services.WhenFloodIdleAsync(Eventually.DefaultTimeout);
+
+        /// <summary>Waits for the last of the notes, and asserts that exactly these have arrived, in order.</summary>
+        public async Task ExpectAsync(params string[] notes)
+        {
+            await Eventually.Holds(() => Notes.Contains(notes[^1]), "the last note arrives");
+            await WhenIdleAsync();
+            Assert.Equal(notes, Notes);
+        }
+
+        public async Task<HealthReportEntry> WaitForHealthAsync(HealthStatus status, string text = "")
+        {
+            HealthReportEntry live = default;
+            await Eventually.HoldsAsync(IsReportedAsync, $"the health is {status}: {text}");
+            return live;
+
+            async Task<bool> IsReportedAsync()
+            {
+                var report = await Services.GetRequiredService<HealthCheckService>().CheckHealthAsync();
+                live = report.Entries["flood-live"];
+                return live.Status == status && live.Description!.Contains(text, StringComparison.Ordinal);
+            }
+        }
+
+        public async ValueTask DisposeAsync()
+        {
+            if (_isRunning) await host.StopAsync();
+            _isRunning = false;
+            await ((IAsyncDisposable)host).DisposeAsync();
+        }
+    }
+}

@@ -1,0 +1,61 @@
+using System.Collections.Concurrent;
+using System.Data.Common;
+using System.Text.Json.Serialization;
+using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace FloodActors.EntityFrameworkCore.Tests;
+
+[JsonDerivedType(typeof(Paid), "paid"), JsonDerivedType(typeof(Shipped), "shipped")]
+public abstract record OrderEvent;
+
+public sealed record Paid(int Id) : OrderEvent;
+
+public sealed record Shipped(int Id) : OrderEvent;
+
+public sealed record Order(int Id);
+
+public sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(options)
+{
+    public DbSet<Order> Orders => Set<Order>();
+
+    public DbSet<FloodOutboxMessage> Outbox => Set<FloodOutboxMessage>();
+
+    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodOutbox();
+}
+
+public sealed class Recorder<T> : IFloodHandler<T>
+{
+    public ConcurrentQueue<MessageContext<T>> Calls { get; } = [];
+
+    public T[] Values => [.. Calls.Select(call => call.Value)];
+
+    public Task HandleAsync(MessageContext<T> context)
+    {
+        Calls.Enqueue(context);
+        return Task.CompletedTask;
+    }
+}
+
+/// <summary>Fails the statements that contain a text.</summary>
+public sealed class DatabaseFaults : DbCommandInterceptor
+{
+    private int _count;
+
+    public string? FailingText { get; set; }
+
+    public int Count => _count;
+
+    public override DbCommand CommandInitialized(CommandEndEventData eventData, DbCommand result)
+    {
+        if (FailingText is not { } text || !result.CommandText.Contains(text, StringComparison.Ordinal)) return result;
+        Interlocked.Increment(ref _count);
+        throw new TimeoutException("The database does not answer.");
+    }
+}
+
+public sealed class RetryOnTimeout(ExecutionStrategyDependencies dependencies)
+    : ExecutionStrategy(dependencies, 3, TimeSpan.FromMilliseconds(1))
+{
+    protected override bool ShouldRetryOn(Exception exception) => exception is TimeoutException;
+}
