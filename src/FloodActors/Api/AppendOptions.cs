@@ -30,7 +30,7 @@ public readonly record struct AppendOptions
     public bool MayRepeat { get; init; }
 
     /// <summary>
-    /// Whether to deduplicate the append by its content, so that a caller such as an outbox relay can safely repeat it.
+    /// Whether to deduplicate the append by its content, so that a caller can safely repeat it.
     /// This overrides the topic's <c>may-repeat</c> rule. Requires <c>message-id = content</c> and no key.
     /// </summary>
     public bool Idempotent { get; init; }

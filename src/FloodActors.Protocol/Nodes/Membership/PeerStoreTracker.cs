@@ -29,7 +29,7 @@ internal sealed class PeerStoreTracker(NodeServices node, ExpectedMembers member
     private bool _hasMetStore;
 
     public PeerStoreState State =>
-        node.State.Peers.Exists(static peer => peer.LogId != 0) ? PeerStoreState.Linked
+        node.Links.All.Exists(static link => link.Peer is { LogId: not 0 }) ? PeerStoreState.Linked
         : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
         : PeerStoreState.None;
 
