@@ -15,6 +15,7 @@
     - href: guides/durable-subscriptions.md
     - href: guides/consumer-groups.md
     - href: guides/dead-letters.md
+    - href: guides/outbox.md
     - href: guides/singletons.md
     - href: guides/presence-and-queries.md
 - name: Integration
@@ -55,6 +56,7 @@
     - href: internals/architecture.md
     - href: internals/protocol.md
     - href: internals/messaging.md
+    - href: internals/outbox.md
     - href: internals/membership.md
     - href: internals/transport.md
     - href: internals/networks.md

@@ -212,3 +212,29 @@ groups:
             key."
           description: "A keyed value is state, which a group does not handle. Publish without a key, and set
             OrderingKey."
+      - alert: FloodOutboxStalled
+        expr: >-
+          max by (job, flood_name, flood_outbox) (flood_outbox_waiting and flood_outbox_age_seconds > 60)
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The outbox of {{ $labels.flood_outbox }} has {{ printf \"%.0f\" $value }} waiting rows, and the
+            oldest is over a minute old."
+          description: "The relay is not running or is behind, or no second store confirms its messages. See
+            `flood groups` and the flood-live health check."
+      - alert: FloodOutboxRejectedRows
+        expr: max by (job, flood_name, flood_outbox) (flood_outbox_rejected) > 0
+        labels:
+          severity: warning
+        annotations:
+          summary: "The outbox of {{ $labels.flood_outbox }} cannot publish {{ printf \"%.0f\" $value }} rows."
+          description: "The table's Error column has the reasons. Fix the cause, and set the rows' KeptBy to 0."
+      - alert: FloodOutboxFailing
+        expr: flood_outbox_failing > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.flood_node }} cannot relay the outbox of {{ $labels.flood_outbox }}."
+          description: "The log and the flood-live health check have the error. Check the database."

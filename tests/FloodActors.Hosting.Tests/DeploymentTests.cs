@@ -197,6 +197,7 @@ public sealed partial class DeploymentTests
         string[] lazy =
         [
             "FloodActors.Diagnostics.SubscriberCounter, FloodActors",
+            "FloodActors.EntityFrameworkCore.OutboxMonitor, FloodActors.EntityFrameworkCore",
             "FloodActors.Together.Groups.GroupTelemetry, FloodActors.Together",
             "FloodActors.Together.Presence.InvalidRecords, FloodActors.Together",
         ];
