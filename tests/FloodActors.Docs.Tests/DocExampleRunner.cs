@@ -16,7 +16,7 @@ namespace FloodActors.Docs.Tests;
 /// <summary>
 /// Runs an example in this process until it waits and has printed its expected lines, and then stops it as Ctrl+C
 /// would. The code is unchanged, except that hosts become the loopback address, ports become free ports, and
-/// <c>data/</c> becomes a temporary folder.
+/// <c>data/</c> and SQLite files move to a temporary folder.
 /// </summary>
 internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
@@ -135,8 +135,10 @@ internal sealed partial class DocExampleRunner : IObserver<DiagnosticListener>, 
     {
         // Each remote address gets its own unused port, so that peers stay distinct from each other and from the node.
         text = RemoteAddress().Replace(text, address => $"127.0.0.1:{FreePortFor(address)}");
+        var folder = _folder.Path.Replace('\\', '/');
         return Port().Replace(Host().Replace(text, "127.0.0.1"), FreePortFor)
-            .Replace("\"data/", $"\"{_folder.Path.Replace('\\', '/')}/", StringComparison.Ordinal);
+            .Replace("\"data/", $"\"{folder}/", StringComparison.Ordinal)
+            .Replace("Data Source=", $"Data Source={folder}/", StringComparison.Ordinal);
     }
 
     private string FreePortFor(Match documented) =>

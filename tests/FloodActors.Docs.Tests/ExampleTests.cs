@@ -15,6 +15,28 @@ public sealed partial class ExampleTests
     /// <summary>The READMEs whose code is one function, each with a program that calls the function.</summary>
     private static readonly Dictionary<string, string> s_callers = new()
     {
+        ["src/FloodActors.EntityFrameworkCore/README.md"] = """
+            var builder = WebApplication.CreateBuilder(args);
+            builder.Configuration["Flood:Store:Path"] = "data/flood.db";
+            FloodActors.Hosting.FloodNodeHosting.AddFloodNode(
+                builder.Services, builder.Configuration.GetSection("Flood"));
+            builder.Services.AddDbContext<ShopDb>(options => options.UseSqlite("Data Source=shop.db"));
+            builder.Services.AddFloodOutbox<ShopDb>();
+            await using var app = builder.Build();
+            using var scope = app.Services.CreateScope();
+            var db = scope.ServiceProvider.GetRequiredService<ShopDb>();
+            db.Database.EnsureCreated();
+            await PlaceAsync(new Order(17), db, scope.ServiceProvider.GetRequiredService<IFloodOutbox>());
+            Console.WriteLine(db.Set<FloodOutboxMessage>().Single().Topic); // prints: orders
+            app.Run();
+
+            record Order(int Id);
+
+            class ShopDb(DbContextOptions<ShopDb> options) : DbContext(options)
+            {
+                protected override void OnModelCreating(ModelBuilder model) => model.AddFloodOutbox().Entity<Order>();
+            }
+            """,
         ["src/FloodActors.FusionCache/README.md"] = """
             var builder = WebApplication.CreateBuilder(args);
             AddCache(builder.Services, builder.Configuration);

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Runtime.ExceptionServices;
 using FloodActors.Hosting;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -108,8 +109,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     {
         var identity = await QueryAsync(table => table.GetIdentityAsync(stopping)).ConfigureAwait(false);
         var task = Waker.RelayName = $"outbox-{Name[..Math.Min(Name.Length, 64)]}-{identity:x16}";
-        await MeasureAsync().ConfigureAwait(false);
-        var relayFailure = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        var relayFailure = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
         var leave = await ConsumerGroupStarter.StartSingletonAsync(
             joining => Flood.RunSingletonAsync(task, run => RelayAsync(relayFailure, run.Cancellation), null, joining),
             task, Logger).ConfigureAwait(false);
@@ -117,10 +117,12 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         {
             while (true)
             {
+                _monitor.Backlog = await QueryAsync(table => table.MeasureAsync(stopping)).ConfigureAwait(false);
                 var members = Flood.GetLocalGroups().FirstOrDefault(group => group.Name == task)?.Members.Count ?? 1;
                 var pause = Task.Delay(Math.Max(1, members) * MeasureIntervalPerMember, stopping);
                 await Task.WhenAny(relayFailure.Task, pause).Unwrap().ConfigureAwait(false);
-                await MeasureAsync().ConfigureAwait(false);
+                if (relayFailure.Task.IsCompleted)
+                    ExceptionDispatchInfo.Throw(await relayFailure.Task.ConfigureAwait(false));
                 // Only now has the relay had time to fail again, for example because it may read but not delete.
                 _monitor.OnSuccess();
             }
@@ -130,13 +132,10 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             await leave(abandoning).ConfigureAwait(false);
         }
 
-        async Task MeasureAsync() =>
-            _monitor.Backlog = await QueryAsync(table => table.MeasureAsync(stopping)).ConfigureAwait(false);
-
         Task<T> QueryAsync<T>(Func<OutboxTable, Task<T>> query) => UseTableAsync(query).WaitAsync(abandoning);
     }
 
-    private async Task RelayAsync(TaskCompletionSource failure, CancellationToken cancellation)
+    private async Task RelayAsync(TaskCompletionSource<Exception> failure, CancellationToken cancellation)
     {
         // Keep the statements out of the singleton task's span, whose trace would otherwise grow for days.
         Activity.Current = null;
@@ -154,7 +153,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             if (cancellation.IsCancellationRequested) return;
-            failure.TrySetException(e);
+            failure.TrySetResult(e);
             // Returning would start another run before this instance has left the task.
             await Task.Delay(Timeout.Infinite, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
