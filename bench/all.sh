@@ -6,7 +6,7 @@
 #
 #   RUNS             runs for each case, 3 by default; tables show the median and the range
 #   SECTION          the sections to measure, all by default
-#   --write          also replace the summary (documented-path, replicas, queries and groups) in docs/benchmarks.md
+#   --write          also replace the summary (documented-path, replicas, queries, groups, outbox) in docs/benchmarks.md
 #   --no-build       use the existing Release build
 #   --timeout S      the time limit for each section in seconds, 900 for each run by default
 #   --list           print the names of the sections
@@ -18,7 +18,7 @@ cd "$(dirname "$script")/.." || exit
 
 page=docs/benchmarks.md
 # Only the summary is on the page.
-summary=(documented-path replicas queries groups)
+summary=(documented-path replicas queries groups outbox)
 all_sections=("${summary[@]}" cold large throughput latency start-up ready-to-run backlog transport
   store scaling signalr fusioncache mediator steady store-cost burst growth)
 
@@ -42,6 +42,7 @@ command_of() {
       "--warm-up 4 --seconds 1.5 $fleet" ;;
     burst) echo "FloodActors.Benchmarks burst $fleet" ;;
     groups) echo "SharedWork compare --runs $runs" ;;
+    outbox) echo "Outbox --runs $runs" ;;
     backlog) echo "SharedWork backlog --messages 250000 1000000 --runs $runs" ;;
     transport) echo "FloodActors.Benchmarks processes --systems akka akka-sockets --nodes 2" \
       "--sizes 200 10000 --warm-up 5 --seconds 2 $fleet" ;;
@@ -161,6 +162,8 @@ git diff --quiet HEAD -- src bench 2>/dev/null || commit="$commit (modified)"
 work=$(mktemp -d) group='' failed=()
 trap 'clean_up; rm -rf "$work"' EXIT
 trap 'exit 130' INT TERM
+# Under root, PostgreSQL runs as another user, who must reach its data directory.
+((EUID != 0)) || chmod o+x "$work"
 for section in "${sections[@]}"; do
   started=$SECONDS succeeded=true
   measure "$section" || succeeded=false

@@ -1,13 +1,13 @@
 using System.Diagnostics;
 
-namespace SharedWork;
+namespace FloodActors.Benchmarks.Support;
 
 /// <summary>
 /// Records in shared memory which orders were handled, so that measuring does not use the system under test. For the
 /// first <see cref="MaxSamples"/> order numbers, the publish and handling times are also recorded, using the
 /// machine-wide monotonic clock.
 /// </summary>
-internal sealed class SharedMemoryDeliveryTracker(string folder) : IDisposable
+public sealed class SharedMemoryDeliveryTracker(string folder) : IDisposable
 {
     public const int MaxSamples = 100_000;
     public const int MaxOrders = 64_000_000;

@@ -1,0 +1,128 @@
+using System.CommandLine;
+using System.Data.Common;
+using System.Diagnostics;
+using FloodActors.Benchmarks.Support.Brokers;
+
+namespace Outbox;
+
+/// <summary>
+/// Measures the latency from commit to handler, and the drain rate of a backlog. Each case has a fresh deployment. A
+/// case that fails is reported, and does not stop the remaining cases.
+/// </summary>
+internal sealed class OutboxBenchmark(ParseResult options, CancellationToken cancellation)
+{
+    private readonly List<Result> _latencies = [];
+    private readonly List<Result> _drains = [];
+    private readonly List<string> _notes = [];
+    private readonly List<string> _failures = [];
+
+    public async Task<int> RunAsync()
+    {
+        if (!PostgresServer.IsInstalled)
+        {
+            Console.WriteLine("The benchmark was skipped because PostgreSQL is not installed.");
+            return 0;
+        }
+        var (systems, nats) = (options.GetValue(CommandLineOptions.Systems)!, NatsServer.Describe());
+        if (systems.Any(IsCap))
+            _notes.Add(nats.IsInstalled ? $"CAP uses nats-server {nats.Version}{nats.Remark}." : nats.Note("cap"));
+        for (var run = 1; run <= options.GetValue(CommandLineOptions.Runs); run++)
+            foreach (var system in systems.Where(system => nats.IsInstalled || !IsCap(system)))
+            {
+                // The retry loop affects only backlogs.
+                if (options.GetValue(CommandLineOptions.Samples) > 0
+                    && IOutboxSystem.All[system] is not CapSystem { HasRetryLoop: true })
+                    await RunCaseAsync(system, backlog: 0);
+                var backlogs = options.GetValue(CommandLineOptions.Backlogs)!.Where(rows => rows > 0).Order();
+                // CAP stops after a fixed time, so a smaller backlog would repeat the same measurement.
+                foreach (var backlog in IsCap(system) ? backlogs.TakeLast(1) : backlogs)
+                    await RunCaseAsync(system, backlog);
+            }
+
+        Print(_latencies, "system", "commits/s", "p50 ms", "p99 ms", "CPU ms/row");
+        Print(_drains, "system, backlog", "first row, s", "relayed/s", "handled/s", "peak MiB", "CPU ms/row");
+        foreach (var line in _notes.Distinct().Concat(_failures).Append($"{Machine.This()}.")) Console.WriteLine(line);
+        return _failures.Count == 0 ? 0 : 1;
+    }
+
+    private static bool IsCap(string system) => IOutboxSystem.All[system] is CapSystem;
+
+    private static void Print(List<Result> results, params string[] headers)
+    {
+        if (results.Count == 0) return;
+        var table = new Table([.. headers, "handled", "repeated"]);
+        foreach (var runs in results.GroupBy(result => result.Case))
+            table.Add([
+                runs.Key, .. headers.Skip(1).Select((_, i) => Table.MedianAndRange(runs.Select(run => run.Figures[i]))),
+                $"{runs.Min(run => run.Handled):N0}", $"{runs.Max(run => run.Repeated):N0}"]);
+        Console.WriteLine(table);
+    }
+
+    private async Task RunCaseAsync(string system, int backlog)
+    {
+        if (cancellation.IsCancellationRequested) return;
+        var name = backlog == 0 ? system : $"{system}, {backlog:N0}";
+        BenchmarkOutput.Progress($"{DateTime.UtcNow:T} {name}");
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(TimeSpan.FromSeconds(options.GetValue(CommandLineOptions.Timeout)));
+        await using var deployment = new Deployment(system, deadline.Token);
+        try
+        {
+            await deployment.PrepareAsync(backlog);
+            _notes.Add($"PostgreSQL {await deployment.QueryAsync("SHOW server_version")}, "
+                + $"fsync {await deployment.QueryAsync("SHOW fsync")}.");
+            var maxSeconds = IsCap(system) ? options.GetValue(CommandLineOptions.CapSeconds) : int.MaxValue;
+            var (results, figures) = backlog == 0
+                ? (_latencies, await MeasureLatencyAsync(deployment))
+                : (_drains, await MeasureDrainAsync(deployment, backlog, maxSeconds));
+            results.Add(new Result(name, figures, deployment.Tracker.Handled, deployment.Tracker.Repeated));
+        }
+        catch (Exception e) when (e is OperationCanceledException or IOException or DbException)
+        {
+            var reason = e is OperationCanceledException ? "The case timed out or was interrupted." : e.Message;
+            _failures.Add($"FAILED: {name}, after {deployment.Tracker.Handled:N0} handled events. {reason}");
+        }
+    }
+
+    private async Task<double[]> MeasureLatencyAsync(Deployment deployment)
+    {
+        var (samples, rate) = (options.GetValue(CommandLineOptions.Samples), options.GetValue(CommandLineOptions.Rate));
+        var warmUp = options.GetValue(CommandLineOptions.WarmUp) * rate;
+        await deployment.AskAllAsync("start");
+        await deployment.AskAllAsync($"write {SharedMemoryDeliveryTracker.MaxSamples} {warmUp} {rate}");
+        await deployment.WhenHandledAsync(warmUp);
+        var (clock, cpuBefore) = (Stopwatch.StartNew(), deployment.CpuMs);
+        await deployment.AskAllAsync($"write 0 {samples} {rate}");
+        var actualRate = samples / clock.Elapsed.TotalSeconds;
+        await deployment.WhenHandledAsync(warmUp + samples);
+        var cpu = (deployment.CpuMs - cpuBefore) / samples;
+        var latencies = Enumerable.Range(0, samples)
+            .Select(sample => deployment.Tracker.Latency(sample).TotalMilliseconds).Order().ToArray();
+        return [actualRate, Statistics.Percentile(latencies, 0.5), Statistics.Percentile(latencies, 0.99), cpu];
+    }
+
+    private static async Task<double[]> MeasureDrainAsync(Deployment deployment, int backlog, int maxSeconds)
+    {
+        // The polls read one end of the primary key, because counting would scan the table.
+        const string Oldest = "min(\"Id\")", Newest = "max(\"Id\")";
+        var oldest = await deployment.WaitingAsync(Oldest);
+        var clock = Stopwatch.StartNew();
+        var starting = deployment.AskAllAsync("start");
+        while (deployment.Tracker.Handled == 0 && await deployment.WaitingAsync(Oldest) == oldest)
+            await deployment.PauseAsync();
+        var (startUp, cpuBefore) = (clock.Elapsed.TotalSeconds, deployment.CpuMs);
+
+        clock.Restart();
+        while (clock.Elapsed.TotalSeconds < maxSeconds && await deployment.WaitingAsync(Newest) is not null)
+            await deployment.PauseAsync();
+        var seconds = clock.Elapsed.TotalSeconds;
+        var relayed = backlog - (await deployment.WaitingAsync("count(*)"))!.Value;
+        await deployment.WhenHandledAsync(relayed);
+        var handledRate = deployment.Tracker.Handled / clock.Elapsed.TotalSeconds;
+        var cpu = (deployment.CpuMs - cpuBefore) / relayed;
+        await starting;
+        return [startUp, relayed / seconds, handledRate, deployment.PeakMiB, cpu];
+    }
+
+    private sealed record Result(string Case, double[] Figures, long Handled, long Repeated);
+}
