@@ -65,6 +65,24 @@ public class SocketTlsTests : InFolder
         Assert.False(there.Warnings.Any(), string.Join("\n", there.Warnings));
     }
 
+    /// <summary>A limit on concurrent handshakes would let the silent connections starve the diallers.</summary>
+    [Fact, Trait("Tier", "Integration")]
+    public async Task Burst_of_max_peers_diallers_connects_behind_silent_connections()
+    {
+        var tls = $"connection-timeout = 2m\n{Tls("node", "suppress-validation = on")}";
+        await using var there = await StandaloneTestTransport.Start(tcp: tls);
+        await using var here = await StandaloneTestTransport.Start(tcp: tls);
+        await using var silent = await StandaloneTestTransport.Start();
+        for (var i = 0; i < 64; i++) await silent.Dial(there.Address);
+        var diallers = new FloodSettings().MaxPeers;
+
+        var connections = await Task.WhenAll(Enumerable.Range(0, diallers).Select(_ => here.Dial(there.Address)));
+        foreach (var connection in connections) await connection.Send([1]);
+
+        await Eventually.Holds(
+            () => there.Accepted.Sum(one => one.Frames.Count) == diallers, "every dialler's frame arrives");
+    }
+
     [Fact]
     public async Task Untrusted_certificate_fails_the_dial_and_leaks_no_connection()
     {
