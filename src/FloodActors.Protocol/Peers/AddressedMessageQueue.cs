@@ -14,6 +14,7 @@ internal sealed class AddressedMessageQueue
     private const int CongestionCheckMs = 50;
 
     private readonly Queue<Entry> _queue = new();
+    private readonly HashSet<ulong> _relayedHashes = [];
     private (long MissedTimeoutMs, long Until) _overload;
     private (bool IsCongested, long Until) _lastCheck;
     private long _graceUntil;
@@ -23,8 +24,14 @@ internal sealed class AddressedMessageQueue
     /// <summary>The accounted size of the queued records.</summary>
     public long Bytes { get; private set; }
 
+    /// <summary>When a message was last dropped because the queue was full.</summary>
+    public long OverflowedAt { get; set; } = long.MinValue;
+
     /// <summary>The sender and the key change of the first record. The queue must not be empty.</summary>
     public (ulong? Sender, long KeyChange) First => (_queue.Peek().Sender, _queue.Peek().KeyChange);
+
+    /// <summary>True if a message with this <see cref="AddressedMessageTicket.RelayedHash"/> is waiting.</summary>
+    public bool HasRelayed(ulong hash) => _relayedHashes.Contains(hash);
 
     /// <summary>Queues an encoded <see cref="AddressedRecord"/>.</summary>
     /// <param name="record">The record's body.</param>
@@ -38,16 +45,18 @@ internal sealed class AddressedMessageQueue
         _queue.Enqueue(entry);
         Bytes += entry.Bytes;
         if (ticket is not null) (ticket.Queue, ticket.SentAt) = (this, null);
+        if (ticket?.RelayedHash is { } hash) _relayedHashes.Add(hash);
     }
 
     /// <summary>Dequeues the next record if the peer has been sent everything that must precede it.</summary>
-    public bool TryDequeue(Peer peer, long now, out byte[] record)
+    public bool TryDequeue(Peer peer, long now, out LinkRecord record)
     {
-        var isReady = _queue.TryPeek(out var next) && next.IsReady(peer);
-        record = next.Record;
-        if (!isReady) return false;
-        Bytes -= _queue.Dequeue().Bytes;
+        record = default;
+        if (!_queue.TryPeek(out var next) || !next.IsReady(peer)) return false;
+        record = next.ToRecord(peer, now);
+        RemoveFirst();
         if (next.Ticket?.Queue == this) next.Ticket.SentAt = now;
+        next.Ticket?.IsRetry = true;
         return true;
     }
 
@@ -60,7 +69,7 @@ internal sealed class AddressedMessageQueue
             // Shedding cannot shorten a wait for the log or for values, so the queue gets time to drain after one.
             if (!next.IsReady(peer)) _graceUntil = Math.Max(_graceUntil, now + (ticket.TimeoutMs / 2));
             if (!Sheds(ticket, now)) break;
-            Bytes -= _queue.Dequeue().Bytes;
+            RemoveFirst();
             if (ticket.Queue == this) ticket.Queue = null;
         }
         return before - Count;
@@ -73,6 +82,8 @@ internal sealed class AddressedMessageQueue
         if (now > _overload.Until) _overload = default;
         if (now <= ticket.ExpiresAt && (ticket.TimeoutMs > _overload.MissedTimeoutMs || !IsCongested(now)))
             return false;
+        // A relayed retry is no evidence of a missed timeout, unless its first copy may have found the queue full.
+        if (ticket is { RelayedHash: not null, IsRetry: true } && OverflowedAt < now - ticket.TimeoutMs) return true;
         if (ticket.TimeoutMs >= _overload.MissedTimeoutMs) _overload = (ticket.TimeoutMs, now + ticket.TimeoutMs);
         return true;
     }
@@ -91,11 +102,23 @@ internal sealed class AddressedMessageQueue
         return _lastCheck.IsCongested;
     }
 
+    private void RemoveFirst()
+    {
+        var entry = _queue.Dequeue();
+        Bytes -= entry.Bytes;
+        if (entry.Ticket?.RelayedHash is { } hash) _relayedHashes.Remove(hash);
+    }
+
     private readonly record struct Entry(
         byte[] Record, long Position, long KeyChange, ulong? Sender, AddressedMessageTicket? Ticket)
     {
         public long Bytes => Record.Length + LinkRecord.EntryOverheadBytes;
 
         public bool IsReady(Peer peer) => Position <= peer.Cursor.Sent && peer.DirtyKeys?.HasSent(KeyChange) != false;
+
+        public LinkRecord ToRecord(Peer peer, long now) =>
+            Ticket is { } ticket && AddressedRecord.HasRelay(Record)
+                && peer.Capabilities.Has(LinkFeatures.RelayDeadlines)
+                ? ticket.DeadlineAt(now).ToRecord(Record) : new LinkRecord(RecordType.Addressed, null, Record);
     }
 }

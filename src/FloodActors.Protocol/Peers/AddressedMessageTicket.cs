@@ -1,8 +1,10 @@
+using FloodActors.Wire;
+
 namespace FloodActors.Peers;
 
 /// <summary>
-/// The deadline and the progress of an addressed message that this node repeats to one recipient. The sender passes the
-/// same ticket with each attempt. A ticket is not on the wire, so relays have none. Times are monotonic milliseconds.
+/// The deadline and the progress of an addressed message for one recipient. The sender passes the same ticket with each
+/// attempt. A relay creates a ticket from each <see cref="AddressedDeadline"/>. Times are monotonic milliseconds.
 /// </summary>
 /// <param name="timeoutMs">The timeout of the call to which the message belongs.</param>
 /// <param name="remainingMs">The part of that timeout that remains at the first attempt.</param>
@@ -21,6 +23,12 @@ internal sealed class AddressedMessageTicket(long timeoutMs, long remainingMs, l
     /// </summary>
     public long LateAt { get; } = now + (remainingMs / 3);
 
+    /// <summary>At a relay, the hash that identifies the message's copies; null at the sender.</summary>
+    public ulong? RelayedHash { get; init; }
+
+    /// <summary>True if an earlier copy has left the sender, so the recipient may have the message.</summary>
+    public bool IsRetry { get; set; }
+
     /// <summary>The queue that holds or has sent the latest copy; null if there is no such copy.</summary>
     public AddressedMessageQueue? Queue { get; set; }
 
@@ -32,4 +40,7 @@ internal sealed class AddressedMessageTicket(long timeoutMs, long remainingMs, l
     /// copy. Null if the sender's own backoff applies.
     /// </summary>
     public long? PostponedMs { get; set; }
+
+    public AddressedDeadline DeadlineAt(long time) =>
+        new(uint.CreateSaturating(timeoutMs), uint.CreateSaturating(ExpiresAt - time), IsRetry);
 }

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
@@ -35,7 +36,7 @@ internal sealed class AddressedMessageRelay(
     /// peer, if <c>flood.window</c> bytes are already queued for it, or if the queue sheds the message.
     /// </summary>
     /// <param name="message">The message.</param>
-    /// <param name="ticket">For a message that this node repeats, the ticket of all its attempts.</param>
+    /// <param name="ticket">The message's ticket; null if the message has no known deadline.</param>
     public void Forward(AddressedRecord message, AddressedMessageTicket? ticket = null)
     {
         ticket?.PostponedMs = null;
@@ -52,10 +53,10 @@ internal sealed class AddressedMessageRelay(
     }
 
     /// <summary>Handles a peer's record, after all records that precede it on the link.</summary>
-    public void Receive(ReadOnlySpan<byte> bytes)
+    public void Receive(ReadOnlySpan<byte> bytes, AddressedDeadline? deadline = null)
     {
-        var message = AddressedRecord.Read(bytes);
-        if (message.Hop < message.Path.Length - 1) Forward(message);
+        var message = AddressedRecord.Read(bytes, deadline?.ElapsedMs ?? 0);
+        if (message.Hop < message.Path.Length - 1) Forward(message, TicketFor(bytes, deadline));
         else if (Receivers.GetValueOrDefault(message.Name)?.Invoke(message) != true) shared.Counters.AddressedDropped++;
     }
 
@@ -73,10 +74,9 @@ internal sealed class AddressedMessageRelay(
         shared.Counters.AddressedDropped += queue.Shed(peer, shared.Now);
         while (builder.RemainingBytes > reservedBytes && peer.Cursor.InFlight.HasCapacity && queue.Count > 0
             && values.TrySendDeferredValues(builder, queue.First.Sender, queue.First.KeyChange)
-            && queue.TryDequeue(peer, shared.Now, out var bytes))
+            && queue.TryDequeue(peer, shared.Now, out var record))
         {
-            builder.AddOrdered(
-                new LinkRecord(RecordType.Addressed, null, bytes), InFlightBatches.EntryOverhead + bytes.Length);
+            builder.AddOrdered(record, InFlightBatches.EntryOverhead + record.Control.Length);
             shared.Counters.AddressedDropped += queue.Shed(peer, shared.Now);
         }
         // The next message may be waiting for log entries whose announcement is normally delayed.
@@ -86,11 +86,17 @@ internal sealed class AddressedMessageRelay(
     /// <summary>Counts the messages that were queued for a link that has ended.</summary>
     public void OnLinkLost(Peer peer) => shared.Counters.AddressedDropped += peer.Outbox.Addressed?.Count ?? 0;
 
+    private AddressedMessageTicket? TicketFor(ReadOnlySpan<byte> record, AddressedDeadline? deadline) =>
+        deadline is var (timeoutMs, remainingMs, isRetry)
+            ? new(timeoutMs, remainingMs, shared.Now) { RelayedHash = XxHash3.HashToUInt64(record), IsRetry = isRetry }
+            : null;
+
     private bool Admit(Peer peer, AddressedMessageTicket? ticket)
     {
         var (queue, now) = (peer.Outbox.EnsureAddressed(), shared.Now);
         shared.Counters.AddressedDropped += queue.Shed(peer, now);
         // A link loses nothing while it is up, so a second copy close behind the first would only use its capacity.
+        if (ticket?.RelayedHash is { } hash && queue.HasRelayed(hash)) return false;
         if (ticket?.Queue == queue
             && (ticket.SentAt ?? now) + AddressedMessageTicket.MinRetryMs - now is > 0 and var waitMs)
         {
@@ -100,6 +106,7 @@ internal sealed class AddressedMessageRelay(
         if (ticket is null || !queue.Sheds(ticket, now))
         {
             if (queue.Bytes < settings.Window) return true;
+            queue.OverflowedAt = now;
             ticket?.PostponedMs = 0;
         }
         shared.Counters.AddressedDropped++;

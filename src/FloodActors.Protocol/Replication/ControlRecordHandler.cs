@@ -51,6 +51,9 @@ internal sealed class ControlRecordHandler(
             case RecordType.ValueRoutes: keys.Router.OnRouteChange(from, bytes); break;
             case RecordType.KeyDigest: keys.OnDigest(from, KeyDigestRecord.Read(bytes)); break;
             case RecordType.Addressed: addressed.Receive(bytes); break;
+            case RecordType.AddressedWithDeadline:
+                addressed.Receive(bytes[AddressedDeadline.Size..], AddressedDeadline.Read(bytes));
+                break;
             case RecordType.Place or RecordType.Mark or RecordType.Sync or RecordType.Synced:
                 from.Outbox.Durability?.Handle(record);
                 break;

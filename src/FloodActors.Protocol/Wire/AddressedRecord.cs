@@ -21,6 +21,9 @@ internal sealed record AddressedRecord(int Hop, ulong[] Path, string Name, ReadO
 
     public const int MaxBodyBytes = 32 << 10;
 
+    /// <summary>At the recipient, how much of the message's timeout is known to have passed on the way.</summary>
+    public long ElapsedMs { get; private init; }
+
     /// <summary>Returns the id by which paths name the node with this address.</summary>
     public static ulong NodeIdOf(string address)
     {
@@ -34,14 +37,20 @@ internal sealed record AddressedRecord(int Hop, ulong[] Path, string Name, ReadO
             && OffsetAfter(count) < bytes.Length
             && bytes.Length - OffsetAfter(count) - 1 - bytes[OffsetAfter(count)] is >= 0 and <= MaxBodyBytes;
 
+    /// <summary>True if the path of this encoded record has a relay.</summary>
+    public static bool HasRelay(ReadOnlySpan<byte> bytes) => bytes is [_, > 2, ..];
+
     /// <summary>Decodes and copies a body for which <see cref="IsValid"/> is true.</summary>
-    public static AddressedRecord Read(ReadOnlySpan<byte> bytes)
+    public static AddressedRecord Read(ReadOnlySpan<byte> bytes, long elapsedMs = 0)
     {
         var path = new ulong[bytes[1]];
         for (var i = 0; i < path.Length; i++) path[i] = BinaryPrimitives.ReadUInt64BigEndian(bytes[OffsetAfter(i)..]);
         var rest = bytes[OffsetAfter(path.Length)..];
         return new AddressedRecord(
-            bytes[0], path, Encoding.UTF8.GetString(rest.Slice(1, rest[0])), rest[(1 + rest[0])..].ToArray());
+            bytes[0], path, Encoding.UTF8.GetString(rest.Slice(1, rest[0])), rest[(1 + rest[0])..].ToArray())
+        {
+            ElapsedMs = elapsedMs,
+        };
     }
 
     public byte[] Encode()

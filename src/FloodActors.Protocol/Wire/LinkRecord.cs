@@ -118,6 +118,9 @@ internal enum RecordType : byte
     /// </summary>
     Addressed = 32,
 
+    /// <summary>An <see cref="Addressed"/> record on a relayed path. See <see cref="AddressedDeadline"/>.</summary>
+    AddressedWithDeadline = 52,
+
     /// <summary>
     /// PRUNE and GRAFT for keyed values between nearby nodes. Each entry has 9 bytes: a publishing node's incarnation,
     /// and 1 if the receiver should only announce that node's values or 0 if it should send them.
@@ -179,7 +182,7 @@ internal static class RecordTypeExtensions
     /// <summary>True if records of this type follow the order of the sender's log.</summary>
     public static bool IsOrdered(this RecordType type) =>
         type is RecordType.Message or RecordType.Ids or RecordType.Offer or RecordType.CaughtUp or RecordType.Mark
-            or RecordType.Addressed or RecordType.Sync or RecordType.Progress;
+            or RecordType.Addressed or RecordType.AddressedWithDeadline or RecordType.Sync or RecordType.Progress;
 }
 
 /// <summary>An outgoing record: a message, or the body of a control record.</summary>

@@ -71,6 +71,9 @@ internal enum LinkFeatures : ulong
 
     /// <summary>With a store, the node sends and accepts messages of any age, and states their ages.</summary>
     WholeLog = 1 << 27,
+
+    /// <summary>The node accepts the deadline of an addressed message whose path has a relay.</summary>
+    RelayDeadlines = 1 << 28,
 }
 
 /// <summary>
@@ -107,6 +110,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         RecordType.Place or RecordType.Mark or RecordType.Sync or RecordType.Synced => Has(LinkFeatures.Disks),
         RecordType.Have => Has(LinkFeatures.KeyIds),
         RecordType.Addressed => Has(LinkFeatures.Addressed),
+        RecordType.AddressedWithDeadline => Has(LinkFeatures.RelayDeadlines),
         RecordType.Pause => Has(LinkFeatures.PauseRequests),
         RecordType.Starved => Has(LinkFeatures.StarvationReports),
         RecordType.Age => Has(LinkFeatures.WholeLog),

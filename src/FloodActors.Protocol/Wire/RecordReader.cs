@@ -191,6 +191,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
             RecordType.Progress or RecordType.CatchUpRequest or RecordType.LastNumber =>
                 VersionVectorProgressRecord.Read(entry.Body.Span) is not null,
             RecordType.Addressed => AddressedRecord.IsValid(entry.Body.Span),
+            RecordType.AddressedWithDeadline => AddressedDeadline.IsValidRecord(entry.Body.Span),
             RecordType.KeyDigest => KeyDigestRecord.IsValid(entry.Body.Span),
             _ => true,
         };
@@ -213,7 +214,8 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
                 RecordType.Prune or RecordType.Graft or RecordType.Sync or RecordType.Synced => sizeof(ulong),
                 RecordType.CaughtUp or RecordType.CatchUpRequest or RecordType.Progress => 1,
                 RecordType.Place => WireReplicationCheckpoint.Size,
-                RecordType.Addressed or RecordType.KeyDigest or RecordType.Pause or RecordType.HeaderExtension => 1,
+                RecordType.Addressed or RecordType.AddressedWithDeadline => 1,
+                RecordType.KeyDigest or RecordType.Pause or RecordType.HeaderExtension => 1,
                 RecordType.ValueRoutes => LinkRecord.ValueRouteSize,
                 RecordType.Starved => LinkRecord.StarvedNodeSize,
                 RecordType.Age => sizeof(uint),

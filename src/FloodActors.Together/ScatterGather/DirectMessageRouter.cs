@@ -43,8 +43,9 @@ internal sealed class DirectMessageRouter
     private readonly RequestDeduplicator _requests = new();
     private readonly Dictionary<Guid, Transmission> _unacknowledged = [];
 
-    // The Stopwatch timestamp at which each unreleased request arrived. Its response has only the rest of the timeout.
-    private readonly Dictionary<Guid, long> _arrivals = [];
+    // The Stopwatch timestamp at which each unreleased request arrived, and the time that it had already used. Its
+    // response has only the rest of the timeout.
+    private readonly Dictionary<Guid, (long At, long ElapsedMs)> _arrivals = [];
 
     // The calls limit this channel, because retries and acknowledgements stop while the node is blocked.
     private readonly Channel<OutgoingRecord> _outgoing =
@@ -162,8 +163,8 @@ internal sealed class DirectMessageRouter
     {
         if (message.RequestId is not { } request) return 0;
         lock (_gate)
-            return _arrivals.TryGetValue(request, out var at)
-                ? (long)Stopwatch.GetElapsedTime(at).TotalMilliseconds : 0;
+            return _arrivals.TryGetValue(request, out var arrival)
+                ? arrival.ElapsedMs + (long)Stopwatch.GetElapsedTime(arrival.At).TotalMilliseconds : 0;
     }
 
     /// <summary>Makes one attempt. An unreachable recipient is skipped, because it may be back at the next.</summary>
@@ -285,7 +286,7 @@ internal sealed class DirectMessageRouter
         // The record is this router's own copy, so its path can be reversed in place.
         var back = record.Path;
         Array.Reverse(back);
-        if (!Deliver(message, back, arrivedAt) || message.RequestId is not null)
+        if (!Deliver(message, back, arrivedAt, record.ElapsedMs) || message.RequestId is not null)
             Enqueue(back, message.Id.ToByteArray());
     }
 
@@ -296,7 +297,7 @@ internal sealed class DirectMessageRouter
     }
 
     /// <summary>Delivers a message to this node. Returns false for a duplicate, which is not delivered.</summary>
-    private bool Deliver(DirectMessage message, ulong[]? replyPath, long arrivedAt)
+    private bool Deliver(DirectMessage message, ulong[]? replyPath, long arrivedAt, long elapsedMs = 0)
     {
         // Responses need no deduplication, because a query takes only the first from each node.
         if (message.RequestId is null)
@@ -304,7 +305,7 @@ internal sealed class DirectMessageRouter
             lock (_gate)
             {
                 if (!_requests.TryAdd(message.Id)) return false;
-                _arrivals[message.Id] = arrivedAt;
+                _arrivals[message.Id] = (arrivedAt, elapsedMs);
             }
         }
         _onMessage(message, replyPath, arrivedAt);

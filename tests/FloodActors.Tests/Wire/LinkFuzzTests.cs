@@ -85,6 +85,7 @@ public class LinkFuzzTests(ITestOutputHelper output)
         [
             new(RecordType.Addressed, null, new AddressedRecord(1, [1, 2], "a", "body"u8.ToArray()).Encode()),
             new(RecordType.Addressed, null, new AddressedRecord(2, [1, 2, 3, 4], "", default).Encode()),
+            new AddressedDeadline(9, 5, true).ToRecord(new AddressedRecord(1, [1, 2, 3], "a", default).Encode()),
             new KeyDigestRecord(IsRequest: true, 100, []).ToRecord(),
             new KeyDigestRecord(IsRequest: false, 16, [1, 2]).ToRecord(),
             new(RecordType.ValueRoutes, null, new byte[2 * LinkRecord.ValueRouteSize]),
@@ -100,8 +101,9 @@ public class LinkFuzzTests(ITestOutputHelper output)
             {
                 if (entry.Type == RecordType.KeyDigest)
                     Assert.Equal(entry.Body, KeyDigestRecord.Read(entry.Body.Span).ToRecord().Control);
-                if (entry.Type != RecordType.Addressed) continue;
-                var message = AddressedRecord.Read(entry.Body.Span);
+                if (entry.Type is not (RecordType.Addressed or RecordType.AddressedWithDeadline)) continue;
+                var offset = entry.Type == RecordType.Addressed ? 0 : AddressedDeadline.Size;
+                var message = AddressedRecord.Read(entry.Body.Span[offset..]);
                 Assert.InRange(message.Hop, 1, Math.Min(message.Path.Length - 1, AddressedRecord.MaxHops));
                 Assert.True(entry.Body.Span.EndsWith(message.Body.Span));
             }

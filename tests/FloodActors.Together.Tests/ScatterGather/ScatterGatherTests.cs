@@ -1,5 +1,6 @@
 using System.Text.Json;
 using FloodActors.Together.ScatterGather;
+using FloodActors.Wire;
 
 namespace FloodActors.Together.Tests;
 
@@ -94,6 +95,36 @@ public sealed class ScatterGatherTests : InFolder
         });
 
         Assert.Equal(2, shed);
+    }
+
+    [Fact]
+    public async Task Relayed_answer_has_only_the_time_that_its_question_has_left()
+    {
+        const int TimeoutMs = 600_000, WaitedMs = 300_000;
+        await using var first = new TogetherNode("first", Folder).Start();
+        await using var middle = new TogetherNode("middle", Folder, first).Start();
+        await using var last = new TogetherNode("last", Folder, middle).Start();
+        await middle.Flood.NodesAsync();
+        await AnswerAsync(last, "name", _ => Task.FromResult("last"));
+        await Eventually.HoldsAsync(
+            async () => (await AskAsync(first, "name", Eventually.DefaultTimeout)).Answers.Count > 0, "last answers");
+        long elapsedMs = 0;
+        await Intercept(last, question => AddressedRecord.Read(question.Encode(), WaitedMs));
+        await Intercept(first, answer =>
+        {
+            elapsedMs = Math.Max(elapsedMs, answer.ElapsedMs);
+            return answer;
+        });
+
+        await AskAsync(first, "name", TimeSpan.FromMilliseconds(TimeoutMs));
+
+        Assert.InRange(elapsedMs, WaitedMs, TimeoutMs);
+
+        static Task Intercept(TogetherNode at, Func<AddressedRecord, AddressedRecord> map) => at.Flood.Invoke(node =>
+        {
+            var receive = node.State.Addressed.Receivers[DirectMessage.Topic];
+            return node.State.Addressed.Receivers[DirectMessage.Topic] = record => receive(map(record));
+        });
     }
 
     [Fact]
