@@ -18,8 +18,8 @@ public class FloodOutboxMessage
     /// <summary>The topic's name, for queries. The relay reads the topic from <see cref="Header"/>.</summary>
     public string Topic { get; set; } = "";
 
-    /// <summary>When the row was added to its context, in UTC.</summary>
-    public DateTime CreatedAt { get; set; }
+    /// <summary>When the row was added to its context, in Unix milliseconds.</summary>
+    public long CreatedAtUnixMs { get; set; }
 
     /// <summary>The encoding of <see cref="Body"/>.</summary>
     public PayloadKind Kind { get; set; }

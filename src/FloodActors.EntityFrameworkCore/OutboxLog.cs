@@ -8,7 +8,7 @@ internal static partial class OutboxLog
     [LoggerMessage(
         LogLevel.Warning,
         "This instance cannot relay the outbox of {Context}, and retries with backoff. Committed rows are kept. "
-            + "Check that the database is reachable and has the outbox's tables")]
+            + "See the exception, and check that the database is reachable and has the outbox's tables")]
     public static partial void Failing(this ILogger logger, Exception exception, string context);
 
     [LoggerMessage(LogLevel.Information, "The outbox of {Context} has recovered")]
@@ -16,8 +16,8 @@ internal static partial class OutboxLog
 
     [LoggerMessage(
         LogLevel.Warning,
-        "The outbox of {Context} keeps row {Id}, because its message was rejected: {Reason} The Error column marks "
-            + "all such rows. They are tried again when the relay restarts, or when you set their KeptBy to 0")]
+        "The outbox of {Context} keeps row {Id}, because its message was rejected. Further such rows are marked only "
+            + "in the Error column. To retry them, set their KeptBy column to 0. The reason: {Reason}")]
     public static partial void RowRejected(this ILogger logger, string context, long id, string reason);
 
     [LoggerMessage(
@@ -29,6 +29,13 @@ internal static partial class OutboxLog
     [LoggerMessage(
         LogLevel.Warning,
         "A scope has ended without saving the messages in its outbox, so they are not published. Unless the work was "
-            + "abandoned on purpose, call SaveChangesAsync on the scope's {Context} after PublishAsync")]
+            + "abandoned on purpose, call SaveChangesAsync after PublishAsync, on the instance that the scope "
+            + "resolves as {Context}. A context from a factory or from a second registration is another instance")]
     public static partial void RowsNotSaved(this ILogger logger, string context);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "A {Context} publishes with another connection string than the relay's. If that string selects another "
+            + "database or schema, the rows are never published: give each one its own context type and outbox")]
+    public static partial void OtherConnection(this ILogger logger, string context);
 }

@@ -64,6 +64,18 @@ public sealed class MessageTests : OutboxTest
     }
 
     [Fact]
+    public async Task Rate_limit_delays_rows_and_only_a_refusal_of_the_value_rejects_one()
+    {
+        var limits = new FloodLimits { PerOriginAndSecond = 20, MaxSize = 10 };
+        var shop = await Build(configure: services => services.Configure<FloodHostingOptions>(
+            options => options.Configure = settings => settings with { Validator = limits })).StartAsync();
+        await shop.CommitAsync(["more than ten bytes", .. Numbers(50)]);
+        await shop.WhenIdleAsync();
+        Assert.Equal(Numbers(50).Order(), shop.Notes.Order());
+        Assert.Single(await RowsAsync(), row => row.Error is not null);
+    }
+
+    [Fact]
     public async Task Row_that_commits_late_with_a_lower_id_is_published()
     {
         var shop = await Build().StartAsync();

@@ -56,6 +56,7 @@ public sealed class RegistrationTests : OutboxTest
             optionsBuilder.UseSqlite(connection);
 
         protected override void OnModelCreating(ModelBuilder modelBuilder) =>
-            modelBuilder.AddFloodOutbox().Entity<FloodOutboxMessage>().ToTable("audit_outbox");
+            modelBuilder.AddFloodOutbox().Entity<FloodOutboxMessage>().ToTable("audit_outbox")
+                .HasQueryFilter(row => row.Topic == "a filter that the relay must ignore");
     }
 }

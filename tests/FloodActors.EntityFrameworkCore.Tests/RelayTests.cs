@@ -76,10 +76,10 @@ public sealed class RelayTests : OutboxTest
     {
         var shop = Build([$"Peers:0=127.0.0.1:{FreePort.Next()}"]);
         await shop.CommitAsync("old", "new");
-        var hourAgo = DateTime.UtcNow.AddHours(-1);
+        var hourAgo = DateTimeOffset.UtcNow.AddHours(-1).ToUnixTimeMilliseconds();
         await using (var db = Open())
             await db.Outbox.Where(row => row.Id == 1)
-                .ExecuteUpdateAsync(set => set.SetProperty(row => row.CreatedAt, hourAgo));
+                .ExecuteUpdateAsync(set => set.SetProperty(row => row.CreatedAtUnixMs, hourAgo));
         await shop.StartAsync();
         await shop.WaitForHealthAsync(HealthStatus.Degraded, "2 waiting rows");
         var gauges = ReadGauges(shop);

@@ -14,7 +14,7 @@ public sealed class SqlServerTests : OutboxTest
         var script = OneLine(db.Database.GenerateCreateScript());
         AssertContains(
             "CREATE TABLE [FloodOutbox] ( [Id] bigint NOT NULL IDENTITY, [Topic] nvarchar(128) NOT NULL, "
-            + "[CreatedAt] datetime2 NOT NULL, [Kind] tinyint NOT NULL, [Header] varbinary(max) NOT NULL, "
+            + "[CreatedAtUnixMs] bigint NOT NULL, [Kind] tinyint NOT NULL, [Header] varbinary(max) NOT NULL, "
             + "[Body] varbinary(max) NOT NULL, [KeptBy] bigint NOT NULL, [Error] nvarchar(1000) NULL, CONSTRAINT",
             script);
         AssertContains("CREATE TABLE [FloodOutboxIdentity] ( [Id] int NOT NULL, [Value] bigint NOT NULL,", script);
@@ -58,6 +58,13 @@ public sealed class SqlServerTests : OutboxTest
     {
         var shop = await BuildShop().StartAsync();
         await shop.InScopeAsync((_, outbox) => outbox.PublishAsync("notes", 1));
+        Assert.Empty(shop.Log.With("another connection string"));
+        await shop.InScopeAsync((db, outbox) =>
+        {
+            db.Database.SetConnectionString("Database=shop;Application Name=other");
+            return outbox.PublishAsync("notes", 1);
+        });
+        Assert.Single(shop.Log.With("another connection string"));
         await shop.InScopeAsync(async (db, outbox) =>
         {
             db.Database.SetConnectionString("Database=tenant");

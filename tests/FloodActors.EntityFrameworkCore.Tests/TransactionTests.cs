@@ -50,12 +50,12 @@ public sealed class TransactionTests : OutboxTest
 
     [Theory]
     [InlineData("before the save", true), InlineData("in the save", true), InlineData("in the save", false)]
-    [InlineData("after the save", true), InlineData("after an unaccepted save", true)]
+    [InlineData("after the save", true), InlineData("after an unaccepted save", true), InlineData("in a query", false)]
     public async Task Execution_strategy_that_repeats_the_work_publishes_it_once(string failure, bool isExplicit)
     {
         var faults = new DatabaseFaults();
         var shop = await Build(configure: services => services.AddDbContext<ShopDb>(options => options
-            .UseSqlite(ConnectionString(), sqlite => sqlite.ExecutionStrategy(needs => new RetryOnTimeout(needs)))
+            .UseSqlite(ConnectionString(), sqlite => sqlite.ExecutionStrategy(needs => new RetryingStrategy(needs)))
             .AddInterceptors(faults))).StartAsync();
         var attempts = 0;
         await shop.InScopeAsync((db, outbox) => db.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
@@ -64,6 +64,7 @@ public sealed class TransactionTests : OutboxTest
             await using var transaction = isExplicit ? await db.Database.BeginTransactionAsync() : null;
             foreach (var note in new[] { "equal", "equal", "last" }) await outbox.PublishAsync("notes", note);
             if (failsAt == "before the save") throw new TimeoutException();
+            if (failsAt == "in a query") await db.Database.ExecuteSqlRawAsync("SELECT * FROM Missing");
             faults.FailingText = failsAt == "in the save" ? "INSERT INTO \"FloodOutbox\"" : null;
             await db.SaveChangesAsync(acceptAllChangesOnSuccess: failure != "after an unaccepted save");
             if (failsAt is not null) throw new TimeoutException();

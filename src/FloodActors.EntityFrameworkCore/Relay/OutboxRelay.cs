@@ -21,6 +21,9 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
     /// <summary>How long a batch waits for the stores, and thus how long a frozen peer delays the next one.</summary>
     private static readonly TimeSpan DurabilityTimeout = TimeSpan.FromSeconds(2);
 
+    /// <summary>The pause after a batch of which the node took nothing. It covers a rate limit's window.</summary>
+    private static readonly TimeSpan ThrottledPause = TimeSpan.FromSeconds(1);
+
     private readonly long _id = Random.Shared.NextInt64(1, long.MaxValue);
     private readonly HashSet<RejectReason> _loggedReasons = [];
     private int _batchRows = MaxBatchRows;
@@ -37,24 +40,24 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
             await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
         var id = _id;
-        // Two relays that are cut off from each other can delete nothing, and must not take each other's rows forever.
+        // A relay without a second store takes over the rows of other runs only once. The two sides of a partition
+        // would otherwise take the same kept rows from each other in every batch.
         var query = stores == PeerStoreState.Unreachable && _hasTakenOver
             ? table.Rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay)
             : table.Rows.Where(row => row.KeptBy != id);
         var (rows, hasMore) = await ReadAsync(query, cancellation).ConfigureAwait(false);
         var (published, _) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
         hasMore |= published < rows.Count;
+        if (published == 0 && rows.Count > 0) await Task.Delay(ThrottledPause, cancellation).ConfigureAwait(false);
         _hasTakenOver |= !hasMore;
         if (MustWaiveReplication(logEnd)) stores = PeerStoreState.None;
         var mustConfirm = stores != PeerStoreState.Unreachable && _confirmAt <= Environment.TickCount64;
         return (mustConfirm && await ConfirmAsync(table, stores, cancellation).ConfigureAwait(false)) || hasMore;
     }
 
-    /// <summary>True if the node would reject every message for now, so that the row is not at fault.</summary>
-    private static bool IsNodeUnavailable(AppendResult result) => result is Rejected
-    {
-        Rejection.Reason: RejectReason.Busy or RejectReason.Leaving or RejectReason.Failed or RejectReason.StoreFailed,
-    };
+    /// <summary>True if a full queue or a rate limit has rejected the message, so the row is not at fault.</summary>
+    private static bool IsThrottled(AppendResult result) => result is Rejected { Rejection: var (reason, message) }
+        && (reason == RejectReason.Busy || message.EndsWith(FloodLimits.TooMany, StringComparison.Ordinal));
 
     /// <summary>
     /// True once the unreplicated messages have passed half of the deduplication window. This node's store must then
@@ -126,7 +129,7 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
         return (results.Length, outcomes[(IsDurable: true, null)].Count());
     }
 
-    /// <summary>Returns the results of the first rows, up to one for which the node was unavailable.</summary>
+    /// <summary>Returns the results of the first rows, up to one that was throttled.</summary>
     /// <exception cref="FloodRejectedException">The node accepts no message.</exception>
     private async Task<AppendResult[]> AppendAsync(List<FloodOutboxMessage> rows, PeerStoreState stores)
     {
@@ -138,11 +141,12 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
             var append = flood.AppendDeferredAsync(row.Kind, row.Header, row.Body, level);
             appends.Add(append);
             // A later row could find room in a full queue, and would overtake this one.
-            if (append.IsCompleted && IsNodeUnavailable(await append.ConfigureAwait(false))) break;
+            if (append.IsCompleted && IsThrottled(await append.ConfigureAwait(false))) break;
         }
         var results = await Task.WhenAll(appends).ConfigureAwait(false);
-        if (results is [Rejected first, ..] && IsNodeUnavailable(first))
-            throw new FloodRejectedException(first.Rejection);
-        return [.. results.TakeWhile(result => !IsNodeUnavailable(result))];
+        foreach (var rejection in results.OfType<Rejected>().Select(rejected => rejected.Rejection))
+            if (rejection.Reason is RejectReason.Leaving or RejectReason.Failed or RejectReason.StoreFailed)
+                throw new FloodRejectedException(rejection);
+        return [.. results.TakeWhile(result => !IsThrottled(result))];
     }
 }

@@ -24,7 +24,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     private static readonly RetryBackoff Backoff = new() { Max = TimeSpan.FromSeconds(5) };
 
     private readonly OutboxMonitor _monitor = new(Name, root.GetRequiredService<ILogger<IFloodOutbox>>());
-    private string _databaseName = "";
+    private DatabaseAddress? _relayed;
+    private bool _hasWarnedOfConnection;
 
     public static string Description => $"The outbox of {Name}";
 
@@ -48,7 +49,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     /// <summary>Checks the settings and the model. The host starts without waiting for the database.</summary>
     public async Task<StopHandler> StartAsync()
     {
-        _databaseName = await UseTableAsync(table => Task.FromResult(table.DatabaseName)).ConfigureAwait(false);
+        _relayed = await UseTableAsync(table => Task.FromResult(table.Address)).ConfigureAwait(false);
         Waker.Start(Flood);
         var (stopping, abandoning) = (new CancellationTokenSource(), new CancellationTokenSource());
         var running = Task.Run(() => RunAsync(stopping.Token, abandoning.Token));
@@ -64,14 +65,22 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         };
     }
 
-    /// <summary>Refuses a context that has selected another database, where no relay would find the row.</summary>
-    public void ThrowIfOtherDatabase(TContext context)
+    /// <summary>
+    /// Refuses a context that has selected another database, where no relay would find the row. Another connection
+    /// string only gets a warning, because it may differ in nothing but its credentials.
+    /// </summary>
+    public void CheckDatabase(TContext context)
     {
-        if (_databaseName.Length > 0 && context.Database.GetDbConnection().Database is { Length: > 0 } database
-            && !database.Equals(_databaseName, StringComparison.OrdinalIgnoreCase))
+        if (_relayed is not { } relayed) return;
+        var used = DatabaseAddress.Of(context);
+        if (relayed.Name != "" && used.Name != ""
+            && !used.Name.Equals(relayed.Name, StringComparison.OrdinalIgnoreCase))
             throw new InvalidOperationException(
-                $"{Description} relays the database '{_databaseName}', but this context uses '{database}'. Give each "
+                $"{Description} relays the database '{relayed.Name}', but this context uses '{used.Name}'. Give each "
                 + "database its own context type and outbox.");
+        if (used.ConnectionString != relayed.ConnectionString
+            && !Interlocked.Exchange(ref _hasWarnedOfConnection, true))
+            Logger.OtherConnection(Name);
     }
 
     public void AddHealthData(Dictionary<string, object> data) => _monitor.AddHealthData(data);
@@ -123,7 +132,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
                 await Task.WhenAny(relayFailure.Task, pause).Unwrap().ConfigureAwait(false);
                 if (relayFailure.Task.IsCompleted)
                     ExceptionDispatchInfo.Throw(await relayFailure.Task.ConfigureAwait(false));
-                // Only now has the relay had time to fail again, for example because it may read but not delete.
+                // A measurement alone ends no outage, because a relay that may read but not delete fails just after it.
                 _monitor.OnSuccess();
             }
         }
@@ -142,10 +151,12 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         try
         {
             await using var listening = (await Waker.ListenAsync(Flood).ConfigureAwait(false)).ConfigureAwait(false);
+            var table = await OutboxTable.OpenAsync<TContext>(root).ConfigureAwait(false);
+            await using var closing = table.ConfigureAwait(false);
             var relay = new OutboxRelay(Flood, Name, Logger);
             while (true)
             {
-                var hasMore = await UseTableAsync(table => relay.RelayAsync(table, cancellation)).ConfigureAwait(false);
+                var hasMore = await relay.RelayAsync(table, cancellation).ConfigureAwait(false);
                 _monitor.OnSuccess();
                 if (!hasMore) await Waker.WaitAsync(PollInterval, cancellation).ConfigureAwait(false);
             }

@@ -1,3 +1,4 @@
+using System.Data.Common;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -8,14 +9,17 @@ namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The relay's access to the database, in a scope of its own.</summary>
 /// <remarks>
-/// The statements run on a second context, which has the model, options and connection of the application's, but
-/// neither logs nor retries. EF Core would otherwise log every poll, and an error for every attempt in an outage.
+/// If possible, the statements run on a second instance of the application's context, which shares the first one's
+/// connection but neither logs nor retries. EF Core would otherwise log every poll, and every attempt in an outage.
 /// </remarks>
-internal sealed class OutboxTable(AsyncServiceScope scope, DbContext context) : IAsyncDisposable
+internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application, DbContext? quiet) : IAsyncDisposable
 {
-    public IQueryable<FloodOutboxMessage> Rows => context.Set<FloodOutboxMessage>().AsNoTracking();
+    private readonly DbContext _context = quiet ?? application;
 
-    public string DatabaseName => context.Database.GetDbConnection().Database;
+    public IQueryable<FloodOutboxMessage> Rows =>
+        _context.Set<FloodOutboxMessage>().IgnoreQueryFilters().AsNoTracking();
+
+    public DatabaseAddress Address => DatabaseAddress.Of(application);
 
     /// <summary>Resolves the application's context. The call does not connect to the database.</summary>
     public static async ValueTask<OutboxTable> OpenAsync<TContext>(IServiceProvider root)
@@ -24,7 +28,9 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext context) : 
         var scope = root.CreateAsyncScope();
         try
         {
-            return new OutboxTable(scope, CreateQuietContext(scope.ServiceProvider.GetRequiredService<TContext>()));
+            var application = scope.ServiceProvider.GetRequiredService<TContext>();
+            ThrowIfMissing(application);
+            return new OutboxTable(scope, application, CreateQuietContext(scope.ServiceProvider, application));
         }
         catch
         {
@@ -47,15 +53,15 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext context) : 
     /// <summary>Returns <see cref="FloodOutboxIdentity.Value"/>, and inserts the row if it is missing.</summary>
     public async Task<long> GetIdentityAsync(CancellationToken cancellation)
     {
-        var stored = context.Set<FloodOutboxIdentity>().Select(row => (long?)row.Value);
+        var stored = _context.Set<FloodOutboxIdentity>().IgnoreQueryFilters().Select(row => (long?)row.Value);
         if (await stored.SingleOrDefaultAsync(cancellation).ConfigureAwait(false) is { } value) return value;
-        var identity = context.Add(new FloodOutboxIdentity { Id = 1, Value = Random.Shared.NextInt64() }).Entity;
+        var identity = Random.Shared.NextInt64();
         try
         {
-            await context.SaveChangesAsync(cancellation).ConfigureAwait(false);
-            return identity.Value;
+            await _context.Database.ExecuteSqlRawAsync(InsertIdentitySql(identity), cancellation).ConfigureAwait(false);
+            return identity;
         }
-        catch (DbUpdateException)
+        catch (DbException)
         {
             // Another instance may have inserted the row first.
             if (await stored.SingleOrDefaultAsync(cancellation).ConfigureAwait(false) is { } other) return other;
@@ -70,14 +76,12 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext context) : 
             Total = all.LongCount(),
             Rejected = all.LongCount(row => row.Error != null),
             Unreplicated = all.LongCount(row => row.Error == null && row.KeptBy != FloodOutboxMessage.NoRelay),
-            Oldest = all.Min(row => row.Error == null ? row.CreatedAt : (DateTime?)null),
+            Oldest = all.Min(row => row.Error == null ? row.CreatedAtUnixMs : (long?)null),
         }).SingleOrDefaultAsync(cancellation).ConfigureAwait(false);
         if (counts is null) return new OutboxBacklog(0, 0, 0, TimeSpan.Zero);
-        var oldest = counts.Oldest is { Kind: DateTimeKind.Local } local ? local.ToUniversalTime() : counts.Oldest;
-        var age = DateTime.UtcNow - oldest;
+        var ageMs = Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - counts.Oldest ?? 0);
         return new OutboxBacklog(
-            counts.Total - counts.Rejected, counts.Unreplicated, counts.Rejected,
-            age > TimeSpan.Zero ? age.Value : TimeSpan.Zero);
+            counts.Total - counts.Rejected, counts.Unreplicated, counts.Rejected, TimeSpan.FromMilliseconds(ageMs));
     }
 
     public Task DeleteAsync(long[] ids, CancellationToken cancellation) =>
@@ -92,25 +96,55 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext context) : 
 
     public async ValueTask DisposeAsync()
     {
-        await using (scope.ConfigureAwait(false)) await context.DisposeAsync().ConfigureAwait(false);
+        await using (scope.ConfigureAwait(false))
+            if (quiet is not null) await quiet.DisposeAsync().ConfigureAwait(false);
     }
 
-    private static DbContext CreateQuietContext(DbContext application)
+    /// <summary>Returns null if the context cannot be created from its registered options.</summary>
+    private static DbContext? CreateQuietContext(IServiceProvider scope, DbContext application)
     {
-        ThrowIfMissing(application);
-        var source = application.GetService<IDbContextOptions>();
-        var relational = RelationalOptionsExtension.Extract(source);
-        var core = source.FindExtension<CoreOptionsExtension>()!.WithModel(application.Model).WithDbContextLogger(null);
+        var type = application.GetType();
         // EF Core allows no other logger factory if the application supplies the internal services.
-        if (core.InternalServiceProvider is null) core = core.WithLoggerFactory(NullLoggerFactory.Instance);
-        var extensions = source.Extensions.ToDictionary(extension => extension.GetType());
-        extensions[core.GetType()] = core;
-        extensions[relational.GetType()] =
-            relational.WithExecutionStrategyFactory(dependencies => new NonRetryingExecutionStrategy(dependencies));
-        var context = new DbContext(new DbContextOptions<DbContext>(extensions));
-        context.Database.SetDbConnection(application.Database.GetDbConnection());
-        return context;
+        if (scope.GetService(typeof(DbContextOptions<>).MakeGenericType(type)) is not DbContextOptions options
+            || options.FindExtension<CoreOptionsExtension>() is not { InternalServiceProvider: null } core)
+            return null;
+        options = options.WithExtension(
+            core.WithModel(application.Model).WithLoggerFactory(NullLoggerFactory.Instance).WithDbContextLogger(null));
+        if (options.Extensions.OfType<RelationalOptionsExtension>().FirstOrDefault() is { } relational)
+            options = options.WithExtension(
+                relational.WithExecutionStrategyFactory(services => new NonRetryingExecutionStrategy(services)));
+        DbContext quiet;
+        try
+        {
+            quiet = (DbContext)ActivatorUtilities.CreateInstance(scope, type, options);
+        }
+        catch (InvalidOperationException)
+        {
+            // The constructor takes no options, or needs an argument that only the application's factory has.
+            return null;
+        }
+        quiet.Database.SetDbConnection(application.Database.GetDbConnection());
+        return quiet;
     }
+
+    /// <summary>Avoids <c>SaveChanges</c>, whose overrides and interceptors may need a current user.</summary>
+    private string InsertIdentitySql(long value)
+    {
+        var sql = _context.GetService<ISqlGenerationHelper>();
+        var entity = _context.Set<FloodOutboxIdentity>().EntityType;
+        return $"INSERT INTO {sql.DelimitIdentifier(entity.GetTableName()!, entity.GetSchema())} "
+            + $"({Column(nameof(FloodOutboxIdentity.Id))}, {Column(nameof(FloodOutboxIdentity.Value))}) "
+            + $"VALUES (1, {value})";
+
+        string Column(string property) => sql.DelimitIdentifier(entity.GetProperty(property).GetColumnName());
+    }
+}
+
+/// <summary>The database that a context uses. The name is empty if the server chooses it.</summary>
+internal sealed record DatabaseAddress(string Name, string? ConnectionString)
+{
+    public static DatabaseAddress Of(DbContext context) =>
+        new(context.Database.GetDbConnection().Database ?? "", context.Database.GetConnectionString());
 }
 
 /// <summary>The rows of an outbox at one moment.</summary>

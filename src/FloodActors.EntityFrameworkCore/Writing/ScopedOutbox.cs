@@ -48,8 +48,8 @@ internal sealed class ScopedOutbox<TContext>(
         var message = flood.Defer(topic, flood.Topic<T>(topic).PreparePublish(value, options, cancellation));
         rows.Add(new FloodOutboxMessage
         {
-            Topic = topic, CreatedAt = DateTime.UtcNow, Kind = message.Kind, Header = [.. message.Header!],
-            Body = message.Body.ToArray(),
+            Topic = topic, CreatedAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), Kind = message.Kind,
+            Header = [.. message.Header!], Body = message.Body.ToArray(),
         });
         return message.ContentId;
     }
@@ -64,7 +64,7 @@ internal sealed class ScopedOutbox<TContext>(
 
     private UnsavedRowTracker TrackerOf(TContext context)
     {
-        service.ThrowIfOtherDatabase(context);
+        service.CheckDatabase(context);
         return UnsavedRowTracker.Of(context, service.Waker);
     }
 

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Transactions;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Storage;
 
@@ -8,7 +9,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// <remarks>
 /// An execution strategy repeats the caller's code, while the context still tracks the rows of the failed attempt. A
 /// repeated publish therefore replaces the failed attempt's row with the same value. That attempt's other rows stay,
-/// because the entities that they describe stay in the context too.
+/// because the entities that they describe stay in the context too. An attempt ends with a failed statement or
+/// with its transaction.
 /// </remarks>
 internal sealed class UnsavedRowTracker
 {
@@ -19,13 +21,13 @@ internal sealed class UnsavedRowTracker
     private readonly RelayWaker _waker;
     private readonly List<FloodOutboxMessage> _thisAttempt = [];
     private readonly List<FloodOutboxMessage> _failedAttempts = [];
-    private Guid? _transaction; // the explicit transaction of the latest publish
+    private object? _transaction; // the explicit or ambient transaction of the latest publish
 
     private UnsavedRowTracker(DbContext context, RelayWaker waker)
     {
         OutboxTable.ThrowIfMissing(context);
         (_context, _lease, _waker) = (context, context.ContextId, waker);
-        CommitObserver.EnsureSubscribed();
+        DatabaseEventObserver.EnsureSubscribed();
         context.SavedChanges += (_, _) => OnSaved();
         context.SaveChangesFailed += (_, _) => EndAttempt();
     }
@@ -41,10 +43,15 @@ internal sealed class UnsavedRowTracker
         return tracker;
     }
 
+    public static void OnStatementFailed(DbContext context)
+    {
+        if (Trackers.TryGetValue(context, out var tracker)) tracker.EndAttempt();
+    }
+
     public void Add(FloodOutboxMessage row)
     {
-        var transaction = _context.Database.CurrentTransaction?.TransactionId;
-        if (_transaction is not null && _transaction != transaction) EndAttempt();
+        var transaction = _context.Database.CurrentTransaction ?? (object?)Transaction.Current;
+        if (_transaction?.Equals(transaction) == false) EndAttempt();
         _transaction = transaction;
         var entry = _context.Add(row);
         if (!entry.Property(nameof(row.Id)).IsTemporary)
@@ -64,7 +71,8 @@ internal sealed class UnsavedRowTracker
 
     private void RemoveEarlierAttemptOf(FloodOutboxMessage row)
     {
-        var earlier = _failedAttempts.Find(one => one.Topic == row.Topic && ValueOf(one).SequenceEqual(ValueOf(row)));
+        var earlier = _failedAttempts.Find(one => one.Topic == row.Topic && ValueOf(one).SequenceEqual(ValueOf(row))
+            && MessageHeader.TypeOf(one.Header).SequenceEqual(MessageHeader.TypeOf(row.Header)));
         if (earlier is null) return;
         _failedAttempts.Remove(earlier);
         _context.Entry(earlier).State = EntityState.Detached;
@@ -81,7 +89,7 @@ internal sealed class UnsavedRowTracker
     {
         AwaitsFirstSave = false;
         if (_thisAttempt.Count + _failedAttempts.Count == 0) return;
-        CommitObserver.WakeAfterCommit(_context, _waker);
+        DatabaseEventObserver.WakeAfterCommit(_context, _waker);
         _thisAttempt.RemoveAll(DetachIfSaved);
         _failedAttempts.RemoveAll(DetachIfSaved);
     }

@@ -37,7 +37,7 @@ public sealed class Recorder<T> : IFloodHandler<T>
     }
 }
 
-/// <summary>Fails the statements that contain a text.</summary>
+/// <summary>Fails the statements that contain a text. Like many interceptors, it casts the context.</summary>
 public sealed class DatabaseFaults : DbCommandInterceptor
 {
     private int _count;
@@ -48,14 +48,15 @@ public sealed class DatabaseFaults : DbCommandInterceptor
 
     public override DbCommand CommandInitialized(CommandEndEventData eventData, DbCommand result)
     {
+        Assert.IsType<ShopDb>(eventData.Context);
         if (FailingText is not { } text || !result.CommandText.Contains(text, StringComparison.Ordinal)) return result;
         Interlocked.Increment(ref _count);
         throw new TimeoutException("The database does not answer.");
     }
 }
 
-public sealed class RetryOnTimeout(ExecutionStrategyDependencies dependencies)
+public sealed class RetryingStrategy(ExecutionStrategyDependencies dependencies)
     : ExecutionStrategy(dependencies, 3, TimeSpan.FromMilliseconds(1))
 {
-    protected override bool ShouldRetryOn(Exception exception) => exception is TimeoutException;
+    protected override bool ShouldRetryOn(Exception exception) => exception is TimeoutException or DbException;
 }

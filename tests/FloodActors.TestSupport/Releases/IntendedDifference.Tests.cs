@@ -63,6 +63,8 @@ public sealed partial record IntendedDifference
         new([Main5], "ApiSurfaceTests.Entry_point_types_stay", "Flood shows", "Flood has gained members."),
         new([Main5], "LayeringTests.(Each_protocol_folder|InternalsVisibleTo)", null,
             "Overlays have moved to the protocol, and more packages use its internals."),
+        new([Main6, Main7, Main8, Main9], "LayeringTests.InternalsVisibleTo", "Collections differ",
+            "The outbox package uses internals too."),
         new([Main5, Main6, Main7, Main8, Main9], "ProtocolFeatureCompatibilityTests.Handshake_feature_bits",
             "Strings differ", "The handshake has gained feature bits."),
         new([Main5, Main6, Main7, Main8], "DeploymentTests.Grafana_dashboard_shows_every", "Collection was not empty",

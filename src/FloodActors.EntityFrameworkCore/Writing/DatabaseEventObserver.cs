@@ -9,15 +9,19 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Wakes a relay when a transaction has committed. The class observes EF Core's diagnostic events, because an
-/// interceptor would have to be part of the options with which the application creates its context.
+/// Wakes a relay when a transaction has committed, and reports failed statements to <see cref="UnsavedRowTracker"/>.
+/// The class observes EF Core's diagnostic events, because an interceptor would have to be part of the options with
+/// which the application creates its context.
 /// </summary>
-internal sealed class CommitObserver : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
+internal sealed class DatabaseEventObserver : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
     private static readonly string? Committed = RelationalEventId.TransactionCommitted.Name;
+    private static readonly HashSet<string?> Failures =
+        [RelationalEventId.CommandError.Name, RelationalEventId.ConnectionError.Name];
+
     private static readonly ConditionalWeakTable<DbTransaction, HashSet<RelayWaker>> Waiting = [];
     private static readonly Lazy<IDisposable> Subscription =
-        new(() => DiagnosticListener.AllListeners.Subscribe(new CommitObserver()));
+        new(() => DiagnosticListener.AllListeners.Subscribe(new DatabaseEventObserver()));
 
     public static void EnsureSubscribed() => _ = Subscription.Value;
 
@@ -34,7 +38,8 @@ internal sealed class CommitObserver : IObserver<DiagnosticListener>, IObserver<
 
     public void OnNext(DiagnosticListener value)
     {
-        if (value.Name == DbLoggerCategory.Name) value.Subscribe(this, static name => name == Committed);
+        if (value.Name == DbLoggerCategory.Name)
+            value.Subscribe(this, static name => name == Committed || Failures.Contains(name));
     }
 
     public void OnNext(KeyValuePair<string, object?> value)
@@ -42,6 +47,8 @@ internal sealed class CommitObserver : IObserver<DiagnosticListener>, IObserver<
         if (value.Key == Committed && value.Value is TransactionEndEventData commit
             && Waiting.Remove(commit.Transaction, out var wakers))
             foreach (var waker in wakers) waker.Wake();
+        if (Failures.Contains(value.Key) && value.Value is DbContextEventData { Context: { } context })
+            UnsavedRowTracker.OnStatementFailed(context);
     }
 
     public void OnCompleted()
