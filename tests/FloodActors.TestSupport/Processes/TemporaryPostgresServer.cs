@@ -1,11 +1,11 @@
 using System.Diagnostics;
 
-namespace FloodActors.Packages.Tests;
+namespace FloodActors.Tests;
 
 /// <summary>
 /// A private PostgreSQL server for one test, on a free loopback port with a temporary data directory.
 /// </summary>
-internal sealed class TemporaryPostgresServer : IDisposable
+public sealed class TemporaryPostgresServer : IDisposable
 {
     private static readonly TimeSpan s_startTimeout = TimeSpan.FromMinutes(1);
 
@@ -23,6 +23,8 @@ internal sealed class TemporaryPostgresServer : IDisposable
 
     public string Connection => $"Host=127.0.0.1;Port={_port};Username=shop;Database=postgres";
 
+    private string Data => _folder.PathOf("data");
+
     public static async Task<TemporaryPostgresServer> Start()
     {
         var server = new TemporaryPostgresServer();
@@ -30,12 +32,8 @@ internal sealed class TemporaryPostgresServer : IDisposable
         {
             // PostgreSQL refuses to run as root.
             if (Environment.UserName == "root") await Run("chown", "postgres", server._folder.Path);
-            var data = Path.Combine(server._folder.Path, "data");
-            await server.RunAsUser("initdb", "-D", data, "-U", "shop", "-A", "trust", "--no-sync");
-            server._server = server.StartAsUser(
-                "postgres", "-D", data, "-p", $"{server._port}", "-h", "127.0.0.1", "-k", server._folder.Path);
-            for (var waited = Stopwatch.StartNew(); !await server.IsReady(); await Task.Delay(50))
-                if (waited.Elapsed > s_startTimeout) throw new TimeoutException("PostgreSQL does not answer.");
+            await server.RunAsUser("initdb", "-D", server.Data, "-U", "shop", "-A", "trust", "--no-sync");
+            await server.ResumeAsync();
             return server;
         }
         catch
@@ -43,6 +41,24 @@ internal sealed class TemporaryPostgresServer : IDisposable
             server.Dispose();
             throw;
         }
+    }
+
+    /// <summary>Ends the server without a checkpoint, so that it must recover from its write-ahead log.</summary>
+    public async Task CrashAsync()
+    {
+        await RunAsUser("pg_ctl", "stop", "-D", Data, "-m", "immediate");
+        await _server!.WaitForExitAsync();
+        _server.Dispose();
+        _server = null;
+    }
+
+    /// <summary>Starts the server with its existing data and port, and waits until it accepts connections.</summary>
+    public async Task ResumeAsync()
+    {
+        // -F disables fsync, which only a crash of the operating system would need.
+        _server = StartAsUser("postgres", "-D", Data, "-F", "-p", $"{_port}", "-h", "127.0.0.1", "-k", _folder.Path);
+        for (var waited = Stopwatch.StartNew(); !await IsReady(); await Task.Delay(50))
+            if (waited.Elapsed > s_startTimeout) throw new TimeoutException("PostgreSQL does not answer.");
     }
 
     public void Dispose()

@@ -1,9 +1,9 @@
-namespace FloodActors.Packages.Tests;
+namespace FloodActors.Tests;
 
 /// <summary>
 /// Marks a test that is skipped if PostgreSQL is not installed. With <c>CI=true</c>, the test runs and fails instead.
 /// </summary>
-internal sealed class PostgresFactAttribute : FactAttribute
+public sealed class PostgresFactAttribute : FactAttribute
 {
     public PostgresFactAttribute()
     {
