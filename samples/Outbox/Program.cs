@@ -1,10 +1,9 @@
 // The transactional outbox pattern. A process can crash between committing to its database and publishing a message.
-// With an outbox, the message is neither lost nor duplicated. OutboxRelay.cs is the part to copy. This program places
+// With an outbox, the message is neither lost nor duplicated. Shop.cs is the application. This program places
 // orders in a child process, kills that process four times, and counts the results.
 //   dotnet run --project samples/Outbox                                          with SQLite
 //   dotnet run --project samples/Outbox -- "Host=127.0.0.1;Username=me;Database=shop"
 using System.Diagnostics;
-using Akka.Actor;
 using FloodActors;
 using Microsoft.EntityFrameworkCore;
 using Outbox;
@@ -12,17 +11,7 @@ using Outbox;
 const int OrderCount = 200;
 if (args is ["shop", var database, var store])
 {
-    using var system = ActorSystem.Create("flood", """
-        akka { loglevel = WARNING, actor.provider = remote, remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 } }
-        """);
-    var flood = Flood.Start(system, configure: settings => settings with
-    {
-        // This rule makes equal orders separate messages, so only an idempotent append prevents a duplicate.
-        NodeName = "shop", StorePath = store, Topics = ["orders: may-repeat"],
-    });
-    await new Shop(database, flood).RunAsync(OrderCount);
-    await flood.LeaveAsync();
-    await system.Terminate();
+    await Shop.RunAsync(database, store, OrderCount);
     return 0;
 }
 

@@ -1,5 +1,10 @@
 using FloodActors;
+using FloodActors.EntityFrameworkCore;
+using FloodActors.Hosting;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Logging;
 
 namespace Outbox;
 
@@ -15,7 +20,7 @@ internal sealed class ShopDatabase(string connection) : DbContext
 
     public DbSet<Bill> Bills => Set<Bill>();
 
-    public DbSet<OutboxMessage> Outbox => Set<OutboxMessage>();
+    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodOutbox();
 
     protected override void OnConfiguring(DbContextOptionsBuilder options)
     {
@@ -24,51 +29,46 @@ internal sealed class ShopDatabase(string connection) : DbContext
     }
 }
 
-/// <summary>Places orders through the outbox, and writes a bill for each from a durable subscription.</summary>
-internal sealed class Shop(string connection, Flood flood)
+/// <summary>Places orders through the outbox, and stops when each order has a bill.</summary>
+internal static class Shop
 {
-    public async Task RunAsync(int orderCount)
+    public static async Task RunAsync(string connection, string store, int orderCount)
     {
-        using var end = new CancellationTokenSource();
-        var relay = new OutboxRelay(() => new ShopDatabase(connection), flood).RunAsync(end.Token);
-        var orders = flood.Topic<Order>("orders");
-        await using var billing = await orders.SubscribeAsync(
-            BillAsync, new SubscriptionOptions { DurableName = "billing", Start = StartPosition.Oldest });
-        for (var i = await CountOrdersAsync(); i < orderCount; i++)
-            await PlaceAsync(new Order(Guid.NewGuid(), $"{i + 1} loaves of bread"));
-        while (await HasPendingWorkAsync()) await Task.Delay(20);
-        await end.CancelAsync();
-        await relay;
-    }
+        var builder = Host.CreateApplicationBuilder(["--Flood:NodeName=shop", $"--Flood:Store:Path={store}"]);
+        builder.Logging.SetMinimumLevel(LogLevel.Warning)
+            .AddConsole(console => console.LogToStandardErrorThreshold = LogLevel.Warning);
+        builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood"));
+        builder.Services.AddScoped(_ => new ShopDatabase(connection));
+        builder.Services.AddFloodOutbox<ShopDatabase>();
+        builder.Services.AddFloodSubscriber<Billing, Order>(
+            "orders", new SubscriptionOptions { DurableName = "billing", Start = StartPosition.Oldest });
+        using var host = builder.Build();
+        await host.StartAsync();
 
-    private async Task PlaceAsync(Order order)
-    {
-        await using var database = new ShopDatabase(connection);
-        database.Orders.Add(order);
-        database.Outbox.Add(OutboxMessage.Of("orders", order));
-        await database.SaveChangesAsync(); // one transaction
-        Console.WriteLine("placed");
-    }
+        await using var scope = host.Services.CreateAsyncScope();
+        var database = scope.ServiceProvider.GetRequiredService<ShopDatabase>();
+        var outbox = scope.ServiceProvider.GetRequiredService<IFloodOutbox>();
+        for (var i = await database.Orders.CountAsync(); i < orderCount; i++)
+        {
+            var order = new Order(Guid.NewGuid(), $"{i + 1} loaves of bread");
+            database.Orders.Add(order);
+            await outbox.PublishAsync("orders", order);
+            await database.SaveChangesAsync(); // commits both, or neither
+            Console.WriteLine("placed");
+        }
 
-    private async Task BillAsync(MessageContext<Order> context)
+        await host.Services.WhenFloodIdleAsync(TimeSpan.FromMinutes(2));
+        await host.StopAsync();
+    }
+}
+
+internal sealed class Billing(ShopDatabase database) : IFloodHandler<Order>
+{
+    public async Task HandleAsync(MessageContext<Order> context)
     {
         // An order can be redelivered after a crash, so the order's id is the bill's primary key.
-        await using var database = new ShopDatabase(connection);
         if (await database.Bills.FindAsync(context.Value.Id) is not null) return;
         database.Bills.Add(new Bill(context.Value.Id, $"A bill for {context.Value.Item}"));
         await database.SaveChangesAsync();
-    }
-
-    private async Task<int> CountOrdersAsync()
-    {
-        await using var database = new ShopDatabase(connection);
-        return await database.Orders.CountAsync();
-    }
-
-    private async Task<bool> HasPendingWorkAsync()
-    {
-        await using var database = new ShopDatabase(connection);
-        return await database.Outbox.AnyAsync()
-            || await database.Bills.CountAsync() < await database.Orders.CountAsync();
     }
 }

@@ -86,6 +86,16 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
         await Run(source, $"samples-of-{version}", had);
     }
 
+    /// <summary>0.2.0-main.9 is the last version whose sample has a relay for users to copy.</summary>
+    [ReleaseFact]
+    public async Task Copied_outbox_relay_runs_with_the_current_packages()
+    {
+        var folder = await BuildAsync((await Release.Built("0.2.0-main.9")).Source, "copied-relay", "Outbox");
+        Assert.True(File.Exists(Path.Combine(folder, "Outbox", "OutboxRelay.cs")));
+        var output = await packages.RunAsync(folder, "dotnet", ProgramOf(folder, "Outbox"));
+        Assert.Contains(ExpectedOutboxOutput, output, StringComparison.Ordinal);
+    }
+
     /// <summary>Builds and runs the current samples once for all tests, and returns their folder.</summary>
     private Task<string> RunCurrentSamples() => s_currentSamples ??= Run(Repository.Root, "samples", s_programs);
 
@@ -95,12 +105,14 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
     private Task<string> TestAsync(string project) =>
         packages.RunAsync(project, "dotnet", "test", "--no-build", "-c", "Release");
 
-    /// <summary>Builds and runs the samples, and returns the build folder.</summary>
-    private async Task<string> Run(string root, string name, IEnumerable<(string Name, string[] Says)> programs)
+    /// <summary>Builds a copy of the samples that match a pattern, and returns the build folder.</summary>
+    private async Task<string> BuildAsync(string root, string name, string pattern = "*")
     {
         var folder = packages.NewFolder(name);
         var samples = Path.Combine(root, "samples");
-        foreach (var file in Directory.GetFiles(samples, "*", SearchOption.AllDirectories)
+        foreach (var file in Directory.GetDirectories(samples, pattern)
+            .SelectMany(sample => Directory.GetFiles(sample, "*", SearchOption.AllDirectories))
+            .Concat(Directory.GetFiles(samples))
             .Where(file => !BuildOutput().IsMatch(Path.GetRelativePath(samples, file))))
         {
             var copy = Path.Combine(folder, Path.GetRelativePath(samples, file));
@@ -108,7 +120,13 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
             File.Copy(file, copy);
         }
         await packages.BuildAllAsync(folder, $"-p:FloodActorsVersion={RepositoryLayout.Version}");
+        return folder;
+    }
 
+    /// <summary>Builds and runs the samples, and returns the build folder.</summary>
+    private async Task<string> Run(string root, string name, IEnumerable<(string Name, string[] Says)> programs)
+    {
+        var folder = await BuildAsync(root, name);
         await Task.WhenAll(programs.Select(async sample =>
         {
             string[] arguments = sample.Name == "OrderService" ? ["--once"] : [];
