@@ -1,0 +1,16 @@
+namespace FloodActors.EntityFrameworkCore.Tests.Postgres;
+
+/// <summary>One server for the tests of a class. It starts on first use, so skipped tests do not need it.</summary>
+public sealed class PostgresFixture : IDisposable
+{
+    private TemporaryPostgresServer? _server;
+
+    /// <summary>Returns the connection string of a database that does not exist yet.</summary>
+    public async Task<string> NewConnectionStringAsync()
+    {
+        _server ??= await TemporaryPostgresServer.Start();
+        return $"{_server.Connection};Database=test{Guid.NewGuid():N}";
+    }
+
+    public void Dispose() => _server?.Dispose();
+}
