@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using System.Xml.Linq;
 
 namespace FloodActors.Packages.Tests;
@@ -9,8 +10,8 @@ namespace FloodActors.Packages.Tests;
 [Trait("Tier", "Integration")]
 public sealed class ConsumerTests(NuGetFeedFixture packages)
 {
-    /// <summary>FusionCache itself requires version 10 of the Microsoft.Extensions packages.</summary>
-    private const string FusionCachePackage = "FloodActors.FusionCache";
+    /// <summary>EF Core and FusionCache themselves require version 10 of the Microsoft.Extensions packages.</summary>
+    private static readonly string[] s_onExtensions10 = ["FloodActors.EntityFrameworkCore", "FloodActors.FusionCache"];
 
     /// <summary>The only packages that may depend on Akka.Hosting, which requires Microsoft.Extensions 9.</summary>
     private static readonly string[] s_hosting =
@@ -40,10 +41,40 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
         var folder = packages.NewFolder("older");
         WriteProject(
             folder,
-            packages.Libraries.Where(package => package.Id != FusionCachePackage && !s_hosting.Contains(package.Id)),
+            packages.Libraries.Where(package => !s_onExtensions10.Concat(s_hosting).Contains(package.Id)),
             s_olderDependencies);
         var output = await packages.RunAsync(folder, "dotnet", "restore");
         Assert.DoesNotContain("NU1605", output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Only_the_outbox_package_restores_EF_Core_and_it_restores_no_database_provider()
+    {
+        const string outbox = "FloodActors.EntityFrameworkCore";
+        Assert.DoesNotContain(await RestoreAsync("without-outbox", id => id != outbox), IsEFCore);
+        Assert.DoesNotContain(packages.All.Single(package => package.IsTool).Files.Keys, IsEFCore);
+
+        var added = (await RestoreAsync("outbox", id => id == outbox))
+            .Except(await RestoreAsync("hosting", id => id == "FloodActors.Hosting"))
+            .Where(id => !id.StartsWith("Microsoft.Extensions.", StringComparison.Ordinal));
+        Assert.Equal(
+            [
+                outbox, "Microsoft.EntityFrameworkCore", "Microsoft.EntityFrameworkCore.Abstractions",
+                "Microsoft.EntityFrameworkCore.Analyzers", "Microsoft.EntityFrameworkCore.Relational",
+            ],
+            added.Order(StringComparer.Ordinal));
+
+        static bool IsEFCore(string name) => name.Contains("EntityFrameworkCore", StringComparison.Ordinal);
+
+        // Returns the ids of the direct and transitive packages.
+        async Task<string[]> RestoreAsync(string name, Func<string, bool> isReferenced)
+        {
+            var folder = packages.NewFolder($"restore-{name}");
+            WriteProject(folder, packages.Libraries.Where(package => isReferenced(package.Id)), []);
+            await packages.RunAsync(folder, "dotnet", "restore");
+            var assets = JsonNode.Parse(File.ReadAllText(Path.Combine(folder, "obj", "project.assets.json")))!;
+            return [.. assets["libraries"]!.AsObject().Select(library => library.Key.Split('/')[0])];
+        }
     }
 
     [Theory]
@@ -72,9 +103,10 @@ public sealed class ConsumerTests(NuGetFeedFixture packages)
     {
         var folder = packages.NewFolder("readme");
         WriteProject(
-            folder, packages.Libraries.Where(package => package.Id != FusionCachePackage), s_olderHostingDependencies);
+            folder, packages.Libraries.Where(package => !s_onExtensions10.Contains(package.Id)),
+            s_olderHostingDependencies);
         ReadmeCodeExtractor.Write(Repository.Root, folder);
-        File.Delete(Path.Combine(folder, $"{FusionCachePackage}.cs"));
+        foreach (var id in s_onExtensions10) File.Delete(Path.Combine(folder, $"{id}.cs"));
         await packages.RunAsync(folder, "dotnet", "build", "--nologo", "-v", "q");
     }
 

@@ -26,8 +26,12 @@ public sealed partial class LicenceTests
         ["Hyperion"] = "Apache-2.0",
         // LICENSE in the package.
         ["LightningDB"] = "OLDAP-2.8",
+        // LICENSE.txt in the package, which permits use for development and tests.
+        ["Microsoft.Data.SqlClient.SNI.runtime"] = "Microsoft Software License Terms",
         // LICENSE.TXT in the package.
         ["Microsoft.DotNet.PlatformAbstractions"] = "MIT",
+        // LICENSE in the package, which permits any number of copies to be installed and used.
+        ["Microsoft.Identity.Client.NativeInterop"] = "Microsoft Software License Terms",
         // COPYING.LESSER in github.com/zeromq/netmq, which adds an exception for linking.
         ["NetMQ"] = "LGPL-3.0 with a linking exception",
         // license.txt of github.com/xunit/xunit: "Licensed under the Apache License, Version 2.0".

@@ -23,7 +23,9 @@ internal static partial class ReadmeCodeExtractor
         Assert.Contains(examples, example => example.Name == "Repository");
         foreach (var (name, code) in examples)
         {
-            var lines = code.Split('\n');
+            // As in a top-level program, no statement follows the first class.
+            var classes = code.IndexOf("\nclass ", StringComparison.Ordinal) is >= 0 and var at ? at : code.Length;
+            var lines = code[..classes].Split('\n');
             File.WriteAllText(Path.Combine(folder, $"{name}.cs"), $$"""
                 {{string.Join('\n', lines.Where(IsUsingDirective).Union(s_webUsings))}}
                 #pragma warning disable CS8321 // a local function that nothing calls
@@ -36,6 +38,7 @@ internal static partial class ReadmeCodeExtractor
                     }
 
                     {{string.Join('\n', lines.Where(IsRecord))}}
+                    {{code[classes..]}}
                 }
                 """);
         }
