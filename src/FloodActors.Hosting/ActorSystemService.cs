@@ -26,6 +26,7 @@ internal sealed class ActorSystemService(IServiceProvider services, bool stopsLa
             stopsLast |= services.Take(i).Any(IsWebServer);
             services[i] = ServiceDescriptor.Singleton<IHostedService>(provider =>
             {
+                FloodPublishingHosting.ThrowIfFiltersLackScope(services);
                 UnsubscribedHandlerWarning.Write(services, provider);
                 return new ActorSystemService(provider, stopsLast);
             });

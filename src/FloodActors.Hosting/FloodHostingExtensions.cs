@@ -154,26 +154,6 @@ public static class FloodHostingExtensions
         builder.Add(options).WithActors((system, registry) =>
             registry.Register<TKey>(HostedFloodRegistry.GetOrStart(system, options.Name).Actor));
 
-    /// <summary>Registers the publisher of the flood with this service key, which is null for the default.</summary>
-    internal static IServiceCollection AddPublisher(this IServiceCollection services, string? key)
-    {
-        services.TryAddSingleton<PublishFilterRunner>();
-        // A transient service gets its caller's scope, and unlike a scoped one can be injected into a singleton.
-        if (key is null)
-        {
-            services.TryAddSingleton(root => new FloodPublisher(root.GetRequiredService<Flood>));
-            services.TryAddTransient(scope => scope.GetRequiredService<FloodPublisher>().For(scope));
-        }
-        else
-        {
-            services.TryAddKeyedSingleton(
-                key, (root, _) => new FloodPublisher(() => root.GetRequiredKeyedService<Flood>(key)));
-            services.TryAddKeyedTransient(
-                key, (scope, _) => scope.GetRequiredKeyedService<FloodPublisher>(key).For(scope));
-        }
-        return services;
-    }
-
     /// <summary>Adds a flood to the actor system.</summary>
     /// <param name="builder">The builder.</param>
     /// <param name="options">The flood's options.</param>

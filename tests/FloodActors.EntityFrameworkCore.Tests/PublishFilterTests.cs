@@ -53,6 +53,26 @@ public sealed class PublishFilterTests : OutboxTest
         await shop.ExpectAsync("late");
     }
 
+    [Fact]
+    public async Task Scoped_filter_that_the_publisher_could_not_resolve_fails_the_start()
+    {
+        var shop = Build(
+            configure: services => services.AddScoped<Tenant>().AddScoped<IFloodPublishFilter, TenantFilter>());
+        var error = await Assert.ThrowsAsync<FloodConfigurationException>(shop.StartAsync);
+        Assert.Contains("AddFloodPublishFilter", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Publisher_is_transient_only_with_a_filter_in_either_order_of_registration()
+    {
+        Assert.Equal(ServiceLifetime.Singleton, LifetimeIn(new ServiceCollection().AddFlood()));
+        Assert.Equal(ServiceLifetime.Transient, LifetimeIn(AddTenants(new ServiceCollection().AddFlood())));
+        Assert.Equal(ServiceLifetime.Transient, LifetimeIn(AddTenants(new ServiceCollection()).AddFlood()));
+
+        static ServiceLifetime LifetimeIn(IServiceCollection services) =>
+            services.Single(service => service.ServiceType == typeof(IFloodPublisher)).Lifetime;
+    }
+
     [Theory]
     [InlineData(false, 2), InlineData(true, 1)]
     public async Task Filter_gets_a_warning_for_each_interface_that_it_is_not_registered_as(bool isUsed, int warnings)
@@ -60,13 +80,13 @@ public sealed class PublishFilterTests : OutboxTest
         var shop = await Build(configure: services =>
         {
             services.AddScoped<Tenant>().AddScoped<TenantFilter>();
-            if (isUsed) services.AddScoped<IFloodPublishFilter>(scope => scope.GetRequiredService<TenantFilter>());
+            if (isUsed) services.AddScoped<IFloodHandlerFilter>(scope => scope.GetRequiredService<TenantFilter>());
         }).StartAsync();
         Assert.Equal(warnings, shop.Log.With("The filter TenantFilter is not registered as").Count);
     }
 
     private static IServiceCollection AddTenants(IServiceCollection services) => services.AddScoped<Tenant>()
-        .AddScoped<IFloodHandlerFilter, TenantFilter>().AddScoped<IFloodPublishFilter, TenantFilter>();
+        .AddScoped<IFloodHandlerFilter, TenantFilter>().AddFloodPublishFilter<TenantFilter>();
 
     private sealed record SingletonSender(IFloodPublisher Publisher);
 

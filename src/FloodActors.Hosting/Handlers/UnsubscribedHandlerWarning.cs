@@ -30,7 +30,7 @@ internal static partial class UnsubscribedHandlerWarning
         // A factory may return any of the classes.
         if (used.Contains(filter)) return;
         foreach (var type in services.Select(ClassOf).Distinct())
-            if (type.IsAssignableTo(filter) && !used.Any(type.IsAssignableFrom))
+            if (type.IsAssignableTo(filter) && !type.IsGenericTypeDefinition && !used.Any(type.IsAssignableFrom))
                 LogUnusedFilter(
                     loggers.CreateLogger(typeof(UnsubscribedHandlerWarning)), type.Name.Split('`')[0], filter.Name);
     }
@@ -54,6 +54,6 @@ internal static partial class UnsubscribedHandlerWarning
     [LoggerMessage(
         LogLevel.Warning,
         "The filter {Filter} is not registered as {Interface}, so it never runs unless your own code calls it. "
-            + "Register it with that interface as the service type")]
+            + "Register a handler filter with that service type, and a publish filter with AddFloodPublishFilter")]
     private static partial void LogUnusedFilter(ILogger logger, string filter, string @interface);
 }

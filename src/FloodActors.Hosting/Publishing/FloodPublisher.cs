@@ -3,32 +3,28 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting;
 
-/// <summary>The unfiltered publisher of one flood. It resolves the flood at the first publish.</summary>
-internal sealed class FloodPublisher(Func<Flood> resolve) : IFloodPublisher
+/// <summary>Runs the filters of a scope, and publishes. The flood is resolved at the first publish.</summary>
+/// <param name="scope">The provider that has created the publisher.</param>
+/// <param name="key">The flood's service key, or null for the default flood.</param>
+internal sealed class FloodPublisher(IServiceProvider scope, object? key) : IFloodPublisher
 {
-    private Flood? _flood;
+    private readonly PublishFilterRunner _filters = scope.GetRequiredService<PublishFilterRunner>();
 
-    /// <summary>Returns a publisher that runs the filters of a scope, or this one if there are no filters.</summary>
-    public IFloodPublisher For(IServiceProvider scope) =>
-        scope.GetRequiredService<PublishFilterRunner>() is { HasFilters: true } filters
-            ? new FilteredPublisher(this, filters, scope) : this;
+    private Flood Flood =>
+        field ??= key is null ? scope.GetRequiredService<Flood>() : scope.GetRequiredKeyedService<Flood>(key);
 
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
     [RequiresDynamicCode(FloodCodec.Reflects)]
     public Task<MessageId> PublishAsync<T>(
         string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default) =>
-        (_flood ??= resolve()).Topic<T>(topic).PublishAsync(value, options, cancellation);
+        _filters.HasFilters
+            ? FilterAndPublishAsync(Flood.Topic<T>(topic), value, options, cancellation)
+            : Flood.Topic<T>(topic).PublishAsync(value, options, cancellation);
 
-    private sealed class FilteredPublisher(FloodPublisher inner, PublishFilterRunner filters, IServiceProvider scope)
-        : IFloodPublisher
+    private async Task<MessageId> FilterAndPublishAsync<T>(
+        FloodTopic<T> topic, T value, PublishOptions? options, CancellationToken cancellation)
     {
-        [RequiresUnreferencedCode(FloodCodec.Reflects)]
-        [RequiresDynamicCode(FloodCodec.Reflects)]
-        public async Task<MessageId> PublishAsync<T>(
-            string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default)
-        {
-            options = await filters.RunAsync(scope, topic, value, options, cancellation).ConfigureAwait(false);
-            return await inner.PublishAsync(topic, value, options, cancellation).ConfigureAwait(false);
-        }
+        options = await _filters.RunAsync(scope, topic.Name, value, options, cancellation).ConfigureAwait(false);
+        return await topic.PublishAsync(value, options, cancellation).ConfigureAwait(false);
     }
 }

@@ -6,7 +6,7 @@ namespace FloodActors.Hosting;
 /// publisher in a singleton service has no scope, and creates one for each message.
 /// </summary>
 /// <remarks>Filters run in the order of their registration.</remarks>
-/// <example><code>builder.Services.AddScoped&lt;IFloodPublishFilter, TenantHeaderFilter&gt;();</code></example>
+/// <example><code>builder.Services.AddFloodPublishFilter&lt;TenantHeaderFilter&gt;();</code></example>
 public interface IFloodPublishFilter
 {
     /// <summary>Filters one message. To refuse it, throw an exception, which the publishing code then gets.</summary>

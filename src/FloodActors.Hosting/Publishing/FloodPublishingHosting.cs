@@ -1,0 +1,57 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace FloodActors.Hosting;
+
+/// <summary>Registers publish filters.</summary>
+public static class FloodPublishingHosting
+{
+    /// <summary>
+    /// Adds a scoped <see cref="IFloodPublishFilter"/>. The call makes <see cref="IFloodPublisher"/> a transient
+    /// service, which knows its caller's scope and can still be injected into a singleton. Decorate the publisher only
+    /// after this call.
+    /// </summary>
+    /// <param name="services">The services.</param>
+    /// <typeparam name="TFilter">The filter class.</typeparam>
+    public static IServiceCollection AddFloodPublishFilter<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TFilter>(
+        this IServiceCollection services)
+        where TFilter : class, IFloodPublishFilter
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        services.TryAddEnumerable(ServiceDescriptor.Scoped<IFloodPublishFilter, TFilter>());
+        for (var i = 0; i < services.Count; i++)
+            if (services[i] is PublisherDescriptor publisher)
+                services[i] = new PublisherDescriptor(publisher.ServiceKey, ServiceLifetime.Transient);
+        return services;
+    }
+
+    /// <summary>
+    /// Registers the publisher of the flood with this service key, which is null for the default. Without scoped
+    /// filters the publisher is a singleton, because a decorator inherits that lifetime and may rely on it.
+    /// </summary>
+    internal static IServiceCollection AddPublisher(this IServiceCollection services, string? key)
+    {
+        services.TryAddSingleton<PublishFilterRunner>();
+        services.TryAdd(
+            new PublisherDescriptor(key, NeedsScope(services) ? ServiceLifetime.Transient : ServiceLifetime.Singleton));
+        return services;
+    }
+
+    /// <summary>Fails the start if a filter would silently run in another scope than its caller's.</summary>
+    internal static void ThrowIfFiltersLackScope(IServiceCollection services)
+    {
+        if (NeedsScope(services)
+            && services.Any(service => service is PublisherDescriptor { Lifetime: ServiceLifetime.Singleton }))
+            throw new FloodConfigurationException(
+                "An IFloodPublishFilter is registered as a plain service, so IFloodPublisher cannot resolve it "
+                + "from the caller's scope. Register it with services.AddFloodPublishFilter<TFilter>() instead.");
+    }
+
+    private static bool NeedsScope(IServiceCollection services) => services.Any(service =>
+        service.ServiceType == typeof(IFloodPublishFilter) && service.Lifetime != ServiceLifetime.Singleton);
+
+    private sealed class PublisherDescriptor(object? key, ServiceLifetime lifetime) : ServiceDescriptor(
+        typeof(IFloodPublisher), key, (scope, _) => new FloodPublisher(scope, key), lifetime);
+}
