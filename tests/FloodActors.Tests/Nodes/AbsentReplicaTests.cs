@@ -1,3 +1,4 @@
+using FloodActors.Nodes;
 using static FloodActors.Tests.InMemoryNodeNetwork;
 
 namespace FloodActors.Tests.Nodes;
@@ -25,6 +26,19 @@ public sealed class AbsentReplicaTests
         _network.Advance(100, tickMs: 1000);
         Assert.True(survivor.Node.HasCaughtUp && !survivor.HasLoggedError);
         Assert.Contains("flood.stay-ready", Assert.Single(survivor.Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public void Survivor_expects_the_stores_of_its_previous_run_for_an_hour_if_others_are_listed(bool areListed)
+    {
+        RunAndKillAll();
+        if (!areListed) List(1);
+        var stores = Start(1, usesDiscovery: false).Node.Expected.PeerStores;
+        _network.Advance(3500, tickMs: 10_000);
+        Assert.Equal(areListed ? PeerStoreState.Unreachable : PeerStoreState.None, stores.State);
+        _network.Advance(200, tickMs: 10_000);
+        Assert.Equal(PeerStoreState.None, stores.State);
     }
 
     [Theory]

@@ -70,6 +70,10 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     /// </summary>
     public bool ExpectsRecipients => ExpectsLink || _knowsDepartedMembers || node.At.Now < _expectsSuccessorUntil;
 
+    /// <summary>True if the latest lookup lists an address that this node dials, other than its own.</summary>
+    public bool DialsListedPeer => targets.Exists(
+        target => target.Answer.Outcome != DialOutcome.AnsweredBySelf && IsListed(target.Address.Text));
+
     /// <summary>The members that are dialled again because their links have ended without a graceful leave.</summary>
     public IEnumerable<string> LostPeers => targets
         .Where(target => IsMet(target.Address.Text)

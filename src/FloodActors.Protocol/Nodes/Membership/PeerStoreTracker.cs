@@ -18,7 +18,7 @@ internal enum PeerStoreState
 /// <summary>
 /// Decides the <see cref="PeerStoreState"/>. A store whose link ends without a graceful leave is expected back for
 /// <c>alone-after</c>, or else for an hour. A restarted node expects the stores of its previous run for the same time,
-/// or until it has met one.
+/// while it knows of other nodes and has not met a store.
 /// </summary>
 internal sealed class PeerStoreTracker(NodeServices node, ExpectedMembers members)
 {
@@ -33,8 +33,8 @@ internal sealed class PeerStoreTracker(NodeServices node, ExpectedMembers member
         : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
         : PeerStoreState.None;
 
-    private bool ExpectsEarlierStores =>
-        !_hasMetStore && members.HasStoredPeers && members.ExpectsLink && IsRecent(node.State.Shared.StartedAt);
+    private bool ExpectsEarlierStores => !_hasMetStore && members.HasStoredPeers
+        && (members.ExpectsLink || members.DialsListedPeer) && IsRecent(node.State.Shared.StartedAt);
 
     public void OnDisconnected(Peer peer, bool hasLeft)
     {
