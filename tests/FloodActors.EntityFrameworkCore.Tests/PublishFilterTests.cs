@@ -63,6 +63,19 @@ public sealed class PublishFilterTests : OutboxTest
     }
 
     [Fact]
+    public async Task Singleton_decorator_beside_a_scoped_filter_fails_the_start()
+    {
+        var shop = Build(configure: services =>
+        {
+            var inner = services.Single(service => service.ServiceType == typeof(IFloodPublisher));
+            services.Remove(inner);
+            AddTenants(services.AddSingleton(root => (IFloodPublisher)inner.ImplementationFactory!(root)));
+        });
+        var error = await Assert.ThrowsAsync<FloodConfigurationException>(shop.StartAsync);
+        Assert.Contains("before any decorator", error.Message, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Publisher_is_transient_only_with_a_filter_in_either_order_of_registration()
     {
         Assert.Equal(ServiceLifetime.Singleton, LifetimeIn(new ServiceCollection().AddFlood()));

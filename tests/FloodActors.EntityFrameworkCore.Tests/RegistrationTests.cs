@@ -38,11 +38,33 @@ public sealed class RegistrationTests : OutboxTest
         await ThrowsAsync<InvalidOperationException>("IFloodOutbox<ShopDb>", () => shop.CommitAsync("ambiguous"));
     }
 
+    [Fact]
+    public async Task Context_that_opens_its_connection_in_its_constructor_is_relayed()
+    {
+        var shop = Build(configure: services => services.AddFloodOutbox<EagerDb>()
+            .AddDbContext<EagerDb>(options => options.UseSqlite(ConnectionString("eager"))));
+        await using var scope = shop.Services.CreateAsyncScope();
+        var db = scope.ServiceProvider.GetRequiredService<EagerDb>();
+        await db.Database.EnsureCreatedAsync();
+        await shop.StartAsync();
+        await scope.ServiceProvider.GetRequiredService<IFloodOutbox<EagerDb>>().PublishAsync("notes", "note");
+        await db.SaveChangesAsync();
+        await shop.ExpectAsync("note");
+    }
+
     private static async Task ThrowsAsync<T>(string text, Func<Task> action)
         where T : Exception =>
         Assert.Contains(text, (await Assert.ThrowsAsync<T>(action)).Message, StringComparison.Ordinal);
 
     private sealed class PlainDb(DbContextOptions<PlainDb> options) : DbContext(options);
+
+    private sealed class EagerDb : DbContext
+    {
+        public EagerDb(DbContextOptions<EagerDb> options)
+            : base(options) => Database.OpenConnection();
+
+        protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodOutbox();
+    }
 
     private sealed class AuditDb(string connection, IFloodOutbox outbox) : DbContext
     {

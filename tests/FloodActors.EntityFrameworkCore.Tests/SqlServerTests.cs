@@ -58,6 +58,11 @@ public sealed class SqlServerTests : OutboxTest
     {
         var shop = await BuildShop().StartAsync();
         await shop.InScopeAsync((_, outbox) => outbox.PublishAsync("notes", 1));
+        await shop.InScopeAsync((db, outbox) =>
+        {
+            db.Database.SetConnectionString(db.Database.GetConnectionString() + ";Password=rotated");
+            return outbox.PublishAsync("notes", 1);
+        });
         Assert.Empty(shop.Log.With("another connection string"));
         await shop.InScopeAsync((db, outbox) =>
         {

@@ -72,14 +72,13 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     public void CheckDatabase(TContext context)
     {
         if (_relayed is not { } relayed) return;
-        var used = DatabaseAddress.Of(context);
+        var used = new DatabaseAddress(context);
         if (relayed.Name != "" && used.Name != ""
             && !used.Name.Equals(relayed.Name, StringComparison.OrdinalIgnoreCase))
             throw new InvalidOperationException(
                 $"{Description} relays the database '{relayed.Name}', but this context uses '{used.Name}'. Give each "
                 + "database its own context type and outbox.");
-        if (used.ConnectionString != relayed.ConnectionString
-            && !Interlocked.Exchange(ref _hasWarnedOfConnection, true))
+        if (!used.HasConnectionOf(relayed) && !Interlocked.Exchange(ref _hasWarnedOfConnection, true))
             Logger.OtherConnection(Name);
     }
 

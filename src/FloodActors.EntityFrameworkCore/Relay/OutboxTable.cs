@@ -19,7 +19,7 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     public IQueryable<FloodOutboxMessage> Rows =>
         _context.Set<FloodOutboxMessage>().IgnoreQueryFilters().AsNoTracking();
 
-    public DatabaseAddress Address => DatabaseAddress.Of(application);
+    public DatabaseAddress Address => new(application);
 
     /// <summary>Resolves the application's context. The call does not connect to the database.</summary>
     public static async ValueTask<OutboxTable> OpenAsync<TContext>(IServiceProvider root)
@@ -113,18 +113,20 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         if (options.Extensions.OfType<RelationalOptionsExtension>().FirstOrDefault() is { } relational)
             options = options.WithExtension(
                 relational.WithExecutionStrategyFactory(services => new NonRetryingExecutionStrategy(services)));
-        DbContext quiet;
+        DbContext? quiet = null;
         try
         {
             quiet = (DbContext)ActivatorUtilities.CreateInstance(scope, type, options);
+            quiet.Database.SetDbConnection(application.Database.GetDbConnection());
+            return quiet;
         }
-        catch (InvalidOperationException)
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // The constructor takes no options, or needs an argument that only the application's factory has.
+            // The context takes no options, or needs something that only the application's factory supplies. The
+            // first instance works all the same.
+            quiet?.Dispose();
             return null;
         }
-        quiet.Database.SetDbConnection(application.Database.GetDbConnection());
-        return quiet;
     }
 
     /// <summary>Avoids <c>SaveChanges</c>, whose overrides and interceptors may need a current user.</summary>
@@ -138,13 +140,6 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
 
         string Column(string property) => sql.DelimitIdentifier(entity.GetProperty(property).GetColumnName());
     }
-}
-
-/// <summary>The database that a context uses. The name is empty if the server chooses it.</summary>
-internal sealed record DatabaseAddress(string Name, string? ConnectionString)
-{
-    public static DatabaseAddress Of(DbContext context) =>
-        new(context.Database.GetDbConnection().Database ?? "", context.Database.GetConnectionString());
 }
 
 /// <summary>The rows of an outbox at one moment.</summary>

@@ -42,11 +42,14 @@ public static class FloodPublishingHosting
     /// <summary>Fails the start if a filter would silently run in another scope than its caller's.</summary>
     internal static void ThrowIfFiltersLackScope(IServiceCollection services)
     {
-        if (NeedsScope(services)
-            && services.Any(service => service is PublisherDescriptor { Lifetime: ServiceLifetime.Singleton }))
+        // A decorator is a factory registration, and has the lifetime that the publisher had when it was decorated.
+        if (NeedsScope(services) && services.Any(service => service.ServiceType == typeof(IFloodPublisher)
+                && service.Lifetime == ServiceLifetime.Singleton
+                && service is PublisherDescriptor or { IsKeyedService: false, ImplementationFactory: not null }))
             throw new FloodConfigurationException(
-                "An IFloodPublishFilter is registered as a plain service, so IFloodPublisher cannot resolve it "
-                + "from the caller's scope. Register it with services.AddFloodPublishFilter<TFilter>() instead.");
+                "IFloodPublisher is a singleton, so it cannot resolve a publish filter from the caller's scope. "
+                + "Register the filter with services.AddFloodPublishFilter<TFilter>(), before any decorator of the "
+                + "publisher. Register a fake publisher as an instance.");
     }
 
     private static bool NeedsScope(IServiceCollection services) => services.Any(service =>
