@@ -41,7 +41,8 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
 
     public StoreCopyMonitor StoreCopy { get; } = new(node);
 
-    public PeerStoreTracker PeerStores => field ??= new(node, this);
+    public PeerStoreTracker PeerStores =>
+        field ??= new(node, () => HasStoredPeers && (ExpectsLink || DialsListedPeer));
 
     /// <summary>Whether a cluster or the application knows of other nodes; null if neither has reported.</summary>
     public bool? ExpectsPeers { get; set; }
@@ -71,7 +72,7 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     public bool ExpectsRecipients => ExpectsLink || _knowsDepartedMembers || node.At.Now < _expectsSuccessorUntil;
 
     /// <summary>True if the latest lookup lists an address that this node dials, other than its own.</summary>
-    public bool DialsListedPeer => targets.Exists(
+    private bool DialsListedPeer => targets.Exists(
         target => target.Answer.Outcome != DialOutcome.AnsweredBySelf && IsListed(target.Address.Text));
 
     /// <summary>The members that are dialled again because their links have ended without a graceful leave.</summary>

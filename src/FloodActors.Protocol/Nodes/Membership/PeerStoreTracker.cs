@@ -20,7 +20,9 @@ internal enum PeerStoreState
 /// <c>alone-after</c>, or else for an hour. A restarted node expects the stores of its previous run for the same time,
 /// while it knows of other nodes and has not met a store.
 /// </summary>
-internal sealed class PeerStoreTracker(NodeServices node, ExpectedMembers members)
+/// <param name="node">The node.</param>
+/// <param name="mayHaveEarlierPeers">Returns whether the peers of an earlier run may still exist.</param>
+internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarlierPeers)
 {
     private static readonly TimeSpan DefaultWait = TimeSpan.FromHours(1);
 
@@ -33,8 +35,7 @@ internal sealed class PeerStoreTracker(NodeServices node, ExpectedMembers member
         : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
         : PeerStoreState.None;
 
-    private bool ExpectsEarlierStores => !_hasMetStore && members.HasStoredPeers
-        && (members.ExpectsLink || members.DialsListedPeer) && IsRecent(node.State.Shared.StartedAt);
+    private bool ExpectsEarlierStores => !_hasMetStore && mayHaveEarlierPeers() && IsRecent(node.State.Shared.StartedAt);
 
     public void OnDisconnected(Peer peer, bool hasLeft)
     {
