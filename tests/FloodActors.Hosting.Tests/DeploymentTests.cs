@@ -216,7 +216,7 @@ public sealed partial class DeploymentTests
     private static IEnumerable<string> NamesIn(string expression) => Metric().Matches(expression)
         .Select(match => match.Value)
         .Where(name => name is not ("flood_node" or "flood_name" or "flood_peer" or "flood_subscriber" or "flood_topic"
-            or "flood_version" or "flood_group"))
+            or "flood_version" or "flood_group" or "flood_outbox"))
         .Select(name => Regex.Replace(name, "_(bucket|count|sum)$", ""));
 
     private static IEnumerable<string> Expressions(JsonElement element) => element.ValueKind switch
