@@ -35,7 +35,8 @@ internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarl
         : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
         : PeerStoreState.None;
 
-    private bool ExpectsEarlierStores => !_hasMetStore && mayHaveEarlierPeers() && IsRecent(node.State.Shared.StartedAt);
+    private bool ExpectsEarlierStores =>
+        !_hasMetStore && mayHaveEarlierPeers() && IsRecent(node.State.Shared.StartedAt);
 
     public void OnDisconnected(Peer peer, bool hasLeft)
     {
