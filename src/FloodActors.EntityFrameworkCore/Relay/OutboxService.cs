@@ -21,6 +21,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     private static readonly string Name = typeof(TContext).Name;
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MeasureIntervalPerMember = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
     private static readonly RetryBackoff Backoff = new() { Max = TimeSpan.FromSeconds(5) };
 
     private readonly OutboxMonitor _monitor = new(Name, root.GetRequiredService<ILogger<IFloodOutbox>>());
@@ -60,7 +61,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             // Do not wait for the cancellation's callbacks, in which a driver may contact an unreachable database.
             _ = stopping.CancelAsync();
             // An unfinished batch is safe to repeat, so a database that does not answer gets little time.
-            abandoning.CancelAfter(PollInterval);
+            abandoning.CancelAfter(StopTimeout);
             using (deadline.Register(abandoning.Cancel)) await running.ConfigureAwait(false);
         };
     }

@@ -26,10 +26,15 @@ internal sealed class ValidationFilter(
     /// <summary>False if a message with this header is always accepted. Cheap enough for the hot path.</summary>
     public bool Applies(ReadOnlySpan<byte> header) => settings.Validator is not null || ReservedTopics.Has(header);
 
+    /// <summary>Returns the rejection of a durable append to a topic that is not stored.</summary>
+    public static FloodRejection NotStored(string? why) =>
+        new(RejectReason.NoStore, $"The message cannot be persisted: {why}.");
+
     /// <summary>Returns the reason to reject a local append, or null to accept it.</summary>
     public FloodRejection? CheckAppend(in AppendRequest request)
     {
-        if (request.Until is not null && keys.Topics.IsUnstored(request.Header)) return NotStored(request.Header);
+        if (request.Until is not null && keys.Topics.IsUnstored(request.Header))
+            return NotStored(keys.Topics.WhyNotStored(MessageHeader.TextOf(MessageHeader.TopicOf(request.Header))!));
         if (ReservedTopics.IsKnown(request.Header))
         {
             return _reserved.Check(request.Header, request.Body.Length, self.Incarnation, isLocal: true, shared.Now)
@@ -132,12 +137,6 @@ internal sealed class ValidationFilter(
     {
         Refused?.Add(id, shared.Now);
         shared.Events.Raise(new MessageRefused(from.Id, id, reason) { Topic = category }, log.End);
-    }
-
-    private FloodRejection NotStored(ReadOnlySpan<byte> header)
-    {
-        var why = keys.Topics.WhyNotStored(MessageHeader.TextOf(MessageHeader.TopicOf(header))!);
-        return new FloodRejection(RejectReason.NoStore, $"The message cannot be persisted: {why}.");
     }
 
     /// <summary>True if the peer appears to have had the message before the link came up.</summary>

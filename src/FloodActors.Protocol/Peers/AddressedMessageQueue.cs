@@ -10,7 +10,7 @@ namespace FloodActors.Peers;
 /// </remarks>
 internal sealed class AddressedMessageQueue
 {
-    /// <summary>How long the result of <see cref="IsCongested"/> is reused, because it scans the queue.</summary>
+    /// <summary>How long the result of <see cref="IsCongested"/> is reused, to save scans of the queue.</summary>
     private const int CongestionCheckMs = 50;
 
     private readonly Queue<Entry> _queue = new();
@@ -89,7 +89,7 @@ internal sealed class AddressedMessageQueue
     }
 
     /// <summary>
-    /// True if shedding would shorten the wait. It would not if the queue is short, or if most of it is exempt.
+    /// True if shedding would shorten the wait. False if the queue is short, or most messages are exempt.
     /// </summary>
     private bool IsCongested(long now)
     {

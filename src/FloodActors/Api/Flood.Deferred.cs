@@ -1,3 +1,4 @@
+using FloodActors.Ingest;
 using FloodActors.Payloads;
 
 namespace FloodActors;
@@ -12,8 +13,8 @@ public sealed partial class Flood
     /// <exception cref="FloodRejectedException">The message cannot be encoded, or its topic is not stored.</exception>
     internal AppendRequest Defer(string topic, in PreparedAppend append)
     {
-        var rejection = append.Rejection ?? (Settings.WhyNotStored(topic) is { } why
-            ? Reject(new FloodRejection(RejectReason.NoStore, $"The message cannot be persisted: {why}.")) : null);
+        var rejection = append.Rejection
+            ?? (Settings.WhyNotStored(topic) is { } why ? Reject(ValidationFilter.NotStored(why)) : null);
         var span = StartAppendSpan(append.Subject);
         var request = Traced(append).Request;
         EndSpan(span, rejection is null ? new Appended(request.ContentId, true) : new Rejected(rejection));

@@ -1,6 +1,6 @@
 namespace FloodActors.EntityFrameworkCore.Tests.Postgres;
 
-/// <summary>One server for the tests of a class. It starts on first use, so skipped tests do not need it.</summary>
+/// <summary>Starts a test class's server on first use, so that skipped tests need no PostgreSQL.</summary>
 public sealed class PostgresFixture : IDisposable
 {
     private TemporaryPostgresServer? _server;
