@@ -25,6 +25,9 @@ internal sealed class HttpApiHandlers(
     /// </summary>
     private readonly SemaphoreSlim _dataLock = new(1);
 
+    /// <summary>Allows one search at a time, so that dashboards cannot occupy the node or its store.</summary>
+    private readonly SemaphoreSlim _listLock = new(1);
+
     private int _streamCount;
 
     public DeadLetterApi DeadLetters { get; } = new(node.Flood, settings, new CrossSiteGuard(settings, names));
@@ -110,6 +113,22 @@ internal sealed class HttpApiHandlers(
         }
     }
 
+    /// <summary>Serves one of the <see cref="PagedLists"/>.</summary>
+    public Task List(HttpContext context, PageReader read) => ApiRequests.ReportErrors(context, async () =>
+    {
+        Action<Utf8JsonWriter> write;
+        await _listLock.WaitAsync(context.RequestAborted);
+        try
+        {
+            write = await read(node.Flood, new ListQuery($"{context.Request.QueryString}"), context.RequestAborted);
+        }
+        finally
+        {
+            _listLock.Release();
+        }
+        await HttpResponses.Json(context, write);
+    });
+
     public async Task Data(HttpContext context)
     {
         await _dataLock.WaitAsync(context.RequestAborted);
@@ -145,6 +164,10 @@ internal sealed class HttpApiHandlers(
     /// Appends <c>{"text": "..."}</c> or <c>{"json": value}</c>, and responds once the message is in the log.
     /// </summary>
     public Task Append(HttpContext context) => _posts.Append(context);
+
+    /// <summary>Sets or removes a map's value, but refuses a value that this node's map could not decode.</summary>
+    public Task EditMap(HttpContext context) =>
+        ApiRequests.ReportErrors(context, () => _posts.Append(context, editsMap: true));
 
     private static async Task WriteData(
         HttpContext context, FloodData data, CancellationToken cancellation)

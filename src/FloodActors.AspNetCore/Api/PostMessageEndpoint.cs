@@ -7,18 +7,18 @@ using Microsoft.AspNetCore.Http.Features;
 namespace FloodActors.AspNetCore;
 
 /// <summary>
-/// Serves <c>POST /api/messages</c>. Bodies are read concurrently within a shared memory budget and a timeout. They are
-/// converted to messages one at a time, because conversion needs several times a body's size.
+/// Serves <c>POST /api/messages</c> and <c>/api/maps/edit</c>. Bodies are read concurrently within a shared memory
+/// budget and a timeout. They are converted one at a time, because conversion needs several times a body's size.
 /// </summary>
 internal sealed class PostMessageEndpoint(Flood flood, FloodPageOptions settings, CrossSiteGuard guard)
 {
     private readonly RequestBodyPool _bodies = new(settings.BodyBytes);
     private readonly SemaphoreSlim _conversionLock = new(1);
 
-    public async Task Append(HttpContext context)
+    public async Task Append(HttpContext context, bool editsMap = false)
     {
         if (!await guard.Admit(context, PostedMessageParser.Usage)) return;
-        var (append, refusal) = await Read(context);
+        var (append, refusal) = await Read(context, editsMap);
         if (append is null)
         {
             // Close the connection, because the rest of the body is unread.
@@ -30,7 +30,8 @@ internal sealed class PostMessageEndpoint(Flood flood, FloodPageOptions settings
     }
 
     /// <summary>Reads the body and starts the append, or returns an HTTP error.</summary>
-    private async Task<(Task<AppendResult>? Append, (int Status, string Text) Refusal)> Read(HttpContext context)
+    private async Task<(Task<AppendResult>? Append, (int Status, string Text) Refusal)> Read(
+        HttpContext context, bool editsMap)
     {
         var maxBytes = settings.MaxBodyBytes(flood.Settings);
         if (context.Request.ContentLength > maxBytes) return (null, TooLarge(context, maxBytes));
@@ -59,7 +60,7 @@ internal sealed class PostMessageEndpoint(Flood flood, FloodPageOptions settings
             // AppendTo encodes the payload before it returns, so the body can then be released. From then on, the
             // message counts against the limit of the node's append queue.
             var message = PostedMessageParser.Read(Utf8InputConverter.AsUtf8(body.Bytes), flood.Settings.JsonMaxDepth);
-            return (message.AppendTo(flood), default);
+            return (editsMap ? await StartEdit(message) : message.AppendTo(flood), default);
         }
         catch (FormatException e)
         {
@@ -73,6 +74,15 @@ internal sealed class PostMessageEndpoint(Flood flood, FloodPageOptions settings
         {
             _conversionLock.Release();
         }
+    }
+
+    private async Task<Task<AppendResult>> StartEdit(OutgoingMessage message)
+    {
+        if (message is not { Topic: { } topic, Key: { } key, Text: null })
+            throw new ArgumentException("Send \"topic\", \"key\", and either \"json\" or \"removed\": true.");
+        if (message.Removes) return message.AppendTo(flood);
+        using var value = JsonDocument.Parse(message.Json, new() { MaxDepth = flood.Settings.JsonMaxDepth });
+        return await MapValueEditor.StartAsync(flood, topic, key, value.RootElement, message.Headers);
     }
 
     /// <summary>

@@ -18,7 +18,7 @@ namespace FloodActors.AspNetCore;
 internal sealed class DashboardUpdateStream(LocalNodeDescription node, ThroughputHistorySampler history)
 {
     /// <summary>The maximum number of bytes of a payload that the dashboard shows.</summary>
-    public const int MaxPayloadBytes = 4000;
+    public const int MaxPayloadBytes = ListQuery.MaxPayloadBytes;
 
     private const int BatchesPerStatus = 4;
 
@@ -73,7 +73,11 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
         json.WriteNumber("passedOver", isFirst ? 0 : passedOver);
         json.WriteStartArray("events");
         foreach (var floodEvent in events.Where(NodeStateJsonWriter.IsReported))
-            NodeStateJsonWriter.Event(json, floodEvent, MaxPayloadBytes);
+        {
+            if (NodeStateJsonWriter.MessageOf(floodEvent) is { } message)
+                NodeStateJsonWriter.DetailedMessage(json, message, MaxPayloadBytes);
+            else NodeStateJsonWriter.Event(json, floodEvent, MaxPayloadBytes);
+        }
         json.WriteEndArray();
         End(context, json);
     }
@@ -99,6 +103,7 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
         long published = 0, received = 0;
         IReadOnlyList<PeerInfo> peers = [];
         IReadOnlyList<NamedSubscriber> subscribers = [];
+        IReadOnlyList<UndecodableJson> undecodable = [];
         try
         {
             (stats, published, received) =
@@ -106,6 +111,8 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
             peers = await node.Flood.PeersAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             subscribers =
                 await node.Flood.SubscribersAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
+            undecodable = await MapView.ReadUndecodableAsync(node.Flood)
+                .WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
         }
         catch (TimeoutException)
         {
@@ -139,6 +146,7 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
         }
         json.WriteEndArray();
         json.WriteNumber("others", others);
+        AdminJson.WriteUndecodable(json, undecodable);
         End(context, json);
     }
 

@@ -59,7 +59,14 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
             "/api/dead-letters/discard", (here, context) => here._api.DeadLetters.Discard(context), HttpMethods.Post);
         MapRoute("/api/events", (here, context) => here._api.Events(context), HttpMethods.Get);
         MapRoute("/api/page", (here, context) => here._api.Page(context), HttpMethods.Get);
+        // This POST changes nothing. If the application or a proxy denies it, the dashboard hides its actions.
+        MapRoute(
+            "/api/page/access",
+            (_, context) => HttpResponses.Json(context, json => json.WriteBoolean("mayChange", true)), HttpMethods.Post);
         MapRoute("/api/messages", (here, context) => here._api.Append(context), HttpMethods.Post);
+        MapRoute("/api/maps/edit", (here, context) => here._api.EditMap(context), HttpMethods.Post);
+        foreach (var (name, read) in PagedLists.ByName)
+            MapRead($"/api/{name}", (here, context) => here._api.List(context, read));
         // Unknown API paths get a JSON error instead of a bare status code.
         routes.Map("/api/{**name}", Guarded((_, context) => WriteRoutingError(context, allowed)))
             .WithOrder(int.MaxValue);

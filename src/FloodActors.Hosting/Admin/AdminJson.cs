@@ -11,10 +11,12 @@ namespace FloodActors.Hosting.Admin;
 /// JSON object. Scripts read the fields of the records below, so their names and order must not change.
 /// </summary>
 [JsonSerializable(typeof(IEnumerable<GroupJson>))]
+[JsonSerializable(typeof(IEnumerable<MapJson>))]
 [JsonSerializable(typeof(IEnumerable<NodeJson>))]
 [JsonSerializable(typeof(IEnumerable<PeerJson>))]
 [JsonSerializable(typeof(IEnumerable<SubscriberJson>))]
 [JsonSerializable(typeof(IEnumerable<TopicJson>))]
+[JsonSerializable(typeof(IEnumerable<UndecodableJson>))]
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 internal sealed partial class AdminJson : JsonSerializerContext
 {
@@ -26,6 +28,12 @@ internal sealed partial class AdminJson : JsonSerializerContext
                 one => new MemberJson(one.Node, one.IsSelf, NameOf(one.State), one.Partitions, one.InFlight)),
             group.Quorum is { } quorum ? new(quorum.HasMajority, quorum.Voters, quorum.MissingVoters) : null,
             group.IsHealthy, group.Problems)));
+
+    public static void WriteMaps(Utf8JsonWriter json, IEnumerable<MapJson> maps) =>
+        Write(json, "maps", Default.IEnumerableMapJson, maps);
+
+    public static void WriteUndecodable(Utf8JsonWriter json, IEnumerable<UndecodableJson> maps) =>
+        Write(json, "undecodable", Default.IEnumerableUndecodableJson, maps);
 
     public static void WriteNodes(Utf8JsonWriter json, IEnumerable<FloodNode> nodes) =>
         Write(json, "nodes", Default.IEnumerableNodeJson, nodes.Select(node => new NodeJson(
@@ -71,6 +79,10 @@ internal sealed record GroupJson(
 internal sealed record MemberJson(string Node, bool Self, string State, int Partitions, int InFlight);
 
 internal sealed record QuorumJson(bool Majority, IReadOnlyList<string> Voters, IReadOnlyList<string> Missing);
+
+internal sealed record MapJson(string Name, int Keys, int Undecodable, string? Type);
+
+internal sealed record UndecodableJson(string Map, int Count);
 
 internal sealed record NodeJson(
     string Name, string Address,

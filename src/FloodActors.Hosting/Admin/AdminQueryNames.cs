@@ -14,4 +14,10 @@ internal static class AdminQueryNames
 
     /// <summary>A space and a text to find may follow this name.</summary>
     public const string Topics = "topics";
+
+    // A query string may follow the names of the paged lists.
+    public const string History = "history";
+    public const string Maps = "maps";
+    public const string MapValues = "maps/values";
+    public const string Scheduled = "scheduled";
 }

@@ -14,6 +14,9 @@ internal sealed class AdminSocketServer : IAsyncDisposable
     /// <summary>The maximum length of a query, including its line ending.</summary>
     private const int MaxQueryBytes = 256;
 
+    /// <summary>The maximum length of a query with a query string, which is that of a web server's URL.</summary>
+    private const int MaxListQueryBytes = 8 << 10;
+
     /// <summary>The time that a client has to send its query.</summary>
     private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5);
 
@@ -94,6 +97,11 @@ internal sealed class AdminSocketServer : IAsyncDisposable
             {
                 await Write(json, query).ConfigureAwait(false);
             }
+            catch (ArgumentException e)
+            {
+                json.WriteString("reason", ExceptionFormatter.Of(e));
+                json.WriteBoolean("invalid", true);
+            }
             catch (Exception e) when (e is (InvalidOperationException and not ObjectDisposedException)
                 or FloodStoreException)
             {
@@ -113,8 +121,8 @@ internal sealed class AdminSocketServer : IAsyncDisposable
     /// <summary>Reads the first line. Returns null if the line is too long.</summary>
     private static async Task<string?> ReadQuery(Stream stream, CancellationToken cancellation)
     {
-        var buffer = new byte[MaxQueryBytes];
-        for (var length = 0; length < buffer.Length;)
+        var buffer = new byte[MaxListQueryBytes];
+        for (var length = 0; length < (buffer.Contains((byte)'?') ? MaxListQueryBytes : MaxQueryBytes);)
         {
             var read = await stream.ReadAsync(buffer.AsMemory(length), cancellation).ConfigureAwait(false);
             length += read;
@@ -152,6 +160,9 @@ internal sealed class AdminSocketServer : IAsyncDisposable
             case var _ when query.Split(' ')[0] == AdminQueryNames.Topics:
                 var find = query[AdminQueryNames.Topics.Length..].Trim();
                 AdminJson.WriteTopics(json, await TopicView.ReadAsync(_node.Flood, find).ConfigureAwait(false));
+                break;
+            case var _ when query.Split('?')[0] is var name && PagedLists.ByName.TryGetValue(name, out var read):
+                (await read(_node.Flood, new ListQuery(query[name.Length..]), _end.Token).ConfigureAwait(false))(json);
                 break;
             case AdminQueryNames.Stats:
                 NodeStateJsonWriter.Stats(json, await _node.Flood.StatsAsync().ConfigureAwait(false));

@@ -23,7 +23,8 @@ internal sealed record DroppedJson(string Event, PayloadJson Payload, int? Size)
 internal sealed record MessageJson(
     string Event, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Peer, string Origin,
     string? Stream, string? Topic, string? Key, bool? Removed, PayloadJson Payload, int? Size, int Hops, long? Position,
-    string? Time, IReadOnlyDictionary<string, string>? Headers);
+    string? Time, IReadOnlyDictionary<string, string>? Headers, string? Id = null, string? Kind = null,
+    string? TraceId = null, string? Error = null);
 
 /// <summary>The statistics that follow the node's counters.</summary>
 internal sealed record StatsJson(

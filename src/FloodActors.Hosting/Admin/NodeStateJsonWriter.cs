@@ -73,6 +73,16 @@ internal static class NodeStateJsonWriter
     public static void DataMessage(Utf8JsonWriter json, FloodMessage message, int maxPayloadBytes = int.MaxValue) =>
         Write(json, RecordOf(new PayloadJson(message, maxPayloadBytes)));
 
+    /// <summary>Writes a message with its id, kind and trace id, and the reason if it cannot be decoded.</summary>
+    public static void DetailedMessage(Utf8JsonWriter json, FloodMessage message, int maxBytes, string? error = null) =>
+        Write(json, RecordOf(new PayloadJson(message, maxBytes)) with
+        {
+            Id = message.Id.ToString(), Kind = KindOf(message), TraceId = message.Trace?.TraceId.ToString(),
+            Error = error,
+        });
+
+    public static string KindOf(FloodMessage message) => JsonNamingPolicy.CamelCase.ConvertName($"{message.Kind}");
+
     /// <summary>Writes a node's log messages and the latest value of each key into the open JSON object.</summary>
     public static void Data(Utf8JsonWriter json, FloodData data)
     {

@@ -25,7 +25,8 @@ public sealed partial class Flood
         FloodRange? range = null, CancellationToken cancellation = default) =>
         CreateLogReader().ReadAsync(range ?? new FloodRange(), cancellation);
 
-    internal RunningNodeLogReader CreateLogReader() => new(this, _shared.Store);
+    internal RunningNodeLogReader CreateLogReader(bool includesCatchUpWindow = false) =>
+        new(this, _shared.Store, includesCatchUpWindow);
 
     /// <summary>
     /// Makes an online backup of this node's store, containing everything that was stored when the call was made.

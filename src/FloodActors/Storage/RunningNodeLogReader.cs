@@ -3,13 +3,18 @@ using FloodActors.Nodes;
 namespace FloodActors.Storage;
 
 /// <summary>Reads the log of a running node: recent messages from memory, and older messages from the store.</summary>
-internal sealed class RunningNodeLogReader(Flood flood, IMessageStore? store) : LogReader
+internal sealed class RunningNodeLogReader(Flood flood, IMessageStore? store, bool includesCatchUpWindow) : LogReader
 {
     public override async ValueTask<(long First, long Next)> GetBoundsAsync(CancellationToken cancellation) =>
         await flood.Invoke(node => (
-            node.State.StoredLog.HasStore
-                ? Math.Min(node.State.StoredLog.First, node.State.Log.DataStart) : node.State.Log.DataFirst,
+            node.State.StoredLog.HasStore ? Math.Min(node.State.StoredLog.First, node.State.Log.DataStart)
+                : includesCatchUpWindow ? Math.Min(node.State.Log.First, node.State.Log.DataFirst)
+                : node.State.Log.DataFirst,
             node.State.Log.Next)).WaitAsync(cancellation).ConfigureAwait(false);
+
+    /// <inheritdoc cref="ReadAsync(LogRangeQuery, CancellationToken)"/>
+    public ValueTask<LogRangePage> ReadPageAsync(LogRangeQuery query, CancellationToken cancellation) =>
+        ReadAsync(query, cancellation);
 
     protected override async ValueTask<LogRangePage> ReadAsync(LogRangeQuery query, CancellationToken cancellation)
     {
@@ -31,13 +36,13 @@ internal sealed class RunningNodeLogReader(Flood flood, IMessageStore? store) : 
     /// Returns a page from memory. If the range starts before the in-memory log, returns no page, and the position up
     /// to which the store must be read.
     /// </summary>
-    private static (LogRangePage? Page, long Stored) ReadFromMemory(Node node, LogRangeQuery query)
+    private (LogRangePage? Page, long Stored) ReadFromMemory(Node node, LogRangeQuery query)
     {
         var (log, storedLog) = (node.State.Log, node.State.StoredLog);
         var stored = Math.Min(Math.Min(log.First, storedLog.Stored), query.Before);
         if (storedLog.HasStore && query.From < stored) return (null, stored);
-        // Without a store, a read covers the messages within capacity, and not the catch-up window.
-        var buffered = storedLog.HasStore ? log.First : log.DataStart;
+        // Without a store, a read normally covers only the messages within capacity.
+        var buffered = storedLog.HasStore || includesCatchUpWindow ? log.First : log.DataStart;
         if (log.TopicBuffers is not null && query.From < buffered)
         {
             // Messages that were evicted from the main in-memory log may still be in a topic's own buffer.

@@ -14,13 +14,22 @@ namespace FloodActors.Topics;
 /// </summary>
 internal sealed class ReplicatedMapUpdater<T>(
     Flood flood, string topic, TopicMessageDecoder<T> reader, Action<MessageUndecodable>? onUndecodable)
-    : SubscriberDeliverySink
+    : SubscriberDeliverySink, IOpenMap
 {
     private readonly TaskCompletionSource _loaded = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _keysGate = new(); // keeps the keys of Values unchanged while they are counted
+    private readonly ConcurrentDictionary<string, string> _undecodable = []; // a key leaves with its next change
     private int _raisingThread;
 
     public event Action<FloodMapChange<T>>? Changed;
+
+    string IOpenMap.Topic => topic;
+
+    public Type ValueType => typeof(T);
+
+    public string CodecName => reader.Codec.Name;
+
+    public IReadOnlyDictionary<string, string> Undecodable => _undecodable;
 
     /// <summary>The writes made through this map whose callers are waiting for the map to show them.</summary>
     public PendingMapWrites Writes { get; } = new();
@@ -55,6 +64,9 @@ internal sealed class ReplicatedMapUpdater<T>(
     public bool TryGetValue(string key, [MaybeNullWhen(false)] out T value) =>
         Unapplied is { IsEmpty: false } unapplied && unapplied.TryGet(key, out var update)
             ? TryGetValue(key, update, out value) : Values.TryGetValue(key, out value);
+
+    public string? WhyUndecodable(FloodMessage value) =>
+        reader.IsSibling(value) || TryRead(value, out _, out var undecodable) ? null : undecodable.Reason;
 
     public override void OnMessage(FloodMessage message, bool isDrop)
     {
@@ -149,15 +161,14 @@ internal sealed class ReplicatedMapUpdater<T>(
         CountFailure(undecodable.Message);
         // Without a callback, the application cannot tell a removal from a mistyped value, so keep the last good one.
         if (onUndecodable is null) UndecodableValueLog.Log(flood, undecodable, Values.ContainsKey(key));
-        else
-        {
-            Remove(key);
-            onUndecodable(undecodable);
-        }
+        else Remove(key);
+        _undecodable[key] = undecodable.Reason;
+        onUndecodable?.Invoke(undecodable);
     }
 
     private void Set(string key, T value)
     {
+        _undecodable.TryRemove(key, out _);
         lock (_keysGate) Values[key] = value;
         RaiseChanged(new FloodMapChange<T>(key, value));
     }
@@ -198,6 +209,7 @@ internal sealed class ReplicatedMapUpdater<T>(
 
     private void Remove(string key)
     {
+        _undecodable.TryRemove(key, out _);
         lock (_keysGate)
             if (!Values.TryRemove(key, out _)) return;
         RaiseChanged(new FloodMapChange<T>(key));

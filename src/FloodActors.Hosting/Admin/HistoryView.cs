@@ -1,0 +1,87 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using FloodActors.Storage;
+
+namespace FloodActors.Hosting.Admin;
+
+/// <summary>Lists a node's newest messages, from its store or else from its catch-up window.</summary>
+internal static class HistoryView
+{
+    /// <summary>Bounds a request. It must suffice to halve <see cref="FirstWindow"/> down to one position.</summary>
+    private const int MaxReads = 32;
+
+    private const int MaxBytesPerRead = 1 << 20;
+    private const int FirstWindow = 256;
+
+    public static async Task<Action<Utf8JsonWriter>> ReadAsync(
+        Flood flood, ListQuery query, CancellationToken cancellation)
+    {
+        var (id, find) = (IdOf(query), query.Find);
+        var reader = flood.CreateLogReader(includesCatchUpWindow: true);
+        var (first, end) = await reader.GetBoundsAsync(cancellation).ConfigureAwait(false);
+        var range = new LogRangeQuery(first, Math.Min(end, query.Number("cursor") ?? end))
+        {
+            Topic = query.Topic is { } topic ? Encoding.UTF8.GetBytes(topic) : null, MaxBytes = MaxBytesPerRead,
+        };
+        // The position is only a hint, because a load balancer may have sent the request to another node.
+        if (id is not null && query.Number("position") is { } hint
+            && await FirstFromAsync(hint).ConfigureAwait(false) is { } hinted && hinted.Id == id)
+            range = range with { Before = hinted.Position + 1 };
+        var (found, reached) = await ScanBackwardsAsync(
+            reader, range, id is null ? query.Limit : 1, Matches, cancellation).ConfigureAwait(false);
+        var oldest = await FirstFromAsync(reached).ConfigureAwait(false);
+        var isDone = reached <= first || (id is not null && found.Count > 0);
+        return json =>
+        {
+            json.WriteStartArray("messages");
+            var maxBytes = id is null ? ListQuery.MaxPayloadBytes : int.MaxValue;
+            foreach (var message in found) NodeStateJsonWriter.DetailedMessage(json, message, maxBytes);
+            json.WriteEndArray();
+            json.WriteString("next", isDone ? null : reached.ToString(CultureInfo.InvariantCulture));
+            json.WriteNumber("scanned", range.Before - reached);
+            json.WriteString("scannedTo", AdminJson.Time(oldest?.Received));
+            json.WriteString("source", flood.Settings.StorePath.Length > 0 ? "store" : "memory");
+        };
+
+        bool Matches(FloodMessage message) => !ReservedTopics.Has(message.Header)
+            && (id is null ? MessageSearch.Matches(message, find) : message.Id == id);
+
+        async Task<FloodMessage?> FirstFromAsync(long position) => position >= end ? null
+            : (await reader.ReadPageAsync(new(position, end) { MaxBytes = 1 }, cancellation).ConfigureAwait(false))
+                .FirstFrom(position);
+    }
+
+    /// <summary>
+    /// Returns the newest matches, and the position down to which the range was searched. The log can only be read
+    /// forwards, so the scan uses windows, and adapts their length to what one bounded read covers.
+    /// </summary>
+    private static async Task<(List<FloodMessage> Found, long Reached)> ScanBackwardsAsync(
+        RunningNodeLogReader reader, LogRangeQuery range, int limit, Func<FloodMessage, bool> matches,
+        CancellationToken cancellation)
+    {
+        List<FloodMessage> found = [];
+        var (reached, window) = (range.Before, (long)FirstWindow);
+        for (var reads = 0; reads < MaxReads && reached > range.From; reads++)
+        {
+            var from = Math.Max(range.From, reached - window);
+            var page = await reader.ReadPageAsync(range with { From = from, Before = reached }, cancellation)
+                .ConfigureAwait(false);
+            if (page.Next > from && page.Next < reached)
+            {
+                window = Math.Min(reached - page.Next, window / 2);
+                continue;
+            }
+            found.AddRange(page.Messages.Reverse().Where(matches).Take(limit - found.Count));
+            if (found.Count == limit) return (found, found[^1].Position);
+            if (page.Messages.Sum(message => (long)message.AccountedSize) < MaxBytesPerRead / 2) window *= 2;
+            reached = from;
+        }
+        return (found, reached);
+    }
+
+    private static MessageId? IdOf(ListQuery query) => query["id"] is not { } text ? null
+        : text.Length == 32 && UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, null, out var id)
+            ? new MessageId((ulong)(id >> 64), (ulong)(id & ulong.MaxValue))
+            : throw new ArgumentException("\"id\" must have 32 hexadecimal digits.");
+}
