@@ -57,6 +57,9 @@ internal static class ConsumerGroupKeyFormat
     /// <summary>The key that marks a group as deleted for as long as the group has no checkpoint.</summary>
     public static string Deletion(string hash) => $"x:{hash}:deleted";
 
+    /// <summary>The key that says whether an operator has paused a group.</summary>
+    public static string Pause(string hash) => $"s:{hash}:pause";
+
     public static bool IsCheckpoint(string key) => key.StartsWith("c:", StringComparison.Ordinal);
 
     public static bool IsDeadLetter(string key) => key.StartsWith("d:", StringComparison.Ordinal);

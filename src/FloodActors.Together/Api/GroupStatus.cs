@@ -11,6 +11,9 @@ public sealed record GroupStatus(string Name, string? Topic)
     /// <summary>The state of this node's member, or of the group as a whole if the node has none.</summary>
     public GroupState State { get; init; }
 
+    /// <summary>The operator's pause; null if there is none. It is set whatever the <see cref="State"/> is.</summary>
+    public GroupPause? Pause { get; init; }
+
     /// <summary>The number of the current partition assignment. It rises with every rebalance.</summary>
     public long Generation { get; init; }
 
@@ -35,6 +38,15 @@ public sealed record GroupStatus(string Name, string? Topic)
     /// </summary>
     internal long? DueUnixMs { get; init; }
 
+    /// <summary>When the oldest unfinished message arrived or came due; null if none is due.</summary>
+    internal DateTimeOffset? OldestWaitingSince { get; init; }
+
+    /// <summary>The successful calls of all <see cref="Members"/>. The sum falls when a member leaves.</summary>
+    internal long Handled => Members.Aggregate(0L, (sum, member) => sum + member.Handled);
+
+    /// <summary>The failed calls of all <see cref="Members"/>. The sum falls when a member leaves.</summary>
+    internal long Failed => Members.Aggregate(0L, (sum, member) => sum + member.Failed);
+
     /// <summary>The reasons why work is stalled or at risk, as sentences for an operator.</summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
@@ -57,6 +69,12 @@ public sealed record GroupMemberStatus(string Node)
 
     /// <summary>The member's running handler calls. For another node the figure can be a few seconds old.</summary>
     public int InFlight { get; init; }
+
+    /// <summary>The member's successful calls since it started; 0 for a singleton task or an earlier release.</summary>
+    internal long Handled { get; init; }
+
+    /// <summary>The member's failed calls since it started; 0 for a singleton task or an earlier release.</summary>
+    internal long Failed { get; init; }
 }
 
 /// <summary>The state of a group's quorum.</summary>
@@ -102,4 +120,9 @@ public enum GroupState
 
     /// <summary>The group has no reachable member. Its messages wait in the stores.</summary>
     NoMembers = 8,
+
+    /// <summary>
+    /// The member starts no calls, because an operator has paused the group. See <see cref="GroupStatus.Pause"/>.
+    /// </summary>
+    PausedByOperator = 9,
 }

@@ -58,7 +58,7 @@ public sealed class SingletonTask : IAsyncDisposable
 /// Rises whenever another node takes over. A database that remembers the highest token can reject the writes of a node
 /// that was paused or cut off.
 /// </param>
-/// <param name="Cancellation">Fires when another node may take over, and when this node leaves.</param>
+/// <param name="Cancellation">Fires when another node may take over, this node leaves, or the task is paused.</param>
 public sealed record SingletonContext(long FencingToken, CancellationToken Cancellation);
 
 /// <summary>The options of a singleton task.</summary>

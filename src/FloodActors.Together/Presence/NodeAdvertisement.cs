@@ -81,7 +81,18 @@ internal readonly record struct GroupMembershipDto(
     [property: JsonPropertyName("name")] string Name,
     [property: JsonPropertyName("id")] ulong Id,
     [property: JsonPropertyName("rule")] string Rule,
-    [property: JsonPropertyName("isAtWork")] bool IsAtWork);
+    [property: JsonPropertyName("isAtWork")] bool IsAtWork)
+{
+    /// <summary>
+    /// The start of the operator's pause that the member honours, in Unix milliseconds; 0 if there is none. Null for a
+    /// member of an earlier release, which cannot be paused.
+    /// </summary>
+    [JsonPropertyName("pausedSince")]
+    public long? PausedSince { get; init; }
+
+    [JsonIgnore]
+    public bool IsPaused => PausedSince is not (null or 0);
+}
 
 [JsonSerializable(typeof(NodeAdvertisement))]
 [JsonSourceGenerationOptions(

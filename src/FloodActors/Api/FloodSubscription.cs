@@ -45,6 +45,15 @@ public sealed class FloodSubscription : IAsyncDisposable
     internal bool HasPostponed => _sink.Batch.DueTicks > DateTime.UtcNow.Ticks;
 
     /// <summary>
+    /// True until every message has been handled or dead-lettered, or waits for a requested delay that outlasts
+    /// <paramref name="horizon"/>. Call it on the node's thread.
+    /// </summary>
+    internal bool HasWorkWithin(TimeSpan horizon) => _sink is { IsClosed: false, State: { } state }
+        && (!_sink.Batch.DeadLetterUpdates.IsEmpty
+            || ((state.AwakeIndex >= 0 || _sink.FinishedMessages < state.DeliveredMessages)
+                && (_sink as DurableHandlerSink)?.IsPostponedBeyond(horizon) != true));
+
+    /// <summary>
     /// Stops delivery and waits for the handler call in progress. No call starts after this method is invoked. When it
     /// is invoked from the handler itself, it does not wait.
     /// </summary>

@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// A keyed value in <see cref="GroupMessageDto.Topic"/> that holds a checkpoint, a dead letter or a postponed
+/// A keyed value in <see cref="GroupMessageDto.Topic"/> that holds a checkpoint, a pause, a dead letter or a postponed
 /// message. All are stored as keyed values because those reach every node and are not deleted by retention. Older
 /// releases relay these values and otherwise ignore them. A record in
 /// <see cref="ConsumerGroupKeyFormat.RelocationTopic"/> has the same form as the value for a postponed message.
@@ -27,6 +27,10 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
     /// <summary>The finished messages of a deleted group, as an encoded <see cref="MessageIdRangeSet"/>.</summary>
     [JsonPropertyName("deleted")]
     public byte[]? Deleted { get; init; }
+
+    /// <summary>The operator's pause. Under the pause's key, null means that the group has been resumed.</summary>
+    [JsonPropertyName("pause")]
+    public PauseDto? Pause { get; init; }
 
     public static FloodTopic<GroupValueDto> TopicOf(Flood flood) =>
         flood.Topic(GroupMessageDto.Topic, GroupMessageJsonContext.Default.GroupValueDto);
@@ -62,6 +66,8 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
                 "the key does not match the postponed message");
             GroupMessageCodec.Validate(attempt);
         }
+        GroupMessageCodec.Require(
+            value.Pause is null || key == ConsumerGroupKeyFormat.Pause(hash), "the key does not match the pause");
         return value;
     }
 
@@ -75,6 +81,11 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
         return value.Postponed;
     }
 }
+
+/// <summary>An operator's pause. The times are only for display, because the value's TTL ends the pause.</summary>
+internal sealed record PauseDto(
+    [property: JsonPropertyName("since")] DateTimeOffset Since,
+    [property: JsonPropertyName("until")] DateTimeOffset? Until = null);
 
 /// <summary>The names in a <see cref="GroupValueDto"/>, which can be read even if the rest is invalid.</summary>
 internal sealed record GroupNameDto(
@@ -124,6 +135,18 @@ internal sealed record CheckpointDto(
     /// </summary>
     [JsonPropertyName("dueAt")]
     public long? DueUnixMs { get; init; }
+
+    /// <summary>The author's successful calls since it started.</summary>
+    [JsonPropertyName("handled"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Handled { get; init; }
+
+    /// <summary>The author's failed calls since it started.</summary>
+    [JsonPropertyName("failed"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Failed { get; init; }
+
+    /// <summary>When the oldest unfinished message arrived or came due. Null if none is due.</summary>
+    [JsonPropertyName("waitingSince")]
+    public DateTimeOffset? OldestWaitingSince { get; init; }
 }
 
 /// <summary>A dead-lettered message with its payload. It is void once a checkpoint lists the message as finished.

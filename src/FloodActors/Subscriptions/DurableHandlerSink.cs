@@ -15,7 +15,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     private const long MaxDelayMs = 365_000 * TimeSpan.MillisecondsPerDay;
 
     private readonly HandlerRetryState _retry = new(options.Attempts, BackoffOf(options), options.RetriesDeadLetters);
-    private DateTimeOffset? _dueByTestClock;
+    private volatile RequestedDelay? _delay; // null once the wait has ended
     private bool _isCopied; // the store has been asked to copy the current message
 
     public override bool CommitsManually => options.SetsPlace;
@@ -36,6 +36,10 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     public override object Handler => invoker.Source;
 
     private (HandlerInvoker, SubscriberOptions) Arguments => (invoker, options);
+
+    /// <summary>Whether delivery waits for a requested delay that outlasts the given time. Thread-safe.</summary>
+    public bool IsPostponedBeyond(TimeSpan time) => _delay is { } delay && delay.DueAt - DateTime.UtcNow > time
+        && !(invoker.TestClock?.GetUtcNow() >= delay.DueByTestClock);
 
     public override void TransferTo(SubscriberDeliverySink owner)
     {
@@ -82,6 +86,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
                 }
             }
             if (await StopsBeforeNextCallAsync().ConfigureAwait(false)) break;
+            _delay = null;
             if (options.Attempts is not null) entry?.RecordStart(_retry.Attempts + 1);
             // Read a test's clock before the call, because the test may advance it as soon as the handler has run.
             var testTime = invoker.TestClock?.GetUtcNow();
@@ -149,8 +154,9 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
     /// <summary>Records when the message is due, and has the store copy it.</summary>
     private void OnDelayRequested(FloodMessage message, TimeSpan delay, DateTimeOffset? testTime)
     {
-        _dueByTestClock = testTime is { } start ? PostponedCopies.DueAt(start, delay) : null;
-        Batch.DueTicks = DateTime.UtcNow.AddMilliseconds(_retry.WaitMs).Ticks;
+        var dueAt = DateTime.UtcNow.AddMilliseconds(_retry.WaitMs);
+        _delay = new(dueAt, testTime is { } start ? PostponedCopies.DueAt(start, delay) : null);
+        Batch.DueTicks = dueAt.Ticks;
         // Dead letters and keyed values already outlive retention.
         if (_isCopied || _retry.IsRedelivery || message.Position < 0) return;
         _isCopied = true;
@@ -159,11 +165,11 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
 
     private async Task<bool> StopsBeforeNextCallAsync()
     {
-        if (_dueByTestClock is not { } dueAt) return await StopsWithinAsync(_retry.WaitMs).ConfigureAwait(false);
+        if (_delay?.DueByTestClock is null) return await StopsWithinAsync(_retry.WaitMs).ConfigureAwait(false);
         while (!await StopsWithinAsync(TestClockPollMs).ConfigureAwait(false))
         {
-            if (invoker.TestClock!.GetUtcNow() < dueAt && DateTime.UtcNow.Ticks < Batch.DueTicks) continue;
-            (_dueByTestClock, Batch.DueTicks) = (null, DateTime.UtcNow.Ticks);
+            if (IsPostponedBeyond(TimeSpan.Zero)) continue;
+            Batch.DueTicks = DateTime.UtcNow.Ticks;
             return false;
         }
         return true;
@@ -182,4 +188,6 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
         }
         return false;
     }
+
+    private sealed record RequestedDelay(DateTime DueAt, DateTimeOffset? DueByTestClock);
 }

@@ -155,6 +155,8 @@ internal sealed class RebalanceProposer(
 
     private bool HasSuspect(View view)
     {
+        // A paused member is silent although it has work.
+        if (context.IsPausedByOperator) return false;
         if (context.Now - _suspicionCheckedAt < SuspicionCheckIntervalMs) return _hasSuspect;
         _suspicionCheckedAt = context.Now;
         return _hasSuspect = barrier.IsAnySuspect(view, context.Queues.WithWork, detector.IsMonitored, context.Now);

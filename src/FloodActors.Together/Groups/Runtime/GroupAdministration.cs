@@ -45,13 +45,15 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
     public async Task<bool> DeleteAsync()
     {
         var state = await LoadAsync().ConfigureAwait(false);
-        if (state is { Checkpoints.Count: 0, DeadLetterIds.Count: 0 }) return false;
+        if (state is { Checkpoints.Count: 0, DeadLetterIds.Count: 0, Pause: null }) return false;
         var copies = await flood.IsGroupAsync(group, topic).ConfigureAwait(false)
             ? await flood.SetAsideAsync(group, topic).ConfigureAwait(false) : [];
         await FinishAsync(
             state, [.. state.DeadLetterIds.Union(copies.Select(copy => copy.Message.Id))], state.Checkpoints,
             finished => (ConsumerGroupKeyFormat.Deletion(_keyHash), new GroupValueDto(group) { Deleted = finished }))
             .ConfigureAwait(false);
+        if (state.Pause is not null)
+            await _values.RemoveAsync(ConsumerGroupKeyFormat.Pause(_keyHash)).OrThrow().ConfigureAwait(false);
         if (HasStore) await ConsumerGroupRetentionGuard.Of(flood).UpdateOffsetsAsync().ConfigureAwait(false);
         return true;
     }

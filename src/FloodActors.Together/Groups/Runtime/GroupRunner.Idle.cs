@@ -17,10 +17,11 @@ internal sealed partial class GroupRunner
 
     /// <summary>
     /// Returns the id of a group whose member on this node is still starting, has not read the log up to
-    /// <paramref name="end"/>, or knows unfinished messages. Returns null if there is no such group.
+    /// <paramref name="end"/>, or has work that is due within <paramref name="horizon"/>. Returns null if there is
+    /// no such group.
     /// </summary>
-    public static string? FindBusy(Flood flood, long end) => Running
-        .Where(entry => entry.Key.Flood.Equals(flood.Actor) && IfCreated(entry.Value)?.HasFinished(end) != true)
+    public static string? FindBusy(Flood flood, long end, TimeSpan horizon = default) => Running
+        .Where(entry => entry.Key.Flood.Equals(flood.Actor) && IfCreated(entry.Value)?.IsIdle(end, horizon) != true)
         .Select(entry => entry.Key.Group).FirstOrDefault();
 
     private void ExpediteByTestClock()
@@ -32,13 +33,14 @@ internal sealed partial class GroupRunner
         }
     }
 
-    private bool HasFinished(long end)
+    private bool IsIdle(long end, TimeSpan horizon)
     {
         lock (_gate)
         {
             if (_definition.IsSingleton) return true;
-            if (_member.Head >= end)
-                return _member is { Status: { Lag: 0, InFlight: 0 }, IsWritingDeadLetters: false };
+            // The test may have advanced its clock since the last tick.
+            Enter(null);
+            if (_member.Head >= end) return _member.IsIdleFor((long)horizon.TotalMilliseconds);
         }
         // Messages of other topics do not wake the reader.
         _readSignal.Set();

@@ -80,7 +80,10 @@ internal sealed partial class GroupRunner : IGroupDriver
     void IGroupDriver.Advertise(string? rule, bool isActive) => _presence.Describe(own => rule is null
         ? WithoutSelf(own)
         : own with { Shares = [.. own.Shares.Where(membership => membership.Id != _self.Id),
-            new GroupMembershipDto(_definition.Id, _self.Id, rule, isActive)] });
+            new GroupMembershipDto(_definition.Id, _self.Id, rule, isActive)
+            {
+                PausedSince = _member.Pause?.Since.ToUnixTimeMilliseconds() ?? 0,
+            }] });
 
     void IGroupDriver.WriteCheckpoint(byte[] finished, GroupStatus status)
     {
@@ -91,6 +94,7 @@ internal sealed partial class GroupRunner : IGroupDriver
         {
             StartFrom = _handler.StartFrom == default ? null : _handler.StartFrom, DueUnixMs = status.DueUnixMs,
             TypeName = _handler.TypeName, Types = _handler.Types.Encode(),
+            Handled = _member.Handled, Failed = _member.Failed, OldestWaitingSince = status.OldestWaitingSince,
         };
         var key = ConsumerGroupKeyFormat.Checkpoint(_definition.KeyHash, _self.Id);
         // A singleton task removes its checkpoint when it stops, because it has no progress to preserve.
@@ -134,7 +138,8 @@ internal sealed partial class GroupRunner : IGroupDriver
             or GroupDiagnosticEventKind.TypesDiffer)
             _log.Warning("{Text}", report.Text);
         else if (report.Kind == GroupDiagnosticEventKind.ProblemEnded) _log.Info("Resolved: {Text}", report.Text);
-        else if (report.Kind == GroupDiagnosticEventKind.Yielded) _log.Info("{Text}", report.Text);
+        else if (report.Kind is GroupDiagnosticEventKind.Yielded or GroupDiagnosticEventKind.PauseChanged)
+            _log.Info("{Text}", report.Text);
         else _log.Error(report.Error, "{Text}", report.Text);
     }
 
@@ -332,7 +337,6 @@ internal sealed partial class GroupRunner : IGroupDriver
         Enter(member =>
         {
             _running.Remove(call);
-            Telemetry.CountIfFailed(call, result.Outcome);
             member.OnCallEnded(call, result);
             if (testTime is { } start && result.Error is RetryAfterException retry)
                 _dueByTestClock.Enqueue((call.Item, call.Item.RetryAt), PostponedCopies.DueAt(start, retry.Delay));

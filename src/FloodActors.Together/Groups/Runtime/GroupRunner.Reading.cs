@@ -307,6 +307,7 @@ internal sealed partial class GroupRunner
         if (ConsumerGroupKeyFormat.MessageIn(key) is { } id) member.OnDeadLetterValueRemoved(id);
         if (ConsumerGroupKeyFormat.PostponedIn(key) is { } postponed) member.Postponed.OnReplicaRemoved(postponed);
         if (ConsumerGroupKeyFormat.MemberIn(key) is { } author) member.OnCheckpointRemoved(author);
+        if (key == ConsumerGroupKeyFormat.Pause(_definition.KeyHash)) member.OnPause(null);
     });
 
     private void PassValue(string key, FloodMessage message)
@@ -319,8 +320,14 @@ internal sealed partial class GroupRunner
             Enter(member =>
             {
                 member.OnMemberType(author, checkpoint.TypeName, checkpoint.State == (int)GroupState.Stopped, types);
-                member.OnCheckpoint(author.Id, message.Id, finished, checkpoint.Generation, checkpoint.InFlight);
+                member.OnCheckpoint(
+                    author.Id, message.Id, finished, checkpoint.Generation, checkpoint.InFlight, checkpoint.Handled,
+                    checkpoint.Failed);
             });
+        }
+        else if (key == ConsumerGroupKeyFormat.Pause(_definition.KeyHash))
+        {
+            Enter(member => member.OnPause(GroupPause.Of(value.Pause)));
         }
         else if (value.Deleted is { } progress && !_definition.IsSingleton)
         {

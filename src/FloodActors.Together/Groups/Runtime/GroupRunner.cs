@@ -65,7 +65,7 @@ internal sealed partial class GroupRunner
         _timer = new Timer(_ => OnTimer());
         // Ignore a dispatcher that the application has chosen for its callbacks, which could block the member.
         _readSignal = new ReadLoopSignal(system.Dispatchers.Lookup(new FloodSettings().ListenerDispatcher));
-        Telemetry = new GroupTelemetry(flood, definition);
+        Telemetry = new GroupTelemetry(flood, definition, _member);
         handler.OnStarting(definition.Name, _log);
     }
 
@@ -384,8 +384,9 @@ internal sealed partial class GroupRunner
             var (changed, members) = (_presence.Changed, new List<ReachableMember>());
             foreach (var node in _presence.Present)
             {
-                foreach (var (group, id, rule, isAtWork) in node.Shares)
-                    if (group == _definition.Id) members.Add(new(new Member(id, node.Name), rule, isAtWork));
+                foreach (var one in node.Shares)
+                    if (one.Name == _definition.Id)
+                        members.Add(new(new Member(one.Id, node.Name), one.Rule, one.IsAtWork, one.IsPaused));
             }
             var snapshot = new PresenceSnapshot(
                 members, _presence.KnowsNode, _presence.Nodes.Any(node => node.Since is null));

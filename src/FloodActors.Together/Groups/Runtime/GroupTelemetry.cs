@@ -5,7 +5,7 @@ using FloodActors.Subscriptions;
 namespace FloodActors.Together.Groups;
 
 /// <summary>The metrics and spans of one member. They use the library's meter and activity source.</summary>
-internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
+internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition, GroupMemberStateMachine machine)
 {
     private static readonly Meter Meter = new(FloodDiagnostics.MeterName);
 
@@ -23,7 +23,6 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
     ];
 
     private readonly long[] _calls = new long[Outcomes.Length];
-    private long _failedAttempts;
     private long _deadLettered;
     private long _keyedValues;
 
@@ -51,6 +50,11 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
         Gauge(
             "missing_voters", "{node}", "Voters of the quorum that this member cannot reach.",
             status => status.Quorum?.MissingVoters.Count ?? 0);
+        // A pause counts at least one second, even if the clock of the node that requested it is ahead.
+        Gauge(
+            "paused", "s", "The time since an operator paused the group; 0 if it is not paused.",
+            status => status.Pause is { } pause
+                ? Math.Max(1, (long)(DateTimeOffset.UtcNow - pause.Since).TotalSeconds) : 0);
         Gauge("problems", "{problem}", "Reasons why this member is unhealthy.", status => status.Problems.Count);
     }
 
@@ -75,19 +79,8 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
         Interlocked.Increment(ref _calls[Array.IndexOf(Outcomes, name)]);
     }
 
-    /// <summary>
-    /// Counts a failure for the view of topics. Unlike the metric's outcome, this count omits a call that was cancelled
-    /// before it started.
-    /// </summary>
-    public void CountIfFailed(MessageHandlerInvocation call, HandlerCallOutcome outcome)
-    {
-        if (outcome is HandlerCallOutcome.Succeeded or HandlerCallOutcome.Postponed or HandlerCallOutcome.Sibling)
-            return;
-        if (!call.IsCancelled || call.TimedOutAt is not null) Interlocked.Increment(ref _failedAttempts);
-    }
-
     public SubscriberStatistics Statistics(long lag, long passedOver) =>
-        new(definition.Name, "group", _calls[Array.IndexOf(Outcomes, "succeeded")], _failedAttempts, lag, passedOver);
+        new(definition.Name, "group", machine.Handled, machine.Failed, lag, passedOver);
 
     public void OnDeadLettered() => Interlocked.Increment(ref _deadLettered);
 

@@ -16,6 +16,8 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
 
     public string Id { get; } = GroupDefinition.IdOf(topic, name);
 
+    public GroupPause? Pause { get; private set; }
+
     public MessageIdRangeSet Finished => progress.Finished;
 
     public IReadOnlyList<CheckpointDto> Checkpoints => progress.Checkpoints;
@@ -46,7 +48,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
             try
             {
                 var value = GroupValueDto.Parse(message.Key!, message.Body.Span);
-                if (value is { Checkpoint: null, DeadLetter: null, Postponed: null }) continue;
+                if (value is { Checkpoint: null, DeadLetter: null, Postponed: null, Pause: null }) continue;
                 var key = (value.Topic, value.Group);
                 if (!groups.TryGetValue(key, out var group))
                     groups[key] = group = new(key.Topic, key.Group, checkpointed.GetValueOrDefault(key) ?? new());
@@ -58,7 +60,8 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
             }
         }
         // Omit a group that has only mirrors, because those outlive its deletion.
-        return [.. groups.Values.Where(group => group.Checkpoints.Count + group._deadLetters.Count > 0)];
+        return [.. groups.Values.Where(
+            group => group.Checkpoints.Count + group._deadLetters.Count > 0 || group.Pause is not null)];
     }
 
     public async Task<GroupStatus> ToStatusAsync(
@@ -69,26 +72,29 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
             from membership in node.Shares
             where membership.Name == Id
             orderby node.Name
-            select (Node: node.Name, Checkpoint: progress.Checkpoints.Find(one => one.Member == membership.Id)))
+            select (Node: node.Name, membership.IsPaused,
+                Checkpoint: progress.Checkpoints.Find(one => one.Member == membership.Id)))
             .ToList();
         var live = advertised.Select(one => one.Checkpoint).OfType<CheckpointDto>().ToList();
         var members = advertised.ConvertAll(one => new GroupMemberStatus(one.Node)
         {
-            // Members that run an earlier release write no checkpoint, and are reported as active.
-            State = one.Checkpoint is { State: var state } && Enum.IsDefined((GroupState)state)
-                ? (GroupState)state : GroupState.Active,
+            State = StateOf((GroupState?)one.Checkpoint?.State, one.IsPaused),
             Partitions = one.Checkpoint?.Partitions ?? 0,
             InFlight = one.Checkpoint?.InFlight ?? 0,
+            Handled = one.Checkpoint?.Handled ?? 0,
+            Failed = one.Checkpoint?.Failed ?? 0,
         });
         var latest = (live.Count > 0 ? live : Checkpoints).MaxBy(one => one.Generation);
-        var lag = live.Count > 0 ? live.Max(one => one.Lag)
-            : members.Count == 0 ? await CountLagAsync(flood, cancellation).ConfigureAwait(false) : 0;
+        var (lag, oldest) = live.Count > 0 ? (live.Max(one => one.Lag), live.Min(one => one.OldestWaitingSince))
+            : members.Count == 0 ? await CountLagAsync(flood, cancellation).ConfigureAwait(false) : default;
         return new GroupStatus(name, topic)
         {
             State = members.Count == 0 ? GroupState.NoMembers
                 : members.Exists(one => one.State == GroupState.Active) ? GroupState.Active : members[0].State,
             Generation = latest?.Generation ?? 0,
+            Pause = Pause,
             Lag = lag,
+            OldestWaitingSince = oldest,
             InFlight = members.Sum(one => one.InFlight),
             DeadLetters = DeadLetters.Count(),
             Members = members,
@@ -102,9 +108,21 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
         };
     }
 
+    /// <summary>
+    /// The advertisement decides whether a member is paused, because it changes sooner than the checkpoint. Members of
+    /// an earlier release write no checkpoint, and are reported as active.
+    /// </summary>
+    private static GroupState StateOf(GroupState? checkpointed, bool isPaused) => checkpointed switch
+    {
+        not GroupState.NoQuorum when isPaused => GroupState.PausedByOperator,
+        { } state and not GroupState.PausedByOperator when Enum.IsDefined(state) => state,
+        _ => GroupState.Active,
+    };
+
     private void Add(GroupValueDto value, MessageId version)
     {
-        _version ^= version.GetHashCode();
+        if (value.Pause is null) _version ^= version.GetHashCode();
+        else Pause = GroupPause.Of(value.Pause);
         if (value.DeadLetter is { } dead) _deadLetters[dead.Id] = dead;
         if (value.Postponed is { } mirror) _mirrors[mirror.Attempt.Id] = mirror.SequenceId;
     }
@@ -113,12 +131,12 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
     /// Counts the unfinished messages of a group without members. Its checkpoints do not change, so the count is cached
     /// and only new messages are read.
     /// </summary>
-    private async Task<long> CountLagAsync(Flood flood, CancellationToken cancellation)
+    private async Task<(long Lag, DateTimeOffset? Oldest)> CountLagAsync(Flood flood, CancellationToken cancellation)
     {
-        if (topic is null) return 0;
+        if (topic is null) return default;
         var counts = flood.StateOf<LagCache>();
-        var (next, lag) = counts.TryGetValue(Id, out var known) && known.Version == _version
-            ? (known.Next, known.Lag) : (0, 0);
+        var (next, lag, oldest) = counts.TryGetValue(Id, out var known) && known.Version == _version
+            ? (known.Next, known.Lag, known.Oldest) : default;
         var logEnd = await flood.Invoke(node => node.State.Log.Next).WaitAsync(cancellation).ConfigureAwait(false);
         var scanner = new UnfinishedMessageScanner(topic, name, next)
         {
@@ -127,11 +145,22 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
         while (scanner.Oldest < logEnd)
         {
             await UnfinishedMessageScanner.AdvanceAsync(flood, [scanner], logEnd, cancellation).ConfigureAwait(false);
+            if (oldest is null && scanner.Oldest < logEnd)
+            {
+                var range = new FloodRange { From = scanner.Oldest, Before = logEnd, Topic = topic };
+                var first = await flood.ReadAsync(range, cancellation).FirstOrDefaultAsync(cancellation)
+                    .ConfigureAwait(false);
+                oldest = first?.Received.AddSeconds(-first.AgeOnArrival.Seconds);
+            }
             lag += scanner.SkipBatch();
         }
-        counts[Id] = new CachedGroupLag(_version, logEnd, lag);
+        counts[Id] = new CachedGroupLag(_version, logEnd, lag, oldest);
         // Mirrors are counted separately, because retention may have deleted their messages from the log.
-        return lag + _mirrors.Count(mirror => !IsDone(mirror.Key, mirror.Value));
+        lag += _mirrors.Count(mirror => !IsDone(mirror.Key, mirror.Value));
+        // A postponed message waits only from its due time.
+        if (lag > 0 && flood.GroupLags.DueTimes?.TryGetValue((topic, name), out var dueUnixMs) == true)
+            oldest = GroupStatusReporter.TimeIfPast(dueUnixMs, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+        return (lag, oldest);
 
         bool IsDoneOrReplicated(MessageId id, MessageId sequenceId) =>
             IsDone(id, sequenceId) || _mirrors.ContainsKey(id);
@@ -140,7 +169,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
             Finished.Contains(id, sequenceId) || _deadLetters.ContainsKey(id);
     }
 
-    private readonly record struct CachedGroupLag(int Version, long Next, long Lag);
+    private readonly record struct CachedGroupLag(int Version, long Next, long Lag, DateTimeOffset? Oldest);
 
     /// <summary>
     /// Caches the lag of each group without members, so that the log need not be counted again from the start.

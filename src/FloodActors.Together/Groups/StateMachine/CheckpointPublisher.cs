@@ -96,7 +96,11 @@ internal sealed class CheckpointPublisher(
         // Other nodes show the highest lag that any member reports, so only the members with work report a rise.
         return progress.HasOwnProgress || context.Now - progress.UncoveredSince >= spacing + (2 * interval)
             || status.InFlight != written.InFlight || status.Lag < written.Lag || status.DueUnixMs != written.DueUnixMs
-            || (status.Lag > written.Lag && hasOwnWork);
+            || (status.Lag > written.Lag && hasOwnWork) || OwnFailures(status) != OwnFailures(written)
+            || (status.OldestWaitingSince != written.OldestWaitingSince
+                && (hasOwnWork || written.OldestWaitingSince is not null));
+
+        static long OwnFailures(GroupStatus status) => status.Members.Sum(one => one.IsSelf ? one.Failed : 0);
     }
 
     /// <summary>

@@ -49,6 +49,11 @@ internal sealed class GroupContext
     /// <summary>The log position of the message that any member has last finished in a single attempt.</summary>
     public long LastFinishedPosition { get; set; }
 
+    /// <summary>The operator's pause, which is independent of the <see cref="HandlerCircuitBreaker"/>.</summary>
+    public GroupPause? Pause { get; set; }
+
+    public bool IsPausedByOperator => Pause is not null;
+
     /// <summary>Whether this member is on standby because its handler fails.</summary>
     public bool IsOnStandby { get; set; }
 

@@ -1,3 +1,5 @@
+using System.Globalization;
+
 namespace FloodActors.Together.Groups;
 
 /// <content>The methods through which the driver passes in recovered state, log entries, replicated checkpoints and
@@ -138,13 +140,26 @@ internal sealed partial class GroupMemberStateMachine
 
     public void OnVote(LeaseVote vote) => _coordinator.Quorum?.OnVote(vote);
 
-    public void OnCheckpoint(ulong member, MessageId version, MessageIdRangeSet finished, long generation, int inFlight)
+    /// <summary>Receives the operator's pause, or null when it has been ended or has expired.</summary>
+    public void OnPause(GroupPause? pause)
+    {
+        if (pause == _context.Pause) return;
+        _context.Pause = pause;
+        var end = pause?.Until?.ToString("u", CultureInfo.InvariantCulture) ?? "it is resumed";
+        _context.Report(
+            GroupDiagnosticEventKind.PauseChanged,
+            pause is null ? "The pause has ended" : $"An operator has paused the work until {end}");
+    }
+
+    public void OnCheckpoint(
+        ulong member, MessageId version, MessageIdRangeSet finished, long generation, int inFlight, long handled = 0,
+        long failed = 0)
     {
         if (member == _context.Self.Id) return;
         if (!_context.Definition.IsSingleton) _progress.OnCheckpoint(finished);
         if (IsPlausible(generation)) _coordinator.OnGeneration(generation);
         _checkpoints.OnForeign(member, version);
-        _status.OnMemberStatus(member, inFlight);
+        _status.OnMemberStatus(member, (inFlight, handled, failed));
     }
 
     /// <inheritdoc cref="SiblingMessagePolicy.OnMember"/>

@@ -40,7 +40,7 @@ internal sealed partial class GroupMemberStateMachine
     private readonly Func<ulong, bool> _mayOwnPartitions;
     private readonly Func<MessageId, bool> _isRunning;
     private long _joinWaitBeganAt;
-    private (string? Rule, bool IsActive) _advertised;
+    private (string? Rule, bool IsActive, GroupPause? Pause) _advertised;
     private (long Ticket, ViewId View)? _viewFlush;
     private ViewId? _storedView;
     private long _viewFlushAt = long.MinValue;
@@ -118,12 +118,19 @@ internal sealed partial class GroupMemberStateMachine
     /// <inheritdoc cref="SiblingMessagePolicy.PassedOver"/>
     public long PassedOver => _context.Siblings.PassedOver;
 
+    /// <inheritdoc cref="HandlerCallScheduler.Handled"/>
+    public long Handled => _calls.Handled;
+
+    /// <inheritdoc cref="HandlerCallScheduler.Failed"/>
+    public long Failed => _calls.Failed;
+
+    /// <summary>The operator's pause, which the driver adds to the member's advertisement.</summary>
+    public GroupPause? Pause => _context.Pause;
+
     public GroupStatus Status => _status.Snapshot();
 
     /// <summary>The dead-lettered messages of which the node has a copy.</summary>
     public IEnumerable<MessageId> DeadLetterIds => _deadLetters.Ids;
-
-    public bool IsWritingDeadLetters => _deadLetters.HasPendingWrites;
 
     public long NextTickInMs
     {
@@ -144,7 +151,11 @@ internal sealed partial class GroupMemberStateMachine
     /// without work has no lease, and so no startable partition.
     /// </summary>
     private bool IsStarved => _intake.Pending > 0 && _calls.HasRoom && !_calls.HasReadyWork && !_failures.IsPaused
-        && !(HasOwnWork ? _context.Queues.Startable : _coordinator.Owned).IsEmpty();
+        && !_context.IsPausedByOperator && !(HasOwnWork ? _context.Queues.Startable : _coordinator.Owned).IsEmpty();
+
+    /// <summary>Whether no call runs, and every unfinished message is paused or postponed beyond a time.</summary>
+    public bool IsIdleFor(long durationMs) => _calls.Count == 0 && !_deadLetters.HasPendingWrites
+        && (_context.IsPausedByOperator || (_intake.Pending == 0 && Postponed.AreAllDueAfter(durationMs)));
 
     public void Advance(long now)
     {
@@ -261,14 +272,16 @@ internal sealed partial class GroupMemberStateMachine
         _deadLetters.Tick(
             _intake.Pending == 0 && _intake.AdmittedUpTo >= _intake.Head ? long.MaxValue : _intake.AdmittedUpTo);
         if (View is not { } view || _coordinator.HasLeft) return;
-        if (_context.Policy.RetriesDeadLettersAfterSuccess) _deadLetters.RetrySuspects(_coordinator.Owned);
+        if (_context.Policy.RetriesDeadLettersAfterSuccess && !_context.IsPausedByOperator)
+            _deadLetters.RetrySuspects(_coordinator.Owned);
         _deadLetters.AdmitRetries(_intake.ConfirmedEnd, view, _isRunning);
-        QueryOverdue(view);
+        if (!_context.IsPausedByOperator) QueryOverdue(view);
     }
 
     private void TickFailures()
     {
-        if (_calls.Count == 0 && !HasOwnWork) _failures.OnIdle();
+        if (_context.IsPausedByOperator) _failures.OnPausedByOperator();
+        else if (_calls.Count == 0 && !HasOwnWork) _failures.OnIdle();
         var areCallsStuck = _calls.IsStuck && (_context.IsOnStandby || _calls.HasReadyWork);
         if (_failures.Tick(_hasReplacement, areCallsStuck, _calls.FailingForMs) && _context.IsOnStandby)
             _coordinator.OnStandby();
@@ -279,8 +292,8 @@ internal sealed partial class GroupMemberStateMachine
         var definition = _context.Definition;
         var rule = _status.IsStoreFailing ? null
             : _context.DeclinesPartitions ? definition.StandbyRule : definition.Rule;
-        if ((rule, _coordinator.IsActive) == _advertised) return;
-        _advertised = (rule, _coordinator.IsActive);
+        if ((rule, _coordinator.IsActive, Pause) == _advertised) return;
+        _advertised = (rule, _coordinator.IsActive, Pause);
         _context.Driver.Advertise(rule, _coordinator.IsActive);
     }
 

@@ -17,7 +17,8 @@ internal sealed class GroupStatusReporter(
     /// </summary>
     private const int MissedMessagesMinutes = 5;
 
-    private readonly Dictionary<ulong, int> _inFlightByMember = [];
+    private readonly Dictionary<ulong, (int InFlight, long Handled, long Failed)> _callsByMember = [];
+    private (long UnixMs, long ValidUntil) _oldestDue = (0, long.MinValue);
     private long _nextCheckAt = long.MinValue;
     private long? _waitingSince;
     private long _missedCount;
@@ -51,15 +52,19 @@ internal sealed class GroupStatusReporter(
         : coordinator.HasLeft ? GroupState.Leaving
         : !coordinator.HasJoined ? GroupState.Joining
         : LacksMajority ? GroupState.NoQuorum
+        : context.IsPausedByOperator ? GroupState.PausedByOperator
         : context.DeclinesPartitions || HasOtherRule ? GroupState.Standby
         : IsRebalancing ? GroupState.Rebalancing
         : failures.IsPaused ? GroupState.Paused
         : GroupState.Active;
 
-    public void OnMemberStatus(ulong member, int? inFlight)
+    public static DateTimeOffset? TimeIfPast(long unixMs, long nowUnixMs) =>
+        unixMs <= nowUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, unixMs)) : null;
+
+    public void OnMemberStatus(ulong member, (int InFlight, long Handled, long Failed)? reported)
     {
-        if (inFlight is { } count) _inFlightByMember[member] = count;
-        else _inFlightByMember.Remove(member);
+        if (reported is { } counts) _callsByMember[member] = counts;
+        else _callsByMember.Remove(member);
     }
 
     public void OnMessagesMissed(long count)
@@ -75,12 +80,15 @@ internal sealed class GroupStatusReporter(
         var (definition, view, state) = (context.Definition, coordinator.View, State);
         var members = detector.Reachable.Values.Select(one => one.Member).Append(context.Self).Distinct()
             .OrderBy(member => member.Node, StringComparer.Ordinal).Select(Describe).ToList();
+        var lag = definition.IsSingleton ? 0 : context.Queues.Count + intake.Pending;
         return new GroupStatus(definition.Name, definition.Topic)
         {
             IsLocal = true,
             State = state,
             Generation = view?.Id.Number ?? 0,
-            Lag = definition.IsSingleton ? 0 : context.Queues.Count + intake.Pending,
+            Pause = context.Pause,
+            Lag = lag,
+            OldestWaitingSince = lag > 0 ? FindOldestWaiting() : null,
             InFlight = calls.Count,
             DeadLetters = deadLetters.Count,
             DueUnixMs = postponed.DueUnixMs,
@@ -92,16 +100,21 @@ internal sealed class GroupStatusReporter(
         GroupMemberStatus Describe(Member member)
         {
             var isSelf = member.Id == context.Self.Id;
-            var rule = detector.Reachable.GetValueOrDefault(member.Id).Rule;
+            var (_, rule, _, isPaused) = detector.Reachable.GetValueOrDefault(member.Id);
+            var (inFlight, handled, failed) =
+                isSelf ? (calls.Count, calls.Handled, calls.Failed) : _callsByMember.GetValueOrDefault(member.Id);
             var partitions = view?.PartitionsOf(member.Id) ?? default;
             return new GroupMemberStatus(member.Node)
             {
                 IsSelf = isSelf,
                 State = isSelf ? state
+                    : isPaused ? GroupState.PausedByOperator
                     : view?.Contains(member.Id) == true ? GroupState.Active
                     : view is not null && rule != view.Rule ? GroupState.Standby : GroupState.Joining,
                 Partitions = definition.IsSingleton ? (partitions.Contains(0) ? 1 : 0) : partitions.Count(),
-                InFlight = isSelf ? calls.Count : _inFlightByMember.GetValueOrDefault(member.Id),
+                InFlight = inFlight,
+                Handled = handled,
+                Failed = failed,
             };
         }
     }
@@ -109,6 +122,17 @@ internal sealed class GroupStatusReporter(
     public void Tick()
     {
         if (context.Now >= _nextCheckAt) RunChecks();
+    }
+
+    /// <summary>The result is cached, because the search visits every queued message.</summary>
+    private DateTimeOffset? FindOldestWaiting()
+    {
+        if (context.Now >= _oldestDue.ValidUntil)
+        {
+            var dueTimes = context.Queues.Items.Select(item => item.DueUnixMs).Append(intake.PendingSinceUnixMs);
+            _oldestDue = (dueTimes.Min(), context.Now + CheckIntervalMs);
+        }
+        return TimeIfPast(_oldestDue.UnixMs, context.Driver.UnixTimeMs);
     }
 
     private void RunChecks()
@@ -156,14 +180,14 @@ internal sealed class GroupStatusReporter(
         new(() => calls.Isolated is not null && calls.HasReadyWork, stallMs,
             () => $"Other messages wait until message {calls.Isolated!.Id} has run alone, because a process died while "
                 + "it was handling that message."),
-        new(() => queues.UnreadableCount > 0, stallMs / 3,
+        new(() => queues.UnreadableCount > 0 && !context.IsPausedByOperator, stallMs / 3,
             () => $"This member cannot decode {Plural.Count(queues.UnreadableCount, "message")}. Check the topic's "
                 + "codec and type.") { RepeatsWarning = true },
-        new(() => context.AddedTypes.IsWaiting, stallMs,
+        new(() => context.AddedTypes.IsWaiting && !context.IsPausedByOperator, stallMs,
             () => "Messages wait for a member that also receives their type, but no such member takes work. Check "
                 + "that the updated instances start, and that they have the same OrderingKeyVersion and Quorum."),
         new(() => context.Siblings.Conflict is not null, 0, () => context.Siblings.Conflict!),
-        new(() => intake.IsWindowExhausted, 0,
+        new(() => intake.IsWindowExhausted && !context.IsPausedByOperator, 0,
             () => $"No further messages are read, because {queues.Count} messages wait behind blocked ordering "
                 + "keys or members."),
         new(() => deadLetters.IsFull, 0,

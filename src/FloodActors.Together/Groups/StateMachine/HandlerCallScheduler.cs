@@ -22,6 +22,12 @@ internal sealed class HandlerCallScheduler(
 
     public int Count => _calls.Count;
 
+    /// <summary>The calls that have handled a message. The rounds of a singleton task do not count.</summary>
+    public long Handled { get; private set; }
+
+    /// <summary>The calls that have failed at a message or timed out.</summary>
+    public long Failed { get; private set; }
+
     /// <summary>Calls that ignored their time-out and still run.</summary>
     public int AbandonedCount => context.Policy.CallsQueueInMailbox ? 0 : _abandoned;
 
@@ -39,7 +45,7 @@ internal sealed class HandlerCallScheduler(
         && context.Now - Math.Max(_lastEndedAt, _calls.Count > 0 ? _calls[^1].StartedAt : _lastEndedAt)
             >= 2 * context.Timeouts.StallMs;
 
-    public bool HasReadyWork => (Queues.PeekFirstAttempt() ?? Queues.PeekRetry()) is not null;
+    public bool HasReadyWork => !context.IsPausedByOperator && (Queues.PeekFirstAttempt() ?? Queues.PeekRetry()) is not null;
 
     /// <summary>The suspected poison message that runs alone, or that waits for the running calls to end.</summary>
     public WorkItem? Isolated => Oldest is { RunsAlone: true } alone ? alone.Item
@@ -102,7 +108,7 @@ internal sealed class HandlerCallScheduler(
     /// </summary>
     public bool ConfirmStart(MessageHandlerInvocation call)
     {
-        call.IsCancelled |= call.Item.IsClosed || !Queues.MayStart(call.Item)
+        call.IsCancelled |= call.Item.IsClosed || !Queues.MayStart(call.Item) || context.IsPausedByOperator
             || coordinator.Quorum?.Startable(context.Now).Contains(call.Item.Partition) == false;
         return !call.IsCancelled;
     }
@@ -111,6 +117,7 @@ internal sealed class HandlerCallScheduler(
     {
         RestartLaterClocks(call);
         _lastEndedAt = context.Now;
+        if (!context.Definition.IsSingleton) CountOutcome(call, result.Outcome);
         if (!call.IsAbandoned)
         {
             End(call, result);
@@ -144,10 +151,11 @@ internal sealed class HandlerCallScheduler(
         foreach (var call in _scratch)
         {
             var partition = call.Item.Partition;
-            // Cancel a singleton task's handler call when the task moves to another member, because the call may never
-            // end by itself.
+            // Cancel a singleton task's handler call when the task is paused or moves to another member, because the
+            // call may never end by itself.
             var mustYield = context.Definition.IsSingleton
-                && (!coordinator.Owned.Contains(partition) || coordinator.IsSuperseded(partition));
+                && (context.IsPausedByOperator || !coordinator.Owned.Contains(partition)
+                    || coordinator.IsSuperseded(partition));
             if (hasLostOwnership || mustYield || call.Item.IsClosed) Cancel(call);
             if (call.AwaitedFlush is not null) continue;
             if (call.TimedOutAt is null && now - call.ClockStartedAt >= context.Policy.HandlerTimeoutMs)
@@ -165,8 +173,16 @@ internal sealed class HandlerCallScheduler(
         _scratch.Clear();
     }
 
+    private void CountOutcome(MessageHandlerInvocation call, HandlerCallOutcome outcome)
+    {
+        if (outcome is HandlerCallOutcome.Postponed or HandlerCallOutcome.Sibling) return;
+        if (outcome == HandlerCallOutcome.Succeeded) Handled++;
+        else if (!call.IsCancelled || call.TimedOutAt is not null) Failed++;
+    }
+
     private WorkItem? NextReady()
     {
+        if (context.IsPausedByOperator) return null;
         var (first, retry) = (Queues.PeekFirstAttempt(), Queues.PeekRetry());
         if (!failures.IsPaused) return retry is null || first?.Position < retry.Position ? first : retry;
         if (first is not null && failures.MayProbe(isRetry: false)) return failures.ChooseProbe();

@@ -113,6 +113,14 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         FailingSince = null;
     }
 
+    /// <summary>Forgets all failures, because no call can show whether their cause lasts.</summary>
+    public void OnPausedByOperator()
+    {
+        OnIdle();
+        ClearEvidence();
+        _standbyUntil = context.Now;
+    }
+
     /// <summary>
     /// Whether a trial message may start while delivery is paused. Retries back off exponentially, so that an outage
     /// uses up few attempts. New messages are tried more often, so that a run of poison messages does not block the

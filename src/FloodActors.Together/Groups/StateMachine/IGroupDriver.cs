@@ -120,6 +120,7 @@ internal enum GroupDiagnosticEventKind
     AttemptFailed,
     DeadLettered,
     MessageLost,
+    PauseChanged,
     ProblemStarted,
     ProblemEnded,
     RelocationRefused,

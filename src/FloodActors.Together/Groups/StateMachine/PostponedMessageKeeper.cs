@@ -57,6 +57,15 @@ internal sealed partial class PostponedMessageKeeper(
 
     private IPostponedMessageStore? Store => context.Driver.PostponedStore;
 
+    /// <summary>
+    /// Whether every queued message waits for a requested delay that lasts beyond the given time, on any member, or
+    /// waits behind such a message.
+    /// </summary>
+    public bool AreAllDueAfter(long durationMs) => context.Queues.Items.All(item => item.Previous is not null
+        || (attempts.Find(item.Id) is { State: AttemptState.Ended, Postponement: not null } history
+            && (item.State == WorkItemState.Delayed ? item.RetryAt : history.InheritedRetryAt) - context.Now
+                > durationMs));
+
     /// <summary>Queues a message from its copy. Called at startup in log order, before the log is read.</summary>
     public void Restore(in LogEntry entry, AttemptRecord attempt)
     {
