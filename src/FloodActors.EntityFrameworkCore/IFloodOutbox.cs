@@ -26,6 +26,30 @@ public interface IFloodOutbox
     [RequiresDynamicCode(FloodCodec.Reflects)]
     Task<MessageId> PublishAsync<T>(
         string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default);
+
+    /// <summary>Like <see cref="PublishAsync"/>, but the commit schedules the message for its due time.</summary>
+    /// <param name="topic">The topic's name.</param>
+    /// <param name="value">The value, which is encoded now.</param>
+    /// <param name="dueAt">The earliest time to publish the message. A past time means at once.</param>
+    /// <param name="options">The id and the headers. The durability must be null.</param>
+    /// <param name="cancellation">Cancels the call before the row is added.</param>
+    /// <returns>The id with which the message can be replaced or cancelled.</returns>
+    /// <exception cref="FloodRejectedException">
+    /// The message can never be sent, or the schedule is full. No row was added.
+    /// </exception>
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    Task<string> ScheduleAsync<T>(
+        string topic, T value, DateTimeOffset dueAt, ScheduleOptions? options = null,
+        CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType().Name} must implement {nameof(ScheduleAsync)}.");
+
+    /// <summary>Adds a row to the context that cancels a scheduled message after the commit.</summary>
+    /// <param name="topic">The topic's name.</param>
+    /// <param name="id">The id that <c>ScheduleAsync</c> returned. An unknown id is not an error.</param>
+    /// <param name="cancellation">Cancels the call before the row is added.</param>
+    Task CancelScheduledAsync(string topic, string id, CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType().Name} must implement {nameof(CancelScheduledAsync)}.");
 }
 
 /// <summary>The outbox of one context type.</summary>

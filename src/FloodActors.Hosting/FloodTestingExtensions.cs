@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using Akka.Actor;
 using FloodActors.Together.Groups;
+using FloodActors.Together.Scheduling;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting;
@@ -44,6 +45,8 @@ public static class FloodTestingExtensions
                 : null;
             foreach (var outbox in outboxes)
                 work ??= await outbox.FindUnfinishedWorkAsync(cancellation).ConfigureAwait(false);
+            if (await MessageScheduler.WakeIfDueAsync(hosted).WaitAsync(cancellation).ConfigureAwait(false))
+                work ??= "a scheduled message is due";
             // One idle check is not enough, because a handler may have published and finished during the check.
             if (work is null && idleAt == end) return;
             if ((work is not null || idleAt is not null) && limit != Timeout.InfiniteTimeSpan

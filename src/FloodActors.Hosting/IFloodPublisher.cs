@@ -19,4 +19,21 @@ public interface IFloodPublisher
     [RequiresDynamicCode(FloodCodec.Reflects)]
     Task<MessageId> PublishAsync<T>(
         string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default);
+
+    /// <inheritdoc cref="FloodTogether.ScheduleAsync"/>
+    /// <param name="topic">The topic's name.</param>
+    /// <param name="value">The value, which is encoded now.</param>
+    /// <param name="dueAt">The earliest time to publish the message. A past time means at once.</param>
+    /// <param name="options">The id, the headers and the durability.</param>
+    /// <param name="cancellation">Cancels the wait. The message may still be scheduled.</param>
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    Task<string> ScheduleAsync<T>(
+        string topic, T value, DateTimeOffset dueAt, ScheduleOptions? options = null,
+        CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType().Name} must implement {nameof(ScheduleAsync)}.");
+
+    /// <inheritdoc cref="FloodTogether.CancelScheduledAsync"/>
+    Task<bool> CancelScheduledAsync(string topic, string id, CancellationToken cancellation = default) =>
+        throw new NotSupportedException($"{GetType().Name} must implement {nameof(CancelScheduledAsync)}.");
 }

@@ -55,10 +55,6 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
         return (mustConfirm && await ConfirmAsync(table, stores, cancellation).ConfigureAwait(false)) || hasMore;
     }
 
-    /// <summary>True if a full queue or a rate limit has rejected the message, so the row is not at fault.</summary>
-    private static bool IsThrottled(AppendResult result) => result is Rejected { Rejection: var (reason, message) }
-        && (reason == RejectReason.Busy || message.EndsWith(FloodLimits.TooMany, StringComparison.Ordinal));
-
     /// <summary>
     /// True once the unreplicated messages have passed half of the deduplication window. This node's store must then
     /// suffice, because a row that outlives its message's id would become a second message.
@@ -106,7 +102,9 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
     private async Task<(int Published, int Deleted)> PublishAsync(
         OutboxTable table, List<FloodOutboxMessage> rows, PeerStoreState stores, CancellationToken cancellation)
     {
-        var results = await AppendAsync(rows, stores).WaitAsync(cancellation).ConfigureAwait(false);
+        var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = DurabilityTimeout };
+        var results = await flood.AppendDeferredAsync(rows.Select(row => (row.Kind, row.Header, row.Body)), level)
+            .WaitAsync(cancellation).ConfigureAwait(false);
         var requiredPeers = stores == PeerStoreState.None ? 0 : 1;
         var outcomes = rows.Zip(results).ToLookup(
             pair => (
@@ -127,26 +125,5 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
             await table.KeepAsync([.. ids], _id, rejection?.Message, cancellation).ConfigureAwait(false);
         }
         return (results.Length, outcomes[(IsDurable: true, null)].Count());
-    }
-
-    /// <summary>Returns the results of the first rows, up to one that was throttled.</summary>
-    /// <exception cref="FloodRejectedException">The node accepts no message.</exception>
-    private async Task<AppendResult[]> AppendAsync(List<FloodOutboxMessage> rows, PeerStoreState stores)
-    {
-        var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = DurabilityTimeout };
-        var appends = new List<Task<AppendResult>>(rows.Count);
-        // Concurrent appends keep their order, and share one fsync.
-        foreach (var row in rows)
-        {
-            var append = flood.AppendDeferredAsync(row.Kind, row.Header, row.Body, level);
-            appends.Add(append);
-            // A later row could find room in a full queue, and would overtake this one.
-            if (append.IsCompleted && IsThrottled(await append.ConfigureAwait(false))) break;
-        }
-        var results = await Task.WhenAll(appends).ConfigureAwait(false);
-        foreach (var rejection in results.OfType<Rejected>().Select(rejected => rejected.Rejection))
-            if (rejection.Reason is RejectReason.Leaving or RejectReason.Failed or RejectReason.StoreFailed)
-                throw new FloodRejectedException(rejection);
-        return [.. results.TakeWhile(result => !IsThrottled(result))];
     }
 }

@@ -36,6 +36,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
 
     public RelayWaker Waker { get; } = new();
 
+    public PublishFilterRunner Filters { get; } = root.GetRequiredService<PublishFilterRunner>();
+
     public ILogger Logger => _monitor.Logger;
 
     /// <summary>The flood, which starts on the first access.</summary>

@@ -1,17 +1,14 @@
-using System.Diagnostics.CodeAnalysis;
-using FloodActors.Hosting;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Turns a scope's publishes into rows. The context and the flood are resolved at the first publish, so that a context
-/// or its interceptor can take the outbox in its constructor, also in design-time tools.
+/// The outbox of a scope's context. The context and the flood are resolved at the first publish, so that a context or
+/// its interceptor can take the outbox in its constructor, also in design-time tools.
 /// </summary>
-internal sealed class ScopedOutbox<TContext>(
-    IServiceProvider scope, OutboxService<TContext> service, PublishFilterRunner filters)
-    : IFloodOutbox<TContext>, IDisposable
+internal sealed class ScopedOutbox<TContext>(IServiceProvider scope, OutboxService<TContext> service)
+    : OutboxWriter<TContext>(scope, service), IFloodOutbox<TContext>, IDisposable
     where TContext : DbContext
 {
     private UnsavedRowTracker? _scopeRows;
@@ -22,58 +19,25 @@ internal sealed class ScopedOutbox<TContext>(
         return new ContextOutbox(this, context);
     }
 
-    [RequiresUnreferencedCode(FloodCodec.Reflects)]
-    [RequiresDynamicCode(FloodCodec.Reflects)]
-    public Task<MessageId> PublishAsync<T>(
-        string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default) =>
-        AddAsync(null, topic, value, options, cancellation);
-
     public void Dispose()
     {
-        if (_scopeRows?.AwaitsFirstSave == true) service.Logger.RowsNotSaved(typeof(TContext).Name);
+        if (_scopeRows?.AwaitsFirstSave == true) Service.Logger.RowsNotSaved(typeof(TContext).Name);
         _scopeRows = null;
     }
 
-    [RequiresUnreferencedCode(FloodCodec.Reflects)]
-    [RequiresDynamicCode(FloodCodec.Reflects)]
-    private async Task<MessageId> AddAsync<T>(
-        TContext? context, string topic, T value, PublishOptions? options, CancellationToken cancellation)
-    {
-        if (options?.Durability is not null)
-            throw new ArgumentException(
-                "An outbox keeps each row until its message is durable. Remove the Durability.", nameof(options));
-        var rows = context is null ? _scopeRows ??= TrackerOf(ResolveContext()) : TrackerOf(context);
-        options = await filters.RunAsync(scope, topic, value, options, cancellation).ConfigureAwait(false);
-        var flood = service.Flood;
-        var message = flood.Defer(topic, flood.Topic<T>(topic).PreparePublish(value, options, cancellation));
-        rows.Add(new FloodOutboxMessage
-        {
-            Topic = topic, CreatedAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), Kind = message.Kind,
-            Header = [.. message.Header!], Body = message.Body.ToArray(),
-        });
-        return message.ContentId;
-    }
+    protected override UnsavedRowTracker GetRows() => _scopeRows ??= TrackerOf(ResolveContext());
 
     private TContext ResolveContext()
     {
-        var context = scope.GetRequiredService<TContext>();
-        return context == scope.GetRequiredService<TContext>() ? context : throw new InvalidOperationException(
+        var context = Scope.GetRequiredService<TContext>();
+        return context == Scope.GetRequiredService<TContext>() ? context : throw new InvalidOperationException(
             $"{typeof(TContext).Name} is a transient service, so the outbox cannot know which instance you will save. "
             + $"Register it as scoped, or call For(context) on IFloodOutbox<{typeof(TContext).Name}>.");
     }
 
-    private UnsavedRowTracker TrackerOf(TContext context)
+    private sealed class ContextOutbox(ScopedOutbox<TContext> owner, TContext context)
+        : OutboxWriter<TContext>(owner.Scope, owner.Service)
     {
-        service.CheckDatabase(context);
-        return UnsavedRowTracker.Of(context, service.Waker);
-    }
-
-    private sealed class ContextOutbox(ScopedOutbox<TContext> owner, TContext context) : IFloodOutbox
-    {
-        [RequiresUnreferencedCode(FloodCodec.Reflects)]
-        [RequiresDynamicCode(FloodCodec.Reflects)]
-        public Task<MessageId> PublishAsync<T>(
-            string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default) =>
-            owner.AddAsync(context, topic, value, options, cancellation);
+        protected override UnsavedRowTracker GetRows() => TrackerOf(context);
     }
 }

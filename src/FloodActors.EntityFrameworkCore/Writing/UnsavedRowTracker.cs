@@ -19,8 +19,8 @@ internal sealed class UnsavedRowTracker
     private readonly DbContext _context;
     private readonly DbContextId _lease;
     private readonly RelayWaker _waker;
-    private readonly List<FloodOutboxMessage> _thisAttempt = [];
-    private readonly List<FloodOutboxMessage> _failedAttempts = [];
+    private readonly List<OutboxCall> _thisAttempt = [];
+    private readonly List<OutboxCall> _failedAttempts = [];
     private object? _transaction; // the explicit or ambient transaction of the latest publish
 
     private UnsavedRowTracker(DbContext context, RelayWaker waker)
@@ -48,34 +48,30 @@ internal sealed class UnsavedRowTracker
         if (Trackers.TryGetValue(context, out var tracker)) tracker.EndAttempt();
     }
 
-    public void Add(FloodOutboxMessage row)
+    public void Add(OutboxCall call)
     {
         var transaction = _context.Database.CurrentTransaction ?? (object?)Transaction.Current;
         if (_transaction?.Equals(transaction) == false) EndAttempt();
         _transaction = transaction;
-        var entry = _context.Add(row);
-        if (!entry.Property(nameof(row.Id)).IsTemporary)
+        var entry = _context.Add(call.Row);
+        if (!entry.Property(nameof(call.Row.Id)).IsTemporary)
         {
             entry.State = EntityState.Detached;
             throw new InvalidOperationException(
                 "The database must generate the outbox's ids, because HiLo ids do not keep the order of transactions. "
                 + "Add modelBuilder.Entity<FloodOutboxMessage>().Property(row => row.Id).UseIdentityColumn().");
         }
-        if (ExecutionStrategy.Current is not null) RemoveEarlierAttemptOf(row);
-        _thisAttempt.Add(row);
+        if (ExecutionStrategy.Current is not null) RemoveEarlierAttemptOf(call);
+        _thisAttempt.Add(call);
         AwaitsFirstSave = true;
     }
 
-    private static ReadOnlySpan<byte> ValueOf(FloodOutboxMessage row) =>
-        NonceEnvelope.ValueOf(row.Header, row.Kind, row.Body).Span;
-
-    private void RemoveEarlierAttemptOf(FloodOutboxMessage row)
+    private void RemoveEarlierAttemptOf(OutboxCall call)
     {
-        var earlier = _failedAttempts.Find(one => one.Topic == row.Topic && ValueOf(one).SequenceEqual(ValueOf(row))
-            && MessageHeader.TypeOf(one.Header).SequenceEqual(MessageHeader.TypeOf(row.Header)));
+        var earlier = _failedAttempts.Find(call.Repeats);
         if (earlier is null) return;
         _failedAttempts.Remove(earlier);
-        _context.Entry(earlier).State = EntityState.Detached;
+        _context.Entry(earlier.Row).State = EntityState.Detached;
     }
 
     private void EndAttempt()
@@ -95,9 +91,9 @@ internal sealed class UnsavedRowTracker
     }
 
     /// <summary>Keeps a long-lived context small. After <c>SaveChanges(false)</c>, a row may be saved again.</summary>
-    private bool DetachIfSaved(FloodOutboxMessage row)
+    private bool DetachIfSaved(OutboxCall call)
     {
-        var entry = _context.Entry(row);
+        var entry = _context.Entry(call.Row);
         if (entry.State == EntityState.Added) return false;
         entry.State = EntityState.Detached;
         return true;

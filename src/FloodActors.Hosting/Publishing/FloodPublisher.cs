@@ -21,6 +21,23 @@ internal sealed class FloodPublisher(IServiceProvider scope, object? key) : IFlo
             ? FilterAndPublishAsync(Flood.Topic<T>(topic), value, options, cancellation)
             : Flood.Topic<T>(topic).PublishAsync(value, options, cancellation);
 
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    public async Task<string> ScheduleAsync<T>(
+        string topic, T value, DateTimeOffset dueAt, ScheduleOptions? options = null,
+        CancellationToken cancellation = default)
+    {
+        options ??= new ScheduleOptions();
+        var filtered = await _filters.RunAsync(scope, topic, value, new() { Headers = options.Headers }, cancellation)
+            .ConfigureAwait(false);
+        return await Flood.Topic<T>(topic)
+            .ScheduleAsync(value, dueAt, options with { Headers = filtered?.Headers }, cancellation)
+            .ConfigureAwait(false);
+    }
+
+    public Task<bool> CancelScheduledAsync(string topic, string id, CancellationToken cancellation = default) =>
+        Flood.CancelScheduledAsync(topic, id, cancellation);
+
     private async Task<MessageId> FilterAndPublishAsync<T>(
         FloodTopic<T> topic, T value, PublishOptions? options, CancellationToken cancellation)
     {

@@ -96,6 +96,7 @@ internal sealed class PeerCopyTracker
             var message = _awaited[i];
             if (message.Position > peer.Cursor.Sent || peer.KeysSentUpTo(message.KeyChange) < message.KeyChange) break;
             exchange.RequestedUpTo = message.Number;
+            if (message.IsScheduled && !peer.KeepsSchedule) continue;
             if (message[peer.LogId] != true && message.Size <= peer.MaxMessageSize) messages.Add(message);
         }
         return messages;

@@ -22,6 +22,9 @@ internal sealed class PendingPeerCopies(MessageId id, long position, long keyCha
     /// <summary>True for a keyed value.</summary>
     public required bool IsKeyed { get; init; }
 
+    /// <summary>True for a change of the schedule, which is not sent to a peer of an earlier release.</summary>
+    public bool IsScheduled { get; init; }
+
     /// <summary>The payload size in bytes.</summary>
     public required int Size { get; init; }
 

@@ -29,7 +29,8 @@ internal sealed class KeyEntry(byte[] name)
     public bool IsRemoved { get; set; }
 
     /// <summary>
-    /// For a tombstone created by TTL expiry, the time on the hybrid logical clock at which it was stored; otherwise 0.
+    /// For the tombstone of an expired value or a scheduled message, the time on the hybrid logical clock at which it
+    /// was stored; otherwise 0.
     /// </summary>
     public long ExpiredAt { get; set; }
 
@@ -68,6 +69,9 @@ internal sealed class KeyEntry(byte[] name)
     /// restart.
     /// </summary>
     public byte Rewrites { get; set; }
+
+    /// <summary>True for the value or tombstone of a <see cref="ScheduledMessage"/>.</summary>
+    public bool IsScheduled => ReservedTopics.IsScheduledKey(Name);
 
     public bool HasVersion(long version, ulong incarnation) =>
         version == Version && incarnation == Message.Author.Incarnation;

@@ -54,6 +54,11 @@ internal sealed partial class KeyMap(
     FloodSettings settings, Origin self, Func<long, ulong, KeyEntry, bool> isNewer, SharedNodeContext shared,
     IPayloadDecoder? decoder, ulong salt) : IReadOnlyCollection<KeyEntry>
 {
+    private static readonly FloodRejection VersionsUsedUp = new(
+        RejectReason.KeysFull,
+        "The versions of this key have been used up, either deliberately or by a node whose clock is wrong by "
+            + "thousands of years: use another key.");
+
     private readonly KeyTable _table = new(settings, shared, salt);
     private readonly ValidatorRejectedValueCache _rejected = new(settings.KeysMaxCount, salt);
 
@@ -64,7 +69,7 @@ internal sealed partial class KeyMap(
         set => _table.TombstoneEvicted = value;
     }
 
-    /// <summary>The number of keys, including tombstones.</summary>
+    /// <inheritdoc cref="KeyTable.Count"/>
     public int Count => _table.Count;
 
     /// <inheritdoc cref="KeyTable.UserCount"/>
@@ -185,16 +190,10 @@ internal sealed partial class KeyMap(
     {
         var header = request.Header!;
         var entry = _table.Find(header);
-        // If the key's tombstone was evicted, use the tombstone's version. Other nodes still remember it, so the new
-        // version must be higher.
-        var present = entry?.Version ?? _table.FindSupersedingTombstone(header, 0, 0)?.Version ?? 0;
-        var version = _table.Versions.Next(present, at);
+        var version = NextVersion(entry, header, at);
         if (version >= MessageHeader.MaxVersion)
         {
-            refusal = new FloodRejection(
-                RejectReason.KeysFull,
-                "The versions of this key have been used up, either deliberately or by a node whose clock is wrong by "
-                    + "thousands of years: use another key.");
+            refusal = VersionsUsedUp;
             return null;
         }
         MessageHeader.Stamp(header, at.WallTicks);
@@ -277,7 +276,7 @@ internal sealed partial class KeyMap(
     /// </summary>
     public long EntriesEnumerated { get; private set; }
 
-    /// <summary>Enumerates all keys, including tombstones.</summary>
+    /// <summary>Enumerates all keys, including tombstones, but no scheduled messages.</summary>
     public IEnumerator<KeyEntry> GetEnumerator()
     {
         EntriesEnumerated += Count;
@@ -317,6 +316,10 @@ internal sealed partial class KeyMap(
             Version = tombstone.Version, Change = Changes, IsRemoved = true, IsEvicted = true,
         };
     }
+
+    /// <summary>Issues a version above the key's, or above its evicted tombstone, which peers still remember.</summary>
+    private long NextVersion(KeyEntry? entry, ReadOnlySpan<byte> header, MonotonicAndWallTime at) =>
+        _table.Versions.Next(entry?.Version ?? _table.FindSupersedingTombstone(header, 0, 0)?.Version ?? 0, at);
 
     /// <summary>Stores a local value. Returns null if the quota is exhausted.</summary>
     private KeyEntry? Set(

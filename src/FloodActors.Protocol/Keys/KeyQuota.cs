@@ -35,9 +35,9 @@ internal sealed class KeyQuota(long maxCount, long maxBytes)
     /// <summary>The share of the quota that live values use. Tombstones do not count: they can be evicted.</summary>
     public double Usage => Math.Max((double)LiveCount / maxCount, (double)LiveBytes / maxBytes);
 
-    private int LiveCount => Count - _tombstones.Count;
+    public int LiveCount => Count - _tombstones.Count;
 
-    private long LiveBytes => Bytes - _tombstoneBytes;
+    public long LiveBytes => Bytes - _tombstoneBytes;
 
     /// <summary>
     /// Returns true if enough of the quota is used that peers may need each tombstone to make room for new keys. The
@@ -75,6 +75,9 @@ internal sealed class KeyQuota(long maxCount, long maxBytes)
         _tombstones.Add(entry);
         _tombstoneBytes += entry.Message.AccountedSize + KeyTable.Overhead;
     }
+
+    /// <summary>Returns the oldest tombstone if there are at least <c>count</c>; otherwise null.</summary>
+    public KeyEntry? OldestOfAtLeast(int count) => _tombstones.Count >= count ? _tombstones.Min : null;
 
     /// <summary>Called when a tombstone is overwritten or evicted.</summary>
     public void RemoveTombstone(KeyEntry entry)

@@ -37,12 +37,18 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     private readonly KeyQuota _users = new(settings.KeysMaxCount, settings.KeysMaxBytes);
     private readonly KeyQuota _reserved = new(MaxReservedKeys, MaxReservedBytes); // reserved topics
     private readonly TopicKeyQuotas _topicQuotas = new(TopicRules.Of(settings));
+
+    // Scheduled messages have their own dictionary, so that a scan of the other keys does not pass them.
+    private readonly Dictionary<byte[], KeyEntry> _scheduledEntries = new(Utf8NameComparer.Comparer);
+
+    // Twice the limit for local calls, so that there is room for what other nodes have accepted concurrently.
+    private readonly KeyQuota _scheduled = new(2 * ScheduleIndex.MaxCount, 2 * ScheduleIndex.MaxBytes);
     private bool _areUsersCrowded;
 
     /// <summary>Called for each evicted tombstone.</summary>
     public Action<KeyEntry>? TombstoneEvicted { get; set; }
 
-    /// <summary>The number of keys, including tombstones.</summary>
+    /// <summary>The number of keys, including tombstones, but without scheduled messages.</summary>
     public int Count => _entries.Count;
 
     /// <summary>The number of user keys, including tombstones. Reserved topics have a separate quota.</summary>
@@ -87,8 +93,16 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     /// <inheritdoc cref="KeyVersionWatermarks"/>
     public KeyVersionWatermarks Watermarks => new(Changes, _users.EvictedUpTo, _users.FarEvictedUpTo, Versions.Highest);
 
-    /// <summary>All entries, including tombstones.</summary>
+    /// <summary>All entries, including tombstones, except for the <see cref="ScheduledValues"/>.</summary>
     public IReadOnlyCollection<KeyEntry> Values => _entries.Values;
+
+    /// <summary>The entries of scheduled messages, including tombstones.</summary>
+    public IReadOnlyCollection<KeyEntry> ScheduledValues => _scheduledEntries.Values;
+
+    public ScheduleIndex Schedule { get; } = new();
+
+    public bool IsScheduleFull =>
+        _scheduled.LiveCount >= ScheduleIndex.MaxCount || _scheduled.LiveBytes >= ScheduleIndex.MaxBytes;
 
     /// <summary>Finds the entry for the key in a header.</summary>
     public KeyEntry? Find(ReadOnlySpan<byte> header)
@@ -136,7 +150,7 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     /// <summary>Loads the keys recovered from the store.</summary>
     public void Restore(RecoveredState stored)
     {
-        Unsaved.Enable(() => _entries.Values.Where(entry => !IsUnstored(entry.Message.Header)));
+        Unsaved.Enable(() => Values.Concat(ScheduledValues).Where(entry => !IsUnstored(entry.Message.Header)));
         foreach (var tombstone in stored.EvictedTombstones) Evicted.Add(tombstone);
         foreach (var key in stored.Keys)
         {
@@ -167,6 +181,10 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     public string DescribeQuota(ReadOnlySpan<byte> header) => _topicQuotas.ReachedLimit(header) is { } max
         ? $"its topic has reached the limit of {max} keys in flood.topics: remove some, or raise the limit on all "
             + $"nodes"
+        : ReservedTopics.IsScheduled(header)
+        ? $"{_scheduled.LiveCount} messages of {_scheduled.LiveBytes} bytes are scheduled, and the limits are "
+            + $"{ScheduleIndex.MaxCount} messages and {ScheduleIndex.MaxBytes >> 20} MiB: cancel some, or schedule "
+            + "messages closer to their due time"
         : $"this node has {UserCount} keys of {Bytes} bytes: remove some, or raise flood.keys.max-count or "
             + "flood.keys.max-bytes on all nodes";
 
@@ -180,7 +198,9 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
         if (hasValue && !hadValue && _topicQuotas.ReachedLimit(message.Header) is not null) return null;
         var added = message.AccountedSize - (entry is null ? -Overhead : entry.Message.AccountedSize);
         var quota = QuotaOf(message.Header);
-        var expiredAt = ExpiryTombstones.IsExpiry(message.Header) ? Versions.Read(message.ReceivedTicks) : 0;
+        var isScheduledRemoval = quota == _scheduled && !hasValue;
+        var expiredAt = isScheduledRemoval || ExpiryTombstones.IsExpiry(message.Header)
+            ? Versions.Read(message.ReceivedTicks) : 0;
         var evictBelow = MayEvictNewer(entry, message) ? long.MaxValue : Math.Max(version, expiredAt);
         if (!TryEvict(quota, entry, added, evictBelow)) return null;
         if (entry is null)
@@ -188,7 +208,7 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
             Span<byte> name = stackalloc byte[MaxName];
             var length = NameOf(MessageHeader.TopicOf(message.Header), MessageHeader.KeyOf(message.Header), name);
             entry = new KeyEntry(name[..length].ToArray());
-            _entries.Add(entry.Name, entry);
+            EntriesFor(entry.Name).Add(entry.Name, entry);
             quota.AdjustUsage(1, 0);
         }
         HasSeenGroups |= hasValue && Ascii.Equals(MessageHeader.TopicOf(message.Header), ConsumerGroupKeyFormat.Topic);
@@ -199,7 +219,9 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
         entry.ClearAllKnown();
         entry.IsRestored = false;
         (entry.IsRemoved, entry.ExpiredAt) = (message.IsRemoval, expiredAt);
+        if (isScheduledRemoval && quota.OldestOfAtLeast(ScheduleIndex.MaxTombstones) is { } oldest) Evict(oldest);
         if (entry.IsRemoved) quota.AddTombstone(entry);
+        if (quota == _scheduled) Schedule.OnChanged(entry);
         if (hadValue != hasValue && _topicQuotas.Record(message.Header, hasValue) is { } nearlyFull)
             RaiseWarning(nearlyFull);
         if (hasValue && quota == _users && quota.CheckUsage() is { } warning) RaiseWarning(warning);
@@ -240,7 +262,7 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     {
         var quota = QuotaOf(tombstone.Message.Header);
         quota.RemoveTombstone(tombstone);
-        _entries.Remove(tombstone.Name);
+        EntriesFor(tombstone.Name).Remove(tombstone.Name);
         quota.AdjustUsage(-1, -tombstone.Message.AccountedSize - Overhead);
         quota.RecordEviction(tombstone.Version);
         tombstone.IsEvicted = true;
@@ -249,11 +271,12 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     }
 
     /// <summary>
-    /// Records an evicted tombstone. Tombstones of reserved topics are not recorded: they are numerous and not needed.
+    /// Records the evicted tombstone of a map key or a scheduled message. The library's other tombstones are numerous
+    /// and not needed.
     /// </summary>
     private void RecordEviction(KeyEntry tombstone, KeyQuota quota)
     {
-        EvictedTombstone? past = quota == _users
+        EvictedTombstone? past = quota != _reserved
             ? new EvictedTombstone(EvictedTombstones.IdOf(tombstone.Name), tombstone.Version, tombstone.Message.Author)
             : null;
         var forgotten = Evicted.DroppedUpTo;
@@ -276,10 +299,14 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
         shared.LogEvent(warning);
     }
 
-    private KeyQuota QuotaOf(ReadOnlySpan<byte> header) => ReservedTopics.IsKnown(header) ? _reserved : _users;
+    private KeyQuota QuotaOf(ReadOnlySpan<byte> header) =>
+        !ReservedTopics.IsKnown(header) ? _users : ReservedTopics.IsScheduled(header) ? _scheduled : _reserved;
+
+    private Dictionary<byte[], KeyEntry> EntriesFor(ReadOnlySpan<byte> name) =>
+        ReservedTopics.IsScheduledKey(name) ? _scheduledEntries : _entries;
 
     private KeyEntry? FindName(ReadOnlySpan<byte> name) =>
-        _entries.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out var found) ? found : null;
+        EntriesFor(name).GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(name, out var found) ? found : null;
 
     /// <summary>Encodes a table key. The topic is length-prefixed so that the encoding is unambiguous.</summary>
     internal static int NameOf(ReadOnlySpan<byte> topic, ReadOnlySpan<byte> key, Span<byte> name)

@@ -92,7 +92,8 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         _mayComplete |= !appended.IsNew || node.State.StoredLog.HasFailed;
         var message = new PendingPeerCopies(appended.Id, log.Next, request.HasKey ? keys.Changes : 0)
         {
-            Size = request.Body.Length, IsKeyed = request.HasKey, IsDuplicate = !appended.IsNew,
+            Size = request.Body.Length, IsKeyed = request.HasKey, IsDuplicate = !appended.IsNew && !request.HasKey,
+            IsScheduled = ReservedTopics.IsScheduled(request.Header),
             RequiredCopies = until.Peers, OverdueAt = now + PeerCopySelector.WaitMsFor(timeoutMs),
         };
         if (until.Peers > 0)

@@ -71,12 +71,12 @@ internal sealed class KeyReconciler(
             // Leave out the values that this node withholds from the peer, so that they confirm nothing there.
             var forgotten = peer.Link?.Node?.DroppedTombstoneVersion ?? 0;
             buckets = Digest(
-                peer, Math.Clamp(keys.Count / KeysPerBucket, 1, KeyDigestRecord.MaxBuckets),
+                peer, Math.Clamp(CountFor(peer) / KeysPerBucket, 1, KeyDigestRecord.MaxBuckets),
                 entry => !keys.MayHaveBeenDeleted(entry, forgotten));
             if (state.WasPostponed) RequestIfWorthwhile(peer);
             state.OwesDigest = state.WasPostponed = false;
         }
-        builder.Add(new KeyDigestRecord(state.MustRequestDigest, keys.Count, buckets).ToRecord());
+        builder.Add(new KeyDigestRecord(state.MustRequestDigest, CountFor(peer), buckets).ToRecord());
         state.MustRequestDigest = false;
     }
 
@@ -87,12 +87,13 @@ internal sealed class KeyReconciler(
         if (record.IsRequest)
         {
             (state.OwesDigest, state.WasPostponed) = (true, IsLoadingFromOther(peer));
-            if (!state.WasPostponed && keys.Count < record.KeyCount / 2) _load = (peer, shared.Now + MaxLoadMs);
+            if (!state.WasPostponed && CountFor(peer) < record.KeyCount / 2) _load = (peer, shared.Now + MaxLoadMs);
         }
         if (record.Buckets.Length == 0 || !state.AwaitsDigest) return [];
         state.AwaitsDigest = false;
         var own = Digest(peer, record.Buckets.Length, _ => true);
-        return [.. keys.Where(entry => !entry.HasEstimatedAge && Matches(BucketOf(NameHash(entry, peer), own)))];
+        return [.. keys.Replicated(peer.KeepsSchedule)
+            .Where(entry => !entry.HasEstimatedAge && Matches(BucketOf(NameHash(entry, peer), own)))];
 
         bool Matches(int bucket) => own[bucket] == record.Buckets[bucket];
     }
@@ -102,6 +103,13 @@ internal sealed class KeyReconciler(
     {
         _hasRefused = true;
         peer.Outbox.EnsureKeys().ReleasesAtRefusal ??= keys.Releases;
+    }
+
+    /// <summary>Makes <see cref="Tick"/> ask the peer for its values, without waiting for more room.</summary>
+    public void RequestValuesAgain(Peer peer)
+    {
+        _hasRefused = true;
+        peer.Outbox.EnsureKeys().ReleasesAtRefusal = long.MinValue;
     }
 
     /// <summary>Asks the peers whose values were refused to send them again, if there is more room now.</summary>
@@ -124,6 +132,8 @@ internal sealed class KeyReconciler(
 
     private static int BucketOf(ulong nameHash, ulong[] buckets) => (int)(nameHash % (ulong)buckets.Length);
 
+    private int CountFor(Peer peer) => keys.ReplicatedCount(peer.KeepsSchedule);
+
     private bool HasRoomFor(Peer peer) => peer.Outbox.Keys?.ReleasesAtRefusal < keys.Releases;
 
     private bool MustAnswer(Peer peer) => peer.Outbox.Keys!.OwesDigest && !IsLoadingFromOther(peer);
@@ -144,7 +154,7 @@ internal sealed class KeyReconciler(
     {
         var buckets = new ulong[bucketCount];
         Span<byte> id = stackalloc byte[MessageId.Size];
-        foreach (var entry in keys)
+        foreach (var entry in keys.Replicated(peer.KeepsSchedule))
         {
             if (entry.HasEstimatedAge || !isIncluded(entry)) continue;
             var name = NameHash(entry, peer);

@@ -96,8 +96,9 @@ internal sealed partial class KeyReplicator
             // Limit the queue when adding an evicted tombstone, or it would grow forever for a stalled peer. The limit
             // leaves room for the whole key table, which is queued when a link comes up. That is also when peers send
             // outdated values.
-            if (entry.IsEvicted
-                && peer.DirtyKeys?.Count >= _keys.Count + Math.Max(_keys.MaxCount, MaxQueuedEvictedTombstones)) return;
+            var room = Math.Max(_keys.MaxCount, MaxQueuedEvictedTombstones)
+                + (_keys.Schedule.IsUsed ? 2 * ScheduleIndex.MaxCount : 0);
+            if (entry.IsEvicted && peer.DirtyKeys?.Count >= _keys.ReplicatedCount(peer.KeepsSchedule) + room) return;
             if (peer.DeferredKeys?.Contains(entry) != true) peer.EnsureDirtyKeys().TryMarkDirty(entry, _keys.Changes);
         }
     }

@@ -54,6 +54,14 @@ internal sealed partial class KeyReplicator
         return null;
     }
 
+    /// <summary>Applies a change of the schedule. Returns the rejection, or null on success.</summary>
+    public FloodRejection? Apply(ScheduleChange change, MonotonicAndWallTime at)
+    {
+        if (_keys.Apply(change, at, out var refusal) is { } entry)
+            Propagate(entry, null, entry.IsRemoved ? KeyChangeCause.Revocation : KeyChangeCause.Write);
+        return refusal;
+    }
+
     /// <summary>Removes the keys whose TTL has expired.</summary>
     public void ExpireKeys(MonotonicAndWallTime at)
     {
@@ -83,7 +91,7 @@ internal sealed partial class KeyReplicator
     {
         peer.DirtyKeys?.Clear();
         List<KeyEntry> values = [], tombstones = [], known = [];
-        foreach (var entry in _keys)
+        foreach (var entry in _keys.Replicated(peer.KeepsSchedule))
         {
             if (_keys.MayHaveBeenDeleted(entry, forgotten)) continue;
             if (!entry.IsKnownTo(peer.Slot))
@@ -110,7 +118,7 @@ internal sealed partial class KeyReplicator
         var hasLost = peer.KeysLost is { } before && before != lost;
         peer.KeysLost = lost;
         if (!hasLost) return;
-        foreach (var entry in _keys)
+        foreach (var entry in _keys.Replicated(peer.KeepsSchedule))
             if (!entry.IsRemoved && entry.IsKnownTo(peer.Slot)
                 && peer.EnsureDirtyKeys().TryMarkDirty(entry, _keys.Changes))
                 peer.InitialSync.KeysRequeued++;
@@ -177,7 +185,7 @@ internal sealed partial class KeyReplicator
         Router.Forget(peer);
         Reconciler.Forget(peer);
         if (peer.IsStream) return; // streams are never sent keys
-        foreach (var entry in _keys) entry.ClearKnown(peer.Slot);
+        foreach (var entry in _keys.Replicated(withSchedule: true)) entry.ClearKnown(peer.Slot);
     }
 
     private void Send(OutboundBatchBuilder builder, KeyEntry entry)
@@ -206,7 +214,7 @@ internal sealed partial class KeyReplicator
         entry.IsRestored = false;
         foreach (var peer in _peers.All)
         {
-            if (peer is { Connected: true, IsStream: false } && !entry.IsKnownTo(peer.Slot)
+            if (IsReplicatedTo(peer, entry) && !entry.IsKnownTo(peer.Slot)
                 && peer.Link!.Node?.DroppedTombstoneVersion > 0 && peer.DeferredKeys?.Contains(entry) != true)
                 peer.EnsureDirtyKeys().TryMarkDirty(entry, _keys.Changes);
         }
@@ -228,14 +236,17 @@ internal sealed partial class KeyReplicator
         _wasCrowded = _keys.IsCrowded;
         foreach (var peer in _peers.All)
         {
-            if (!peer.Connected || peer.IsStream) continue;
+            if (!IsReplicatedTo(peer, entry)) continue;
             if (hasBecomeCrowded) peer.DeferredKeys?.Expedite();
             if (peer.LacksKey(entry, _shared.Now)) _shared.Counters.SparedPeers++;
             if (ReferenceEquals(peer, source)) Cancel(entry, peer);
             else Enqueue(entry, peer, valueRoute, isUrgent);
         }
-        _subscribers.OnChanged(entry);
+        if (!entry.IsScheduled) _subscribers.OnChanged(entry);
     }
+
+    private static bool IsReplicatedTo(Peer peer, KeyEntry entry) =>
+        peer is { Connected: true, IsStream: false } && (!entry.IsScheduled || peer.KeepsSchedule);
 
     /// <summary>Removes a key from a peer's queues. Returns true if it was queued.</summary>
     private static bool Dequeue(KeyEntry entry, Peer peer, bool isConflated) =>
@@ -279,8 +290,15 @@ internal sealed partial class KeyReplicator
     /// </summary>
     private void OnForgotten(KeyEntry tombstone)
     {
-        _shared.Counters.RemovalsForgotten++;
         _keys.CountLost();
+        if (tombstone.IsScheduled)
+        {
+            // A peer that misses the tombstone would keep the message. It gets a new one when it sends that message.
+            foreach (var peer in _peers.All)
+                if (Cancel(tombstone, peer)) Reconciler.RequestValuesAgain(peer);
+            return;
+        }
+        _shared.Counters.RemovalsForgotten++;
         foreach (var peer in _peers.All)
         {
             if (peer.IsStream) continue;
@@ -300,7 +318,7 @@ internal sealed partial class KeyReplicator
         /// <summary>The value's TTL has elapsed, as it does on all nodes at about the same time.</summary>
         Deadline,
 
-        /// <summary>A local caller expired the value early.</summary>
+        /// <summary>A local caller expired the value early, or removed a scheduled message.</summary>
         Revocation,
     }
 }

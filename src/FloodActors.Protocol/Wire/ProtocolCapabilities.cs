@@ -74,6 +74,9 @@ internal enum LinkFeatures : ulong
 
     /// <summary>The node accepts the deadline of an addressed message whose path has a relay.</summary>
     RelayDeadlines = 1 << 28,
+
+    /// <summary>The node keeps scheduled messages. An earlier release would count them as the keys of a map.</summary>
+    Schedule = 1 << 29,
 }
 
 /// <summary>

@@ -47,9 +47,9 @@ internal static class IntegrityCheck
             if (DefectOf(first, count, group.Bytes(2), group.Bytes(3), group.Bytes(4)) is { } defect)
                 defects.Add(defect);
         }
-        using var key = connection.PrepareOnce("SELECT id, record FROM keys ORDER BY change");
+        using var key = KeyedValueTables.SelectAll(connection);
         while (defects.Count < MaxDefects && key.Step())
-            if (DefectOf(SeenSet.NoPosition, 1, key.Bytes(0), key.Bytes(1)) is not null)
+            if (DefectOf(SeenSet.NoPosition, 1, key.Bytes(2), key.Bytes(3)) is not null)
                 defects.Add("A key is damaged.");
         // Decode the remaining tables as a starting node would.
         if (defects.Count == 0)

@@ -25,7 +25,7 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
     /// <summary>Excess rows are deleted in batches of at least this size, because deletion scans the table.</summary>
     private const int Slack = 64;
 
-    private readonly MessageGroupWriter _group = new();
+    private readonly KeyedValueTables _keys = new(connection);
 
     private readonly EvictedTombstoneTable _evictedTombstones = new(connection);
 
@@ -54,14 +54,7 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
 
     public static RecoveredState Load(SqliteStoreConnection connection, RecoveredState node, IPayloadDecoder? decoder)
     {
-        var (keys, authors) = (new List<StoredKeyedValue>(), new HashSet<Origin>());
-        using var key = connection.PrepareOnce("SELECT change, name, id, record FROM keys ORDER BY change");
-        while (key.Step())
-        {
-            var reader = new MessageGroupReader(SeenSet.NoPosition, key.Bytes(2), key.Bytes(3), authors);
-            if (!reader.Next()) throw new StoreIOException("A key is damaged.");
-            keys.Add(new StoredKeyedValue(key.Bytes(1).ToArray(), key.Number(0), reader.ToMessage(decoder)));
-        }
+        var keys = KeyedValueTables.Load(connection, decoder);
         var origins = new List<OriginSequenceRanges>();
         using var origin = connection.PrepareOnce("SELECT origin, numbers FROM origins ORDER BY changed");
         while (origin.Step())
@@ -95,16 +88,7 @@ internal sealed class NodeStateTables(SqliteStoreConnection connection, StoreOpe
 
     public void Write(WriteBatch writeBatch)
     {
-        if (writeBatch.ReplacesAllKeys) connection.Run("DELETE FROM keys");
-        foreach (var name in writeBatch.DeletedKeys)
-            connection.Cached("DELETE FROM keys WHERE name = ?").Set(1, name).Run();
-        foreach (var (name, change, message) in writeBatch.Keys)
-        {
-            _group.Begin(SeenSet.NoPosition);
-            _group.Add(message);
-            connection.Cached("INSERT OR REPLACE INTO keys (name, change, id, record) VALUES (?, ?, ?, ?)")
-                .Set(1, name).Set(2, change).Set(3, _group.Ids).Set(4, _group.Finish()).Run();
-        }
+        _keys.Write(writeBatch);
         Write(writeBatch.KeyWatermarks);
         if (writeBatch.Progress is { } progress) connection.SetFact("progress").Set(2, progress).Run();
         if (writeBatch.ResumePoints is { } points) connection.SetFact("resume_points").Set(2, points).Run();

@@ -21,6 +21,7 @@ internal static class StoreSchema
     /// log_summary  one snapshot of the <see cref="Storage.LogSummary"/>
     /// earlier_ids  ids of deleted messages that are still in the deduplication window
     /// keys         the latest value of each key, encoded as a group of one message
+    /// scheduled    scheduled messages, in the format of keys: see <see cref="KeyedValueTables"/>
     /// origins      in sequence id mode, the ranges seen from each origin, as varints: first, last, count received
     /// lives        log epochs: first position and incarnation
     /// places       replication checkpoints in peers' logs

@@ -4,8 +4,8 @@ using FloodActors.Payloads;
 namespace FloodActors;
 
 /// <content>
-/// Splits a publish into two steps, between which an outbox keeps the encoded message. The first step fixes the nonce
-/// and thus the content id, so any node can repeat the second step without creating another message.
+/// Splits a publish into two steps, between which an outbox or the schedule keeps the encoded message. The first step
+/// fixes the nonce and thus the content id, so any node can repeat the second step without creating another message.
 /// </content>
 public sealed partial class Flood
 {
@@ -22,10 +22,38 @@ public sealed partial class Flood
     }
 
     /// <summary>
-    /// Appends a message from <see cref="Defer"/>, and paces the caller. The message is checked again, because a node
-    /// with other settings may have encoded it. If the append queue rejects the message, the task is already complete.
+    /// Appends messages from <see cref="Defer"/> and encoded changes of the schedule, in order. Returns the results of
+    /// the first ones, up to one that a full queue or a rate limit has rejected.
     /// </summary>
-    internal async Task<AppendResult> AppendDeferredAsync(PayloadKind kind, byte[] header, byte[] body, Saved until)
+    /// <exception cref="FloodRejectedException">The node accepts no message.</exception>
+    internal async Task<AppendResult[]> AppendDeferredAsync(
+        IEnumerable<(PayloadKind Kind, byte[] Header, byte[] Body)> messages, Saved until)
+    {
+        var appends = new List<Task<AppendResult>>();
+        // Concurrent appends keep their order, and share one fsync.
+        foreach (var (kind, header, body) in messages)
+        {
+            var append = ReservedTopics.IsScheduled(header) && ScheduleChange.TryDecode(header, body) is { } change
+                ? ChangeScheduleAsync(change) : AppendDeferredAsync(kind, header, body, until);
+            appends.Add(append);
+            // A later message could find room in a full queue, and would overtake this one.
+            if (append.IsCompleted && IsThrottled(await append.ConfigureAwait(false))) break;
+        }
+        var results = await Task.WhenAll(appends).ConfigureAwait(false);
+        foreach (var rejection in results.OfType<Rejected>().Select(rejected => rejected.Rejection))
+            if (rejection.Reason is RejectReason.Leaving or RejectReason.Failed or RejectReason.StoreFailed)
+                throw new FloodRejectedException(rejection);
+        return [.. results.TakeWhile(result => !IsThrottled(result))];
+    }
+
+    private static bool IsThrottled(AppendResult result) => result is Rejected { Rejection: var (reason, message) }
+        && (reason == RejectReason.Busy || message.EndsWith(FloodLimits.TooMany, StringComparison.Ordinal));
+
+    /// <summary>
+    /// Appends one message, and paces the caller. The message is checked again, because a node with other settings may
+    /// have encoded it. If the append queue rejects the message, the task is already complete.
+    /// </summary>
+    private async Task<AppendResult> AppendDeferredAsync(PayloadKind kind, byte[] header, byte[] body, Saved until)
     {
         if (body.Length > Settings.MaxMessageSize)
             return new Rejected(Reject(PayloadCodec.TooLarge(body.Length, Settings.MaxMessageSize)));

@@ -49,6 +49,7 @@ public sealed partial class Flood : EarlierFlood, IExtension
             TaskScheduler.Default);
         Released = system is null ? _terminated : WhenNameIsFreeAsync(system);
         Storage.ConsumerGroupRetentionGuard.Start(this);
+        StartSchedulerOnFirstUse();
     }
 
     /// <summary>The flood's name. Floods with different names in one system are independent of each other.</summary>

@@ -49,6 +49,16 @@ internal static class NonceEnvelope
         return WrappedCodec(header, kind, body).IsEmpty ? null : BinaryPrimitives.ReadUInt64BigEndian(body);
     }
 
+    /// <summary>Returns a copy of a body that has a nonce, with another nonce in its place.</summary>
+    public static byte[] WithNonce(PayloadKind kind, ReadOnlySpan<byte> body, long nonce)
+    {
+        var copy = body.ToArray();
+        if (kind is PayloadKind.Text or PayloadKind.Json)
+            PayloadPadding.Write(body[..^PayloadPadding.Count], nonce, copy);
+        else BinaryPrimitives.WriteInt64BigEndian(copy, nonce);
+        return copy;
+    }
+
     /// <summary>Returns the name of the codec that encoded the value, or null if the message has no topic.</summary>
     public static string? CodecOf(ReadOnlySpan<byte> header, PayloadKind kind, ReadOnlySpan<byte> body) =>
         MessageHeader.TextOf(Utf8CodecOf(header, kind, body));

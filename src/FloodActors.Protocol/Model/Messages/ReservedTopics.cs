@@ -27,6 +27,9 @@ internal static class ReservedTopics
     /// <summary>The prefix of reserved topic names.</summary>
     public const string Prefix = "$flood.";
 
+    /// <summary>The topic of the messages that wait for their due time. It has a key quota of its own.</summary>
+    public const string Scheduled = "$flood.scheduled";
+
     private const int KiB = 1 << 10;
     private const int MiB = 1 << 20;
 
@@ -41,7 +44,15 @@ internal static class ReservedTopics
         new("$flood.letters", IsKeyed: true, 512 * KiB, RecordsPerSecond: 10_000, BytesPerSecond: 16 * MiB),
         new("$flood.members", IsKeyed: true, KiB, RecordsPerSecond: 2_000, BytesPerSecond: MiB),
         new("$flood.freed", IsKeyed: true, KiB, RecordsPerSecond: 2_000, BytesPerSecond: MiB),
+        new(Scheduled, IsKeyed: true, 256 * MiB, RecordsPerSecond: 1_000_000, BytesPerSecond: 512 * MiB),
     ];
+
+    /// <summary>True if the header's topic is <see cref="Scheduled"/>.</summary>
+    public static bool IsScheduled(ReadOnlySpan<byte> header) =>
+        System.Text.Ascii.Equals(MessageHeader.TopicOf(header), Scheduled);
+
+    /// <summary>True if a name in the key table belongs to the topic <see cref="Scheduled"/>.</summary>
+    public static bool IsScheduledKey(ReadOnlySpan<byte> name) => name.StartsWith("\u0010$flood.scheduled"u8);
 
     /// <summary>True if the message belongs to a reserved topic, whether or not this release uses it.</summary>
     /// <param name="header">The message's header.</param>

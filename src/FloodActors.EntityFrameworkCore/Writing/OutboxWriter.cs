@@ -1,0 +1,78 @@
+using System.Diagnostics.CodeAnalysis;
+using Microsoft.EntityFrameworkCore;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Turns publishes, scheduled messages and cancellations into rows of one context.</summary>
+internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxService<TContext> service) : IFloodOutbox
+    where TContext : DbContext
+{
+    protected IServiceProvider Scope => scope;
+
+    protected OutboxService<TContext> Service => service;
+
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    public async Task<MessageId> PublishAsync<T>(
+        string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default)
+    {
+        var (rows, append) = await PrepareAsync(topic, value, options, cancellation).ConfigureAwait(false);
+        var message = service.Flood.Defer(topic, append);
+        var row = CreateRow(topic, message.Kind, [.. message.Header!], message.Body.ToArray());
+        rows.Add(new OutboxCall(row, nameof(PublishAsync), ScheduleId: null, message with { Body = row.Body }));
+        return message.ContentId;
+    }
+
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    public async Task<string> ScheduleAsync<T>(
+        string topic, T value, DateTimeOffset dueAt, ScheduleOptions? options = null,
+        CancellationToken cancellation = default)
+    {
+        var publish = new PublishOptions { Headers = options?.Headers, Durability = options?.Durability };
+        var (rows, append) = await PrepareAsync(topic, value, publish, cancellation).ConfigureAwait(false);
+        var (id, change) = await service.Flood.IssueScheduleAsync(topic, append, dueAt, options?.Id)
+            .WaitAsync(cancellation).ConfigureAwait(false);
+        rows.Add(new OutboxCall(CreateRow(topic, change), nameof(ScheduleAsync), options?.Id, append.Request));
+        return id;
+    }
+
+    public async Task CancelScheduledAsync(string topic, string id, CancellationToken cancellation = default)
+    {
+        cancellation.ThrowIfCancellationRequested();
+        var rows = GetRows();
+        var (change, _) =
+            await service.Flood.IssueCancellationAsync(topic, id).WaitAsync(cancellation).ConfigureAwait(false);
+        rows.Add(new OutboxCall(CreateRow(topic, change), nameof(CancelScheduledAsync), id, default));
+    }
+
+    protected abstract UnsavedRowTracker GetRows();
+
+    protected UnsavedRowTracker TrackerOf(TContext context)
+    {
+        service.CheckDatabase(context);
+        return UnsavedRowTracker.Of(context, service.Waker);
+    }
+
+    private static FloodOutboxMessage CreateRow(string topic, ScheduleChange change) =>
+        CreateRow(topic, PayloadKind.Bytes, change.Header, change.EncodeAuthorAndBody());
+
+    private static FloodOutboxMessage CreateRow(string topic, PayloadKind kind, byte[] header, byte[] body) => new()
+    {
+        Topic = topic, CreatedAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), Kind = kind, Header = header,
+        Body = body,
+    };
+
+    [RequiresUnreferencedCode(FloodCodec.Reflects)]
+    [RequiresDynamicCode(FloodCodec.Reflects)]
+    private async ValueTask<(UnsavedRowTracker Rows, PreparedAppend Append)> PrepareAsync<T>(
+        string topic, T value, PublishOptions? options, CancellationToken cancellation)
+    {
+        if (options?.Durability is not null)
+            throw new ArgumentException(
+                "An outbox keeps each row until its message is durable. Remove the Durability.", nameof(options));
+        var rows = GetRows();
+        options = await service.Filters.RunAsync(scope, topic, value, options, cancellation).ConfigureAwait(false);
+        return (rows, service.Flood.Topic<T>(topic).PreparePublish(value, options, cancellation));
+    }
+}

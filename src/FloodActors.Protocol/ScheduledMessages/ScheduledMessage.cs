@@ -1,0 +1,77 @@
+using System.Buffers.Binary;
+using System.Text;
+
+namespace FloodActors;
+
+/// <summary>
+/// A message that waits for its due time, as a view of its keyed value in <see cref="ReservedTopics.Scheduled"/>:
+/// <code>
+///   format         1 byte: 1
+///   due time       8 bytes, big-endian: UTC ticks
+///   kind           1 byte: the PayloadKind
+///   id length      1 byte
+///   header length  2 bytes, big-endian
+///   id (UTF-8), header and body
+/// </code>
+/// </summary>
+internal sealed class ScheduledMessage
+{
+    private const byte Format = 1;
+    private const int DueOffset = 1;
+    private const int KindOffset = 9;
+    private const int IdLengthOffset = 10;
+    private const int HeaderLengthOffset = 11;
+    private const int IdOffset = 13;
+
+    private ScheduledMessage(FloodMessage record) =>
+        (Record, DueTicks) = (record, BinaryPrimitives.ReadInt64BigEndian(record.Encoded.Span[DueOffset..]));
+
+    /// <summary>The keyed value.</summary>
+    public FloodMessage Record { get; }
+
+    public long DueTicks { get; }
+
+    public DateTimeOffset DueAt => new(DueTicks, TimeSpan.Zero);
+
+    public string Id => Encoding.UTF8.GetString(Record.Encoded.Span[IdOffset..HeaderOffset]);
+
+    public string Topic => Encoding.UTF8.GetString(MessageHeader.TopicOf(Header.Span));
+
+    public PayloadKind Kind => (PayloadKind)Record.Encoded.Span[KindOffset];
+
+    public ReadOnlyMemory<byte> Header => Record.Encoded[HeaderOffset..BodyOffset];
+
+    public ReadOnlyMemory<byte> Body => Record.Encoded[BodyOffset..];
+
+    /// <summary>Why this node rejected its last attempt to publish the message, or null.</summary>
+    public string? Error { get; set; }
+
+    /// <summary>The monotonic time of the next attempt; null until an attempt on this node has failed.</summary>
+    public long? RetryAt { get; set; }
+
+    private int HeaderOffset => IdOffset + Record.Encoded.Span[IdLengthOffset];
+
+    private int BodyOffset =>
+        HeaderOffset + BinaryPrimitives.ReadUInt16BigEndian(Record.Encoded.Span[HeaderLengthOffset..]);
+
+    public static byte[] Encode(ReadOnlySpan<byte> id, DateTimeOffset dueAt, in AppendRequest message)
+    {
+        byte[] bytes = [.. new byte[IdOffset], .. id, .. message.Header!, .. message.Body.Span];
+        (bytes[0], bytes[KindOffset], bytes[IdLengthOffset]) = (Format, (byte)message.Kind, (byte)id.Length);
+        BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(DueOffset), dueAt.UtcTicks);
+        BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(HeaderLengthOffset), checked((ushort)message.Header.Length));
+        return bytes;
+    }
+
+    /// <summary>Returns null if the value is malformed or has a later format.</summary>
+    public static ScheduledMessage? TryRead(FloodMessage record)
+    {
+        if (record.Encoded.Span is not ([Format, ..] and { Length: >= IdOffset })) return null;
+        var message = new ScheduledMessage(record);
+        if ((ulong)message.DueTicks > (ulong)DateTime.MaxValue.Ticks || !Enum.IsDefined(message.Kind)
+            || message.BodyOffset > record.Encoded.Length) return null;
+        var header = message.Header.Span;
+        return MessageHeader.Validate(header) is null && !MessageHeader.TopicOf(header).IsEmpty
+            && MessageHeader.KeyOf(header).IsEmpty && !ReservedTopics.Has(header) ? message : null;
+    }
+}

@@ -1,0 +1,103 @@
+using System.Threading.Channels;
+using Akka.Event;
+using FloodActors.Together.Presence;
+
+namespace FloodActors.Together.Scheduling;
+
+/// <summary>The singleton task that publishes the batches of the <see cref="ScheduleIndex"/>.</summary>
+internal sealed class MessageScheduler : IMessageScheduler
+{
+    public const string Name = "flood-scheduler";
+
+    /// <summary>The longest sleep, which bounds the delay after a step of the wall clock.</summary>
+    private static readonly TimeSpan MaxSleep = TimeSpan.FromMilliseconds(500);
+
+    private readonly Flood _flood;
+    private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(1);
+
+    public MessageScheduler(Flood flood)
+    {
+        _flood = flood;
+        ThreadPool.UnsafeQueueUserWorkItem(_ => BackgroundWork.Start(flood, "start the scheduler", JoinAsync), null);
+    }
+
+    /// <summary>Describes a rejected or overdue message. Returns null if there is none, and during a pause.</summary>
+    public static Task<string?> FindProblemAsync(Flood flood)
+    {
+        var ticks = flood.ScheduleTicks;
+        return flood.Invoke(node => node.State.Keys.Schedule.DescribeProblem(ticks));
+    }
+
+    /// <summary>Returns true if a message is due, and then wakes the scheduler, because a test's clock jumps.</summary>
+    public static Task<bool> WakeIfDueAsync(Flood flood)
+    {
+        var ticks = flood.ScheduleTicks;
+        return flood.Invoke(node =>
+        {
+            if (node.State.Keys.Schedule.NextDueTicks > ticks) return false;
+            node.State.Keys.Schedule.Changed?.Invoke();
+            return true;
+        });
+    }
+
+    public void Wake() => _wakeUps.Writer.TryWrite(true);
+
+    private async Task JoinAsync()
+    {
+        try
+        {
+            // The task needs no disposal, because it leaves its group when the node stops.
+            await _flood.RunSingletonAsync(Name, run => RunAsync(run.Cancellation)).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is OperationCanceledException || IsNodeStopping(e))
+        {
+            // The application began to stop before the node had joined.
+        }
+    }
+
+    private static bool IsNodeStopping(Exception e) =>
+        e is ObjectDisposedException or FloodRejectedException { Rejection.Reason: RejectReason.Leaving };
+
+    private async Task RunAsync(CancellationToken cancellation)
+    {
+        using var timer = new Timer(_ => Wake());
+        try
+        {
+            while (!cancellation.IsCancellationRequested)
+            {
+                var ticks = _flood.ScheduleTicks;
+                var (batch, nextDue, until) = await _flood.Invoke(node => (
+                    node.State.Keys.Schedule.NextBatch(node.At with { WallTicks = ticks }),
+                    node.State.Keys.Schedule.NextDueTicks, node.ScheduleDurability)).ConfigureAwait(false);
+                if (batch.Count > 0)
+                {
+                    await PublishAsync(batch, until, cancellation).ConfigureAwait(false);
+                    continue;
+                }
+                var sleep = Math.Clamp(nextDue - ticks, TimeSpan.TicksPerMillisecond, MaxSleep.Ticks);
+                timer.Change(TimeSpan.FromTicks(sleep), Timeout.InfiniteTimeSpan);
+                await _wakeUps.Reader.ReadAsync(cancellation).ConfigureAwait(false);
+            }
+        }
+        catch (Exception e) when (IsNodeStopping(e))
+        {
+            // The messages stay in the schedule for the next node.
+            await _flood.Completion.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task PublishAsync(List<ScheduledMessage> batch, Saved until, CancellationToken cancellation)
+    {
+        var messages = batch.Select(message => (message.Kind, message.Header.ToArray(), message.Body.ToArray()));
+        var results = await _flood.AppendDeferredAsync(messages, until).WaitAsync(cancellation).ConfigureAwait(false);
+        var outcomes = batch.Zip(results);
+        if (outcomes.FirstOrDefault(pair => pair is ({ Error: null }, Rejected)) is ({ } first, Rejected rejected))
+            BackgroundWork.LogOf(_flood).Error(
+                "The scheduled message '{Id}' of the topic '{Topic}' is rejected, and is retried until it is accepted "
+                    + "or cancelled: {Reason}",
+                first.Id, first.Topic, rejected.Rejection.Message);
+        _flood.Tell((node, at) => node.FinishScheduled(outcomes, until.Peers, at));
+        // A full queue or a rate limit has stopped the whole batch.
+        if (results.Length == 0) await Task.Delay(MaxSleep, cancellation).ConfigureAwait(false);
+    }
+}

@@ -1,0 +1,113 @@
+using System.Buffers.Binary;
+using System.Diagnostics.CodeAnalysis;
+using System.Security.Cryptography;
+using System.Text;
+using FloodActors.Payloads;
+
+namespace FloodActors;
+
+/// <content>Issues and applies changes of the schedule. An outbox keeps a change between the two steps.</content>
+public sealed partial class Flood
+{
+    /// <summary>The time that due times are compared with, in UTC ticks.</summary>
+    internal long ScheduleTicks => (TestClock ?? TimeProvider.System).GetUtcNow().UtcTicks;
+
+    /// <summary>Traces a publish, and returns the change that schedules its message under a given or new id.</summary>
+    internal async Task<(string Id, ScheduleChange Change)> IssueScheduleAsync(
+        string topic, PreparedAppend append, DateTimeOffset dueAt, string? id)
+    {
+        ThrowIfCannotSchedule(topic);
+        id ??= Guid.CreateVersion7().ToString();
+        var utf8 = TopicCodecAndKey.Checked(nameof(id), id, TopicCodecAndKey.MaxKey);
+        if (append is { Rejection: null, Request: var request })
+        {
+            // Equal calls must create one message, even if the first has been published when another replica starts.
+            var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{dueAt.UtcTicks} {id}"));
+            var body = NonceEnvelope.WithNonce(
+                request.Kind, request.Body.Span, BinaryPrimitives.ReadInt64BigEndian(hash));
+            var contentId = _shared.Codec.ContentId(request.Kind, body, request.Header);
+            append = append with { Request = request with { Body = body, ContentId = contentId } };
+        }
+        var record = ScheduledMessage.Encode(utf8, dueAt, Defer(topic, append));
+        return (id, (await IssueChangeAsync(topic, utf8, record).ConfigureAwait(false)).Change);
+    }
+
+    /// <summary>Returns the change that cancels a scheduled message, and whether this node has the message.</summary>
+    internal Task<(ScheduleChange Change, bool IsWaiting)> IssueCancellationAsync(string topic, string id)
+    {
+        ThrowIfCannotSchedule(topic);
+        return IssueChangeAsync(topic, TopicCodecAndKey.Checked(nameof(id), id, TopicCodecAndKey.MaxKey), null);
+    }
+
+    /// <summary>Applies a change. The default durability is <see cref="Nodes.Node.ScheduleDurability"/>.</summary>
+    internal async Task<AppendResult> ChangeScheduleAsync(ScheduleChange change, Saved? until = null)
+    {
+        var result = CheckSize(change) is { } tooLarge ? new Rejected(tooLarge)
+            : await AwaitAppendAsync(Call<AppendResult>((node, answer, at) =>
+                node.ChangeSchedule(change, until ?? node.ScheduleDurability, answer, at))).ConfigureAwait(false);
+        if (result is Rejected rejected) Reject(rejected.Rejection);
+        return result;
+    }
+
+    private async Task<(ScheduleChange Change, bool IsWaiting)> IssueChangeAsync(
+        string topic, byte[] id, byte[]? record)
+    {
+        var header = ScheduleChange.CreateHeader(
+            TopicCodecAndKey.Checked(nameof(topic), topic, TopicCodecAndKey.MaxTopic), id, removes: record is null);
+        var (change, isWaiting, refusal) = await Call<(ScheduleChange, bool, FloodRejection?)>((node, answer, at) =>
+        {
+            var keys = node.State.Keys;
+            var issued = keys.IssueChange(header, record, at);
+            answer.Complete((issued, keys.EntryOf(header)?.IsRemoved == false, keys.Check(issued)));
+        }).ConfigureAwait(false);
+        return (refusal ?? CheckSize(change)) is { } rejection
+            ? throw new FloodRejectedException(Reject(rejection)) : (change, isWaiting);
+    }
+
+    private FloodRejection? CheckSize(ScheduleChange change) => change.Body.Length > Settings.MaxMessageSize
+        ? PayloadCodec.TooLarge(change.Body.Length, Settings.MaxMessageSize) : null;
+
+    private void ThrowIfCannotSchedule(string topic)
+    {
+        ArgumentNullException.ThrowIfNull(topic);
+        if (topic.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal))
+            throw new ArgumentException($"Topics that start with {ReservedTopics.Prefix} are reserved.", nameof(topic));
+        var section = Name == DefaultName ? "flood" : $"flood.instances.{Name}";
+        if (Settings.StorePath.Length == 0)
+            throw new InvalidOperationException(
+                "A scheduled message needs a store, but this flood has no store. Give every node its own file:\n"
+                + $"{section}.store.path = \"data/flood.db\"");
+        if (Settings.MessageId != MessageIdMode.Content)
+            throw new InvalidOperationException(
+                $"A scheduled message needs {section}.message-id = content, because sequence ids cannot recognize a "
+                + "message that is published again. Change the setting on all nodes, or use another named flood.");
+    }
+
+    /// <summary>Starts the scheduler once this node has a scheduled message, so other floods pay nothing.</summary>
+    private void StartSchedulerOnFirstUse()
+    {
+        if (Settings.StorePath.Length == 0) return;
+        Tell((node, _) =>
+        {
+            var schedule = node.State.Keys.Schedule;
+            if (schedule.Changed is not null) return; // another Flood object of this node was first
+            var scheduler = new Lazy<IMessageScheduler?>(LoadScheduler);
+            schedule.Changed = () => scheduler.Value?.Wake();
+            if (schedule.IsUsed) schedule.Changed();
+        });
+    }
+
+    /// <summary>Returns null if the application lacks FloodActors.Together. The node then only keeps copies.</summary>
+    [UnconditionalSuppressMessage(
+        "Trimming", "IL2026", Justification = "The name of the type is a constant, so it is kept with its package.")]
+    private IMessageScheduler? LoadScheduler() =>
+        Type.GetType("FloodActors.Together.Scheduling.MessageScheduler, FloodActors.Together") is { } type
+            ? (IMessageScheduler?)Activator.CreateInstance(type, this) : null;
+}
+
+/// <summary>Publishes scheduled messages when they are due.</summary>
+internal interface IMessageScheduler
+{
+    /// <summary>Makes the scheduler look for due messages. Called on the node's thread.</summary>
+    void Wake();
+}
