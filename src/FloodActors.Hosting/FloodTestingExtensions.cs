@@ -9,9 +9,8 @@ namespace FloodActors.Hosting;
 /// <summary>Lets a test wait for the message handlers of a running host.</summary>
 public static class FloodTestingExtensions
 {
-    private const string PostponedAdvice =
-        "Its handler has postponed a message with RetryAfterException. To run the message now, set Flood:Isolated, "
-        + "register a fake TimeProvider and advance it past the delay.";
+    /// <summary>A postponed message is awaited if it is due within this share of the timeout, and can finish.</summary>
+    private const double AwaitedShareOfTimeout = 0.95;
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(5);
@@ -19,7 +18,8 @@ public static class FloodTestingExtensions
     /// <summary>
     /// Waits until this node's handlers and consumer groups have finished every published message, including those
     /// that the handlers publish in turn and those that are committed to an outbox. A failing message is finished when
-    /// it has no retry left. The call does not wait for subscribed actors, enumerations or singleton tasks.
+    /// it has no retry left. The call does not wait for subscribed actors, enumerations, singleton tasks or paused
+    /// groups, for a scheduled message that is not due, or for a message that is postponed beyond the timeout.
     /// </summary>
     /// <param name="services">The services of a host that has started.</param>
     /// <param name="timeout">The longest wait; null for 30 seconds.</param>
@@ -36,10 +36,14 @@ public static class FloodTestingExtensions
         long? idleAt = null;
         while (true)
         {
+            var horizon = limit == Timeout.InfiniteTimeSpan
+                ? DefaultTimeout : (limit * AwaitedShareOfTimeout) - Stopwatch.GetElapsedTime(started);
+            if (horizon < TimeSpan.Zero) horizon = TimeSpan.Zero;
+            var subscriptions = hosted.HandlerSubscriptions;
             var (end, busy) = await hosted.Invoke(node =>
-                (node.State.Log.Next, hosted.HandlerSubscriptions.Keys.FirstOrDefault(one => one.IsBusy)))
+                (node.State.Log.Next, subscriptions.Keys.FirstOrDefault(one => one.HasWorkWithin(horizon))))
                 .WaitAsync(cancellation).ConfigureAwait(false);
-            var group = busy is null ? GroupRunner.FindBusy(hosted, end) : null;
+            var group = busy is null ? GroupRunner.FindBusy(hosted, end, horizon) : null;
             var work = busy is not null ? $"a subscription to '{busy.Topic}' has unfinished messages"
                 : group is not null ? $"the group '{group}' has unfinished messages"
                 : null;
@@ -51,13 +55,9 @@ public static class FloodTestingExtensions
             if (work is null && idleAt == end) return;
             if ((work is not null || idleAt is not null) && limit != Timeout.InfiniteTimeSpan
                 && Stopwatch.GetElapsedTime(started) >= limit)
-            {
-                var isPostponed =
-                    group is null ? busy?.HasPostponed : GroupRunner.Find(hosted, group)?.HasPostponed;
                 throw new TimeoutException(
                     $"The flood '{flood}' is not idle after {limit}: {work ?? "messages keep arriving"}. "
-                    + (isPostponed == true ? PostponedAdvice : "Check the log for a failing handler."));
-            }
+                    + "Check the log for a failing handler.");
             idleAt = work is null ? end : null;
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }

@@ -31,10 +31,10 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
     /// <summary>The latest measurement; null before the first.</summary>
     public OutboxBacklog? Backlog { get; set; }
 
-    public string? Problem => (_failure, Backlog) switch
+    public string? FindProblem(bool isPaused) => (_failure, Backlog) switch
     {
         ({ } failure, _) => $"the outbox of {name} is failing: {failure}",
-        (_, { } rows) when rows.Age >= StallThreshold =>
+        (_, { } rows) when rows.Age >= StallThreshold && !isPaused =>
             $"the outbox of {name} has {Plural.Count(rows.Waiting, "waiting row")}, and the oldest is "
             + $"{rows.Age.TotalSeconds:F0} s old"
             + (rows.Unreplicated > 0 ? $"; published, but not yet in two stores: {rows.Unreplicated}" : ""),

@@ -32,7 +32,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
 
     public string FloodName => floodName;
 
-    public string? Problem => _monitor.Problem;
+    public string? Problem => _monitor.FindProblem(isPaused: Relay?.Pause is not null);
 
     public RelayWaker Waker { get; } = new();
 
@@ -48,6 +48,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             : throw new FloodConfigurationException(
                 $"{Description} needs flood.message-id = content, because sequence ids cannot recognize a row that is "
                 + "published again. Change the setting on all nodes, or give the outbox its own named flood.");
+
+    private GroupStatus? Relay => Flood.GetLocalGroups().FirstOrDefault(group => group.Name == Waker.RelayName);
 
     /// <summary>Checks the settings and the model. The host starts without waiting for the database.</summary>
     public async Task<StopHandler> StartAsync()
@@ -89,6 +91,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
 
     public async Task<string?> FindUnfinishedWorkAsync(CancellationToken cancellation)
     {
+        if (Relay?.Pause is not null) return null;
         var hasNewRows = await UseTableAsync(table =>
             table.Rows.AnyAsync(row => row.KeptBy == FloodOutboxMessage.NoRelay, cancellation)).ConfigureAwait(false);
         return hasNewRows ? Problem ?? $"the outbox of {Name} has unpublished rows" : null;
@@ -129,8 +132,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             while (true)
             {
                 _monitor.Backlog = await QueryAsync(table => table.MeasureAsync(stopping)).ConfigureAwait(false);
-                var members = Flood.GetLocalGroups().FirstOrDefault(group => group.Name == task)?.Members.Count ?? 1;
-                var pause = Task.Delay(Math.Max(1, members) * MeasureIntervalPerMember, stopping);
+                var pause = Task.Delay(Math.Max(1, Relay?.Members.Count ?? 1) * MeasureIntervalPerMember, stopping);
                 await Task.WhenAny(relayFailure.Task, pause).Unwrap().ConfigureAwait(false);
                 if (relayFailure.Task.IsCompleted)
                     ExceptionDispatchInfo.Throw(await relayFailure.Task.ConfigureAwait(false));

@@ -11,7 +11,7 @@ internal sealed partial class Node
         Saved.OnPeers(Links.Exists(static link => link.Peer is { LogId: not 0, KeepsSchedule: true }) ? 1 : 0)
             with { Within = ScheduleCopyTimeout };
 
-    /// <summary>Applies a change, and completes when the change or a newer one is durable.</summary>
+    /// <summary>Applies a change. With a store, the call completes when it or a newer one is durable.</summary>
     public void ChangeSchedule(
         ScheduleChange change, Saved until, ICompletion<AppendResult> answer, MonotonicAndWallTime at)
     {
@@ -23,9 +23,10 @@ internal sealed partial class Node
             return;
         }
         var id = new MessageId(change.Author.Incarnation, (ulong)change.Version);
-        WriteScheduler.CompleteWhenDurable(
-            new AppendRequest(PayloadKind.Bytes, change.Body, id, answer) { Header = change.Header, Until = until },
-            new Appended(id, State.Keys.Changes != before));
+        var request = new AppendRequest(PayloadKind.Bytes, change.Body, id, answer) { Header = change.Header };
+        var appended = new Appended(id, State.Keys.Changes != before);
+        if (State.StoredLog.HasStore) WriteScheduler.CompleteWhenDurable(request with { Until = until }, appended);
+        else answer.Complete(appended);
         RunPendingWork();
     }
 

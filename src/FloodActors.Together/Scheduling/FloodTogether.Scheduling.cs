@@ -34,12 +34,12 @@ public static partial class FloodTogether
     /// Cancels a scheduled message on all nodes. A message that becomes due before the cancellation has reached the
     /// publishing node is still published, whatever this call returns.
     /// </summary>
-    /// <param name="flood">A flood with a store.</param>
+    /// <param name="flood">The flood.</param>
     /// <param name="topic">The topic's name.</param>
     /// <param name="id">The id that <c>ScheduleAsync</c> returned. An unknown id is not an error.</param>
     /// <param name="cancellation">Cancels the wait. The message may still be cancelled.</param>
     /// <returns>True if this node had a waiting message with the id.</returns>
-    /// <exception cref="InvalidOperationException">The flood has no store, or uses sequence ids.</exception>
+    /// <exception cref="InvalidOperationException">This node has neither a store nor the message.</exception>
     public static async Task<bool> CancelScheduledAsync(
         this Flood flood, string topic, string id, CancellationToken cancellation = default)
     {
@@ -66,6 +66,7 @@ public static partial class FloodTogether
         Flood flood, string topic, ScheduleChange change, Saved? required, CancellationToken cancellation)
     {
         var result = await AttemptAsync(required).ConfigureAwait(false);
+        if (flood.Settings.StorePath.Length == 0) return;
         // The short default wait is meant for a peer. A slow local disk gets the usual timeout.
         if (required is null && !result.IsOnDisk) result = await AttemptAsync(Saved.OnDisk).ConfigureAwait(false);
         FloodDurabilityException.ThrowIfNotReached(result, required ?? Saved.OnDisk, topic);

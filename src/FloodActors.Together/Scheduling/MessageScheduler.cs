@@ -22,22 +22,21 @@ internal sealed class MessageScheduler : IMessageScheduler
     }
 
     /// <summary>Describes a rejected or overdue message. Returns null if there is none, and during a pause.</summary>
-    public static Task<string?> FindProblemAsync(Flood flood)
+    public static async Task<string?> FindProblemAsync(Flood flood)
     {
         var ticks = flood.ScheduleTicks;
-        return flood.Invoke(node => node.State.Keys.Schedule.DescribeProblem(ticks));
+        var problem = await flood.Invoke(node => node.State.Keys.Schedule.DescribeProblem(ticks)).ConfigureAwait(false);
+        return problem is null || await IsPausedAsync(flood).ConfigureAwait(false)
+            ? null : UntrustedTextSanitizer.EscapeMessage(problem);
     }
 
     /// <summary>Returns true if a message is due, and then wakes the scheduler, because a test's clock jumps.</summary>
-    public static Task<bool> WakeIfDueAsync(Flood flood)
+    public static async Task<bool> WakeIfDueAsync(Flood flood)
     {
         var ticks = flood.ScheduleTicks;
-        return flood.Invoke(node =>
-        {
-            if (node.State.Keys.Schedule.NextDueTicks > ticks) return false;
-            node.State.Keys.Schedule.Changed?.Invoke();
-            return true;
-        });
+        var isDue = await flood.Invoke(node => node.State.Keys.Schedule.NextDueTicks <= ticks).ConfigureAwait(false);
+        if (isDue) flood.Tell((node, _) => node.State.Keys.Schedule.Changed?.Invoke());
+        return isDue && !await IsPausedAsync(flood).ConfigureAwait(false);
     }
 
     public void Wake() => _wakeUps.Writer.TryWrite(true);
@@ -54,6 +53,9 @@ internal sealed class MessageScheduler : IMessageScheduler
             // The application began to stop before the node had joined.
         }
     }
+
+    private static async Task<bool> IsPausedAsync(Flood flood) => (await flood.GetGroupsAsync().ConfigureAwait(false))
+        .Any(group => group is { Name: Name, Topic: null, Pause: not null });
 
     private static bool IsNodeStopping(Exception e) =>
         e is ObjectDisposedException or FloodRejectedException { Rejection.Reason: RejectReason.Leaving };

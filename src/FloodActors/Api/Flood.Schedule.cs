@@ -33,11 +33,8 @@ public sealed partial class Flood
     }
 
     /// <summary>Returns the change that cancels a scheduled message, and whether this node has the message.</summary>
-    internal Task<(ScheduleChange Change, bool IsWaiting)> IssueCancellationAsync(string topic, string id)
-    {
-        ThrowIfCannotSchedule(topic);
-        return IssueChangeAsync(topic, TopicCodecAndKey.Checked(nameof(id), id, TopicCodecAndKey.MaxKey), null);
-    }
+    internal Task<(ScheduleChange Change, bool IsWaiting)> IssueCancellationAsync(string topic, string id) =>
+        IssueChangeAsync(topic, TopicCodecAndKey.Checked(nameof(id), id, TopicCodecAndKey.MaxKey), null);
 
     /// <summary>Applies a change. The default durability is <see cref="Nodes.Node.ScheduleDurability"/>.</summary>
     internal async Task<AppendResult> ChangeScheduleAsync(ScheduleChange change, Saved? until = null)
@@ -60,6 +57,8 @@ public sealed partial class Flood
             var issued = keys.IssueChange(header, record, at);
             answer.Complete((issued, keys.EntryOf(header)?.IsRemoved == false, keys.Check(issued)));
         }).ConfigureAwait(false);
+        // A node without a store, such as the CLI's, can cancel a message that it has received.
+        if (record is null && !isWaiting) ThrowIfCannotSchedule(topic);
         return (refusal ?? CheckSize(change)) is { } rejection
             ? throw new FloodRejectedException(Reject(rejection)) : (change, isWaiting);
     }
@@ -69,7 +68,6 @@ public sealed partial class Flood
 
     private void ThrowIfCannotSchedule(string topic)
     {
-        ArgumentNullException.ThrowIfNull(topic);
         if (topic.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal))
             throw new ArgumentException($"Topics that start with {ReservedTopics.Prefix} are reserved.", nameof(topic));
         var section = Name == DefaultName ? "flood" : $"flood.instances.{Name}";
