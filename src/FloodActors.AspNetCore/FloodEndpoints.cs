@@ -21,9 +21,9 @@ public static class FloodEndpoints
     /// Maps the dashboard at a path, with <c>metrics</c> and <c>api</c> below that path.
     /// <para>
     /// Add <c>RequireAuthorization</c> or <c>AllowAnonymous</c> to the result, because a user who can see the dashboard
-    /// can also append messages and retry or discard dead letters. If you add neither, the application's fallback
-    /// authorization policy applies. If there is no fallback policy, only local requests in the <c>Development</c>
-    /// environment are served.
+    /// can read all stored messages, publish, edit maps, pause groups, and cancel, retry or discard jobs. If you add
+    /// neither, the application's fallback authorization policy applies. If there is no fallback policy, only local
+    /// requests in the <c>Development</c> environment are served.
     /// </para>
     /// </summary>
     /// <param name="endpoints">The application.</param>

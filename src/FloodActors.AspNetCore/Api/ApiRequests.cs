@@ -53,8 +53,8 @@ internal static class ApiRequests
     {
         ArgumentException => StatusCodes.Status400BadRequest,
         KeyNotFoundException => StatusCodes.Status404NotFound,
-        ObjectDisposedException or FloodStoreException or FloodRejectedException =>
-            StatusCodes.Status503ServiceUnavailable,
+        ObjectDisposedException or FloodStoreException or FloodRejectedException or FloodDurabilityException
+            or TimeoutException => StatusCodes.Status503ServiceUnavailable,
         // The node cannot do this in its present state, for example because it has no store.
         InvalidOperationException => StatusCodes.Status409Conflict,
         _ => null,

@@ -104,7 +104,8 @@ internal sealed class HttpApiHandlers(
         try
         {
             var groups = await node.Flood.GetGroupsAsync(context.RequestAborted);
-            await HttpResponses.Json(context, json => AdminJson.WriteGroups(json, groups));
+            var jobs = node.Flood.StateOf<JobCounter>();
+            await HttpResponses.Json(context, json => AdminJson.WriteGroups(json, groups, jobs));
         }
         catch (Exception e) when (e is InvalidOperationException or FloodStoreException)
         {
@@ -127,6 +128,14 @@ internal sealed class HttpApiHandlers(
             _listLock.Release();
         }
         await HttpResponses.Json(context, write);
+    });
+
+    /// <summary>Runs one of the <see cref="OperatorActions"/>, to its end even if the client disconnects.</summary>
+    public Task Act(HttpContext context, string action) => ApiRequests.ReportErrors(context, async () =>
+    {
+        if (!await new CrossSiteGuard(settings, names).Admit(context, OperatorActions.UsageOf(action))) return;
+        var request = await ApiRequests.ReadBody(context, settings);
+        await HttpResponses.Json(context, await OperatorActions.RunAsync(node.Flood, action, request));
     });
 
     public async Task Data(HttpContext context)

@@ -100,12 +100,14 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
     private async Task WriteStatus(HttpContext context, Utf8JsonWriter json, DashboardEventBuffer feed)
     {
         FloodStats? stats = null;
-        long published = 0, received = 0;
+        long published = 0, received = 0, handled = 0, failed = 0;
         IReadOnlyList<PeerInfo> peers = [];
         IReadOnlyList<NamedSubscriber> subscribers = [];
         IReadOnlyList<UndecodableJson> undecodable = [];
         try
         {
+            (handled, failed) = await JobCounter.SampleAsync(node.Flood)
+                .WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             (stats, published, received) =
                 await node.Flood.ReadThroughputAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             peers = await node.Flood.PeersAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
@@ -130,6 +132,8 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
             json.WriteNumber("published", published);
             json.WriteNumber("received", received);
             NodeStateJsonWriter.Stats(json, stats);
+            json.WriteNumber("handled", handled);
+            json.WriteNumber("failed", failed);
             json.WriteEndObject();
             AdminJson.WritePeers(json, peers);
             AdminJson.WriteSubscribers(json, subscribers.OrderByDescending(subscriber => subscriber.SetAside > 0)

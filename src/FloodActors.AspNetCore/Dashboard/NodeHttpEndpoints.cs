@@ -67,6 +67,8 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         MapRoute("/api/maps/edit", (here, context) => here._api.EditMap(context), HttpMethods.Post);
         foreach (var (name, read) in PagedLists.ByName)
             MapRead($"/api/{name}", (here, context) => here._api.List(context, read));
+        foreach (var action in OperatorActions.Fields.Keys)
+            MapRoute($"/api/{action}", (here, context) => here._api.Act(context, action), HttpMethods.Post);
         // Unknown API paths get a JSON error instead of a bare status code.
         routes.Map("/api/{**name}", Guarded((_, context) => WriteRoutingError(context, allowed)))
             .WithOrder(int.MaxValue);

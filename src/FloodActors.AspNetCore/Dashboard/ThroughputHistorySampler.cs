@@ -15,7 +15,7 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
     private static readonly TimeSpan SampleInterval = TimeSpan.FromSeconds(2);
 
     private readonly Lock _gate = new();
-    private readonly Queue<(double At, FloodStats Stats, long Published, long Received)> _counts = new();
+    private readonly Queue<Sample> _counts = new();
     private readonly CancellationTokenSource _end = new();
     private readonly Task _sampling;
 
@@ -27,10 +27,10 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
     /// <summary>Writes the samples, oldest first, as the array <c>counts</c> of the current JSON object.</summary>
     public void Write(Utf8JsonWriter json)
     {
-        (double At, FloodStats Stats, long Published, long Received)[] counts;
+        Sample[] counts;
         lock (_gate) counts = [.. _counts];
         json.WriteStartArray("counts");
-        foreach (var (at, stats, published, received) in counts)
+        foreach (var (at, stats, published, received, handled, failed) in counts)
         {
             json.WriteStartObject();
             json.WriteNumber("at", at);
@@ -40,6 +40,8 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
             json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Appended)), stats.Appended);
             json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Forwarded)), stats.Forwarded);
             json.WriteNumber(StatsJsonFields.NameOf(nameof(stats.Duplicates)), stats.Duplicates);
+            json.WriteNumber("handled", handled);
+            json.WriteNumber("failed", failed);
             json.WriteEndObject();
         }
         json.WriteEndArray();
@@ -60,9 +62,10 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
             do
             {
                 var (stats, published, received) = await flood.ReadThroughputAsync().WaitAsync(_end.Token);
+                var (handled, failed) = await JobCounter.SampleAsync(flood).WaitAsync(_end.Token);
                 lock (_gate)
                 {
-                    _counts.Enqueue((NowMs, stats, published, received));
+                    _counts.Enqueue(new Sample(NowMs, stats, published, received, handled, failed));
                     while (_counts.Count > Length / SampleInterval) _counts.Dequeue();
                 }
             }
@@ -73,4 +76,6 @@ internal sealed class ThroughputHistorySampler : IAsyncDisposable
             // The server or the node has stopped, so sampling ends.
         }
     }
+
+    private sealed record Sample(double At, FloodStats Stats, long Published, long Received, long Handled, long Failed);
 }

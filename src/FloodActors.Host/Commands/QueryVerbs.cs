@@ -9,10 +9,10 @@ namespace FloodActors.Host.Commands;
 internal static class QueryVerbs
 {
     /// <summary>
-    /// Extra <c>--node</c> help text for <c>keys</c> and <c>get</c>. These verbs accept any node's address, because
+    /// Extra <c>--node</c> help text for the verbs that read or write keys. They accept any node's address, because
     /// every node has all keys.
     /// </summary>
-    private const string OrAddress = ", or the HOST:PORT of any node";
+    public const string OrAddress = ", or the HOST:PORT of any node";
 
     public static Command CreatePeers() => WithListing(QueryCommands.Peers, new CliSubcommand(
         "peers", "Lists the peers of a running node.", "flood peers", "flood peers --node http://127.0.0.1:8080"));
@@ -90,7 +90,7 @@ internal static class QueryVerbs
         return command;
     }
 
-    private static Option<string?> AddNode(Command command, string orElse = "") => command.AddText(
+    public static Option<string?> AddNode(Command command, string orElse = "") => command.AddText(
         "--node", "NODE",
         $"The node to query: the name, address or port of a local node, or a dashboard URL (--http){orElse}. "
             + "Default: your only local node.");

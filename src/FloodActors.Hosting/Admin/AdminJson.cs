@@ -20,14 +20,22 @@ namespace FloodActors.Hosting.Admin;
 [JsonSourceGenerationOptions(PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase)]
 internal sealed partial class AdminJson : JsonSerializerContext
 {
-    public static void WriteGroups(Utf8JsonWriter json, IEnumerable<GroupStatus> groups) =>
+    public static void WriteGroups(Utf8JsonWriter json, IEnumerable<GroupStatus> groups, JobCounter? jobs = null) =>
         Write(json, "groups", Default.IEnumerableGroupJson, groups.Select(group => new GroupJson(
             group.Name, group.Topic, group.IsLocal, NameOf(group.State), group.Generation, group.Lag, group.InFlight,
             group.DeadLetters,
             group.Members.Select(
                 one => new MemberJson(one.Node, one.IsSelf, NameOf(one.State), one.Partitions, one.InFlight)),
             group.Quorum is { } quorum ? new(quorum.HasMajority, quorum.Voters, quorum.MissingVoters) : null,
-            group.IsHealthy, group.Problems)));
+            group.IsHealthy, group.Problems, jobs?.RateOf(group), Time(group.OldestWaitingSince),
+            group.Pause is { } pause ? new(Time(pause.Since), Time(pause.Until)) : null)));
+
+    public static void WritePauseResult(Utf8JsonWriter json, GroupPauseResult result)
+    {
+        WriteGroups(json, result.Groups);
+        Write(json, "unsupported", Default.IReadOnlyListString, result.UnsupportedMembers);
+        Write(json, "unconfirmed", Default.IReadOnlyListString, result.UnconfirmedMembers);
+    }
 
     public static void WriteMaps(Utf8JsonWriter json, IEnumerable<MapJson> maps) =>
         Write(json, "maps", Default.IEnumerableMapJson, maps);
@@ -74,7 +82,12 @@ internal sealed partial class AdminJson : JsonSerializerContext
 
 internal sealed record GroupJson(
     string Name, string? Topic, bool Local, string State, long Generation, long Lag, int InFlight, int DeadLetters,
-    IEnumerable<MemberJson> Members, QuorumJson? Quorum, bool Healthy, IReadOnlyList<string> Problems);
+    IEnumerable<MemberJson> Members, QuorumJson? Quorum, bool Healthy, IReadOnlyList<string> Problems,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] double? Rate,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? OldestWaiting,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PauseJson? Pause);
+
+internal sealed record PauseJson(string? Since, string? Until);
 
 internal sealed record MemberJson(string Node, bool Self, string State, int Partitions, int InFlight);
 

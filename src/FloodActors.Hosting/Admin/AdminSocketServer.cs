@@ -155,7 +155,8 @@ internal sealed class AdminSocketServer : IAsyncDisposable
                 AdminJson.WriteNodes(json, await _node.Flood.NodesAsync().ConfigureAwait(false));
                 break;
             case AdminQueryNames.Groups:
-                AdminJson.WriteGroups(json, await _node.Flood.GetGroupsAsync(_end.Token).ConfigureAwait(false));
+                var groups = await _node.Flood.GetGroupsAsync(_end.Token).ConfigureAwait(false);
+                AdminJson.WriteGroups(json, groups, _node.Flood.StateOf<JobCounter>());
                 break;
             case var _ when query.Split(' ')[0] == AdminQueryNames.Topics:
                 var find = query[AdminQueryNames.Topics.Length..].Trim();

@@ -26,6 +26,13 @@ internal sealed record MessageJson(
     string? Time, IReadOnlyDictionary<string, string>? Headers, string? Id = null, string? Kind = null,
     string? TraceId = null, string? Error = null);
 
+internal sealed record ScheduledJson(
+    string Topic, string Id, string? DueAt, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Error,
+    FutureMessageJson Message);
+
+internal sealed record FutureMessageJson(
+    PayloadJson Payload, int? Size, string Kind, IReadOnlyDictionary<string, string>? Headers, string? TraceId);
+
 /// <summary>The statistics that follow the node's counters.</summary>
 internal sealed record StatsJson(
     int Peers, int LogCount, long LogBytes, long RetainedBytes, int Seen, int AppendsWaiting, int Keys, long KeyBytes,
@@ -38,6 +45,7 @@ internal sealed record StoreJson(
 
 [JsonSerializable(typeof(EventJson)), JsonSerializable(typeof(LaggedJson)), JsonSerializable(typeof(UnreachableJson))]
 [JsonSerializable(typeof(DroppedJson)), JsonSerializable(typeof(MessageJson)), JsonSerializable(typeof(StatsJson))]
+[JsonSerializable(typeof(ScheduledJson))]
 [JsonSourceGenerationOptions(
     PropertyNamingPolicy = JsonKnownNamingPolicy.CamelCase,
     DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull)]

@@ -13,5 +13,6 @@ internal static class PagedLists
         [AdminQueryNames.History] = HistoryView.ReadAsync,
         [AdminQueryNames.Maps] = MapView.ReadMapsAsync,
         [AdminQueryNames.MapValues] = MapView.ReadValuesAsync,
+        [AdminQueryNames.Scheduled] = ScheduledView.ReadAsync,
     };
 }

@@ -17,13 +17,19 @@ internal sealed class DashboardClient(Uri url)
 
     private const string NotADashboard = "it is not a node's dashboard URL (see --http or app.MapFlood)";
 
-    private static readonly HttpClient Http = new() { Timeout = JsonResponseReader.Timeout };
+    private static readonly HttpClient Http = new();
+
+    /// <summary>The timeout for a change, during which the node waits for other nodes to confirm it.</summary>
+    private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(30);
 
     private readonly string _login = Uri.UnescapeDataString(url.UserInfo);
 
     /// <summary>The URL without its credentials, because error messages include it.</summary>
     public Uri Url { get; } =
         new UriBuilder(url) { UserName = "", Password = "", Path = $"{url.AbsolutePath.TrimEnd('/')}/" }.Uri;
+
+    public static TimeSpan TimeoutOf(string? postedJson) =>
+        postedJson is null ? JsonResponseReader.Timeout : ChangeTimeout;
 
     public static bool IsUrl(string? text, [NotNullWhen(true)] out Uri? url) =>
         Uri.TryCreate(text, UriKind.Absolute, out url) && url.Scheme is "http" or "https";
@@ -42,7 +48,8 @@ internal sealed class DashboardClient(Uri url)
                 new AuthenticationHeaderValue("Basic", Convert.ToBase64String(Encoding.UTF8.GetBytes(_login)));
         else if (Environment.GetEnvironmentVariable(AuthorizationVariable) is { Length: > 0 } header)
             request.Headers.TryAddWithoutValidation("Authorization", header);
-        using var answer = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+        using var timeout = new CancellationTokenSource(TimeoutOf(postedJson));
+        using var answer = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead, timeout.Token);
         // Cookie authentication redirects to a login page, and the client follows redirects.
         if (request.RequestUri is { } last
             && !last.AbsolutePath.EndsWith($"/api/{route.Split('?')[0]}", StringComparison.Ordinal))
@@ -70,13 +77,31 @@ internal sealed class DashboardClient(Uri url)
                 + $"{Url.Scheme}://NAME:PASSWORD@{Url.Authority}{Url.AbsolutePath}, "
                 + $"or set {AuthorizationVariable}='Bearer TOKEN' in the environment.";
         using var timeout = new CancellationTokenSource(JsonResponseReader.Timeout);
+        var body = (await answer.Content.ReadAsStringAsync(timeout.Token)).Trim();
+        if (answer.StatusCode == HttpStatusCode.Forbidden && body.Length == 0)
+            return $"{Url} denies this request to this user; HTTP status 403.";
+        if (ReasonIn(body) is { } refusal)
+            return $"{Url} refused the request: {TerminalSanitizer.Of(HumanFormat.Truncate(refusal, 300))}";
         var reason = answer.StatusCode is HttpStatusCode.Forbidden or HttpStatusCode.MisdirectedRequest
                 or HttpStatusCode.BadRequest or HttpStatusCode.Conflict
-            ? TerminalSanitizer.Of(
-                HumanFormat.Truncate((await answer.Content.ReadAsStringAsync(timeout.Token)).Trim(), 300))
+            ? TerminalSanitizer.Of(HumanFormat.Truncate(body, 300))
             : answer.StatusCode is HttpStatusCode.NotFound
                 ? $"{NotADashboard}, or its release does not support this query; HTTP status 404."
                 : $"{NotADashboard}; HTTP status {(int)answer.StatusCode}.";
         return $"{Url} does not answer: {reason}";
+    }
+
+    /// <summary>Returns the reason in a node's error, or null if the body has none or the route is unknown.</summary>
+    private static string? ReasonIn(string body)
+    {
+        try
+        {
+            var reason = JsonFieldFormatter.OptionalText(JsonElement.Parse(body), "reason");
+            return reason?.StartsWith("There is no /api/", StringComparison.Ordinal) == false ? reason : null;
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            return null;
+        }
     }
 }

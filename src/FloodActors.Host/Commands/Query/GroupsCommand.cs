@@ -26,13 +26,23 @@ internal static class GroupsCommand
         : groups.EnumerateArray().SelectMany(group => LinesOfGroup(group).Prepend("")).Skip(1)
             .Select(TerminalSanitizer.Of);
 
+    public static string TitleOf(JsonElement group) =>
+        $"{Text(group, "name")} ({(OptionalText(group, "topic") is { } topic ? $"topic {topic}" : "singleton task")})";
+
+    /// <summary>Returns the start and end of an operator's pause, or null if the group has none.</summary>
+    public static string? PauseOf(JsonElement group) => group.TryGetProperty("pause", out var pause)
+        ? $"since {Time(pause, "since")}, until {Time(pause, "until") ?? "it is resumed"}" : null;
+
     private static IEnumerable<string> LinesOfGroup(JsonElement group)
     {
         var topic = group.GetProperty("topic").GetString();
         yield return topic is null
-            ? $"{Text(group, "name")} (singleton task): {Text(group, "state")}"
-            : $"{Text(group, "name")} (topic {topic}): {Text(group, "state")}, lag {Number(group, "lag")}, "
+            ? $"{TitleOf(group)}: {Text(group, "state")}"
+            : $"{TitleOf(group)}: {Text(group, "state")}, lag {Number(group, "lag")}, "
                 + $"{Number(group, "inFlight")} in flight, {Count(group, "deadLetters", "dead letter")}";
+        if (PauseOf(group) is { } pause) yield return $"  paused   {pause}";
+        if (Time(group, "oldestWaiting") is { } oldest) yield return $"  oldest   waiting since {oldest}";
+        if (group.TryGetProperty("rate", out var rate) && rate.GetDouble() > 0) yield return $"  handled  {rate}/s";
         var members = group.GetProperty("members").EnumerateArray().ToList();
         var nodeWidth = members.Select(member => Text(member, "node").Length).DefaultIfEmpty().Max();
         foreach (var member in members)

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using FloodActors.Host.Output;
 
 namespace FloodActors.Host.Commands;
 
@@ -7,6 +8,13 @@ namespace FloodActors.Host.Commands;
 internal static class JsonFieldFormatter
 {
     public static string Text(JsonElement value, string name) => value.GetProperty(name).GetString()!;
+
+    public static string? OptionalText(JsonElement value, string name) =>
+        value.TryGetProperty(name, out var text) ? text.GetString() : null;
+
+    /// <summary>Formats a time as local time. Returns null if the field is absent or null.</summary>
+    public static string? Time(JsonElement value, string name) => OptionalText(value, name) is null
+        ? null : HumanFormat.Time(value.GetProperty(name).GetDateTimeOffset(), DateTimeOffset.Now);
 
     public static List<string> Texts(JsonElement value, string name) =>
         [.. value.GetProperty(name).EnumerateArray().Select(text => text.GetString()!)];

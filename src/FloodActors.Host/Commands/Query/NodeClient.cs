@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using System.Text;
 using System.Text.Json;
 using FloodActors.Hosting.Admin;
 
@@ -15,6 +16,8 @@ internal sealed class NodeClient
     private readonly string _name;
 
     private NodeClient(string name, Func<string, Task<JsonDocument>> ask) => (_name, _query) = (name, ask);
+
+    private TimeSpan Timeout { get; init; } = JsonResponseReader.Timeout;
 
     /// <summary>Resolves the node to query.</summary>
     /// <param name="selector">
@@ -40,18 +43,46 @@ internal sealed class NodeClient
     public static async Task<JsonDocument> QueryAsync(string? selector, string route, string? postedJson = null) =>
         await (await FindAsync(selector, postedJson)).QueryAsync(route);
 
+    /// <summary>
+    /// Runs one of the <see cref="OperatorActions"/> at a dashboard URL, or else by joining the flood briefly.
+    /// </summary>
+    public static async Task<JsonDocument> ChangeAsync(string? selector, string action, Action<Utf8JsonWriter> fields)
+    {
+        var request = NodeStateJsonWriter.ObjectOf(fields);
+        if (selector is null && (await LocalNodeFinder.FindAsync(null)).Count != 1)
+            selector = VerbOptions.PeersOfEnvironment()?[0];
+        if (DashboardClient.IsUrl(selector, out _))
+            return await QueryAsync(selector, action, Encoding.UTF8.GetString(request.Span));
+        try
+        {
+            var write = await TransientNode.RunAsync(selector, node => OperatorActions.RunAsync(node, action, request));
+            return JsonDocument.Parse(NodeStateJsonWriter.ObjectOf(write));
+        }
+        catch (ArgumentException e)
+        {
+            throw HostException.Usage(ExceptionFormatter.Of(e));
+        }
+        catch (Exception e) when (e is KeyNotFoundException or TimeoutException or FloodDurabilityException)
+        {
+            throw HostException.Failed(e.Message);
+        }
+    }
+
     private static NodeClient ForDashboard(Uri url, string? postedJson = null)
     {
         var dashboard = new DashboardClient(url);
-        return new NodeClient(dashboard.Url.ToString(), route => dashboard.QueryAsync(route, postedJson));
+        return new NodeClient(dashboard.Url.ToString(), route => dashboard.QueryAsync(route, postedJson))
+        {
+            Timeout = DashboardClient.TimeoutOf(postedJson),
+        };
     }
 
     private static async Task<JsonDocument> QueryLocalAsync(LocalNodeInfo node, string route)
     {
         var answer = await LocalNodeFinder.QueryAsync(node.Socket, route);
-        return answer.RootElement.TryGetProperty("reason", out var reason)
-            ? throw HostException.Failed($"{node.Name} cannot answer now: {reason}")
-            : answer;
+        if (!answer.RootElement.TryGetProperty("reason", out var reason)) return answer;
+        throw answer.RootElement.TryGetProperty("invalid", out _)
+            ? HostException.Usage($"{reason}") : HostException.Failed($"{node.Name} cannot answer now: {reason}");
     }
 
     /// <exception cref="HostException">The node does not respond.</exception>
@@ -67,7 +98,7 @@ internal sealed class NodeClient
         {
             var reason = e switch
             {
-                OperationCanceledException => $"timed out after {JsonResponseReader.Timeout.TotalSeconds:0} s.",
+                OperationCanceledException => $"timed out after {Timeout.TotalSeconds:0} s.",
                 HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } => e.Message,
                 HttpRequestException => "it is not a node's dashboard URL (see --http).",
                 _ => e.Message,

@@ -1,0 +1,84 @@
+using System.CommandLine;
+using System.Text.Json;
+using FloodActors.Host.Output;
+using FloodActors.Hosting.Admin;
+using static FloodActors.Host.Commands.JsonFieldFormatter;
+
+namespace FloodActors.Host.Commands;
+
+/// <summary>Declares and implements <c>flood pause</c>, <c>flood resume</c> and <c>flood cancel</c>.</summary>
+internal static class JobVerbs
+{
+    public static Command CreatePause()
+    {
+        var command = new CliSubcommand(
+            "pause", "Pauses a consumer group or singleton task on all nodes.", "flood pause billing",
+            "flood pause billing --for 30m");
+        return WithGroup(command, OperatorActions.Pause, command.AddParsed(
+            "--for", "DURATION", "Resume after this time. Default: wait for flood resume.",
+            "a positive duration with a unit, such as 30m or 2h", OperatorActions.TryParseDuration));
+    }
+
+    public static Command CreateResume() => WithGroup(
+        new CliSubcommand("resume", "Resumes a paused consumer group or singleton task.", "flood resume billing"),
+        OperatorActions.Resume);
+
+    public static Command CreateCancel()
+    {
+        var command = new CliSubcommand("cancel", "Cancels a scheduled message.", "flood cancel reminders reminder-17");
+        var topic = command.AddArgument<string>("TOPIC", ArgumentArity.ExactlyOne, "The topic of the message.");
+        var id = command.AddArgument<string>("ID", ArgumentArity.ExactlyOne, "The id, as listed by flood scheduled.");
+        var node = AddNode(command);
+        command.SetAction(async parsed =>
+        {
+            using var answer = await NodeClient.ChangeAsync(parsed.GetValue(node), OperatorActions.Cancel, request =>
+            {
+                request.WriteString("topic", parsed.GetValue(topic));
+                request.WriteString("id", parsed.GetValue(id));
+            });
+            if (!answer.RootElement.GetProperty("cancelled").GetBoolean())
+                throw HostException.Failed(
+                    $"no message {parsed.GetValue(id)} is waiting in the topic {parsed.GetValue(topic)}; it may have "
+                    + "been published already. 'flood scheduled' lists the waiting messages.");
+            Console.Out.WriteLine(TerminalSanitizer.Of($"The message {parsed.GetValue(id)} is cancelled."));
+            return ExitCodes.Done;
+        });
+        return command;
+    }
+
+    /// <summary>Formats the object that <see cref="AdminJson.WritePauseResult"/> writes.</summary>
+    public static IEnumerable<string> LinesOf(JsonElement result)
+    {
+        foreach (var group in result.GetProperty("groups").EnumerateArray())
+            yield return GroupsCommand.TitleOf(group)
+                + (GroupsCommand.PauseOf(group) is { } pause ? $" is paused {pause}." : " is resumed.");
+        foreach (var node in Texts(result, "unsupported"))
+            yield return $"Warning: the member on {node} runs an earlier release, which cannot pause and keeps "
+                + "working. Upgrade or stop it.";
+        foreach (var node in Texts(result, "unconfirmed"))
+            yield return $"The member on {node} has not confirmed the change, and will follow when it receives it.";
+    }
+
+    private static Command WithGroup(Command command, string action, Option<TimeSpan?>? duration = null)
+    {
+        var name = command.AddArgument<string>("NAME", ArgumentArity.ExactlyOne, "The name of the group or task.");
+        var topic = command.AddText("--topic", "TOPIC", "Only the group of this topic. Default: all with this name.");
+        var node = AddNode(command);
+        var json = command.AddFlag("--json", "Write one JSON object.");
+        command.SetAction(async parsed =>
+        {
+            using var answer = await NodeClient.ChangeAsync(parsed.GetValue(node), action, request =>
+            {
+                request.WriteString("group", parsed.GetValue(name));
+                request.WriteString("topic", parsed.GetValue(topic));
+                if (duration is not null) request.WriteString("duration", parsed.GetValue(duration)?.ToString("c"));
+            });
+            if (parsed.GetValue(json)) Console.Out.WriteLine(TerminalSafeJson.TextOf(answer.RootElement));
+            else foreach (var line in LinesOf(answer.RootElement)) Console.Out.WriteLine(TerminalSanitizer.Of(line));
+            return ExitCodes.Done;
+        });
+        return command;
+    }
+
+    private static Option<string?> AddNode(Command command) => QueryVerbs.AddNode(command, QueryVerbs.OrAddress);
+}

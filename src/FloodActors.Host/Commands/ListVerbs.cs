@@ -1,0 +1,120 @@
+using System.CommandLine;
+using System.Text.Json;
+using FloodActors.Host.Output;
+using FloodActors.Hosting.Admin;
+using static FloodActors.Host.Commands.JsonFieldFormatter;
+
+namespace FloodActors.Host.Commands;
+
+/// <summary>
+/// Declares and implements the verbs that print one page of a list: <c>messages</c>, <c>maps</c> and <c>scheduled</c>.
+/// </summary>
+internal static class ListVerbs
+{
+    private const int PayloadColumns = 120;
+
+    public static Command CreateMessages() => WithPaging(
+        new CliSubcommand(
+            "messages", "Lists or searches the messages of a running node, newest first.", "flood messages orders",
+            "flood messages orders --find acme"),
+        "Only the messages of this topic.", _ => AdminQueryNames.History, LinesOfHistory, hasIds: true);
+
+    public static Command CreateMaps() => WithPaging(
+        new CliSubcommand(
+            "maps", "Lists the maps of a running node or one map's values, and marks undecodable values.", "flood maps",
+            "flood maps flags"),
+        "List the values of this map.", map => map is null ? AdminQueryNames.Maps : AdminQueryNames.MapValues,
+        (page, _) => LinesOfMaps(page), hasIds: false);
+
+    public static Command CreateScheduled() => WithPaging(
+        new CliSubcommand(
+            "scheduled", "Lists or searches the scheduled messages, soonest first.", "flood scheduled",
+            "flood scheduled reminders --find acme"),
+        "Only the messages of this topic.", _ => AdminQueryNames.Scheduled, LinesOfScheduled, hasIds: true);
+
+    private static Command WithPaging(
+        Command command, string topicDescription, Func<string?, string> routeOf,
+        Func<JsonElement, bool, IEnumerable<string>> linesOf, bool hasIds)
+    {
+        var topic = command.AddArgument<string?>("TOPIC", ArgumentArity.ZeroOrOne, topicDescription);
+        var find = command.AddText("--find", "TEXT", "Only the rows that contain this text, ignoring case.");
+        var id = hasIds ? command.AddText("--message", "ID", "Only the message with this id, in full.") : null;
+        var limit = command.AddNumber(
+            "--limit", 1, ListQuery.MaxLimit, "N", $"The most rows to print. Default: {ListQuery.DefaultLimit}.");
+        var cursor = command.AddText("--cursor", "CURSOR", "Continue after the page that printed this cursor.");
+        var node = QueryVerbs.AddNode(command);
+        var json = command.AddFlag("--json", "Write one JSON object.");
+        command.SetAction(async parsed =>
+        {
+            var message = id is null ? null : parsed.GetValue(id);
+            (string Name, object? Value)[] parameters =
+            [
+                ("topic", parsed.GetValue(topic)), ("find", parsed.GetValue(find)), ("id", message),
+                ("limit", parsed.GetValue(limit)), ("cursor", parsed.GetValue(cursor)),
+            ];
+            var query =
+                string.Join('&', parameters.Select(one => $"{one.Name}={Uri.EscapeDataString($"{one.Value}")}"));
+            using var answer =
+                await NodeClient.QueryAsync(parsed.GetValue(node), $"{routeOf(parsed.GetValue(topic))}?{query}");
+            var page = answer.RootElement;
+            if (!page.TryGetProperty("next", out var next))
+                throw HostException.Failed(
+                    $"this node runs an older release that does not support 'flood {command.Name}'.");
+            if (parsed.GetValue(json))
+            {
+                Console.Out.WriteLine(TerminalSafeJson.TextOf(page));
+                return ExitCodes.Done;
+            }
+            foreach (var line in linesOf(page, message is not null)) Console.Out.WriteLine(TerminalSanitizer.Of(line));
+            if (next.GetString() is { } more)
+                Console.Out.WriteLine(TerminalSanitizer.Of($"for more, add --cursor {more}"));
+            return ExitCodes.Done;
+        });
+        return command;
+    }
+
+    private static IEnumerable<string> LinesOfHistory(JsonElement page, bool isDetailed)
+    {
+        var messages = page.GetProperty("messages");
+        foreach (var message in messages.EnumerateArray())
+        {
+            yield return $"{Time(message, "time")}  {Text(message, "id")}  "
+                + $"{OptionalText(message, "topic") ?? "(no topic)"}  {PayloadOf(message, isDetailed)}";
+            foreach (var line in isDetailed ? DetailsOf(message) : []) yield return line;
+        }
+        yield return $"{Plural.Count(messages.GetArrayLength(), "message")} found in the node's {Text(page, "source")}"
+            + (Time(page, "scannedTo") is { } time ? $", searching back to {time}" : "");
+    }
+
+    private static IEnumerable<string> LinesOfMaps(JsonElement page) => page.TryGetProperty("maps", out var maps)
+        ? maps.EnumerateArray().Select(map => $"{Text(map, "name")}: {Count(map, "keys", "key")}"
+                + (Number(map, "undecodable") is var count and not "0" ? $"  [{count} UNDECODABLE]" : ""))
+            .DefaultIfEmpty("no maps")
+        : page.GetProperty("values").EnumerateArray().Select(value => $"{Text(value, "key")}  {PayloadOf(value, false)}"
+                + (OptionalText(value, "error") is { } error ? $"  [UNDECODABLE] {error}" : ""))
+            .DefaultIfEmpty("no values");
+
+    private static IEnumerable<string> LinesOfScheduled(JsonElement page, bool isDetailed)
+    {
+        var rows = page.GetProperty("scheduled");
+        foreach (var row in rows.EnumerateArray())
+        {
+            var message = row.GetProperty("message");
+            yield return $"{Time(row, "dueAt")}  {Text(row, "topic")}  {Text(row, "id")}  "
+                + PayloadOf(message, isDetailed);
+            if (OptionalText(row, "error") is { } error) yield return $"  problem  {error}";
+            foreach (var line in isDetailed ? DetailsOf(message) : []) yield return line;
+        }
+        yield return $"{rows.GetArrayLength()} of {Count(page, "total", "scheduled message")}";
+    }
+
+    private static string PayloadOf(JsonElement message, bool isDetailed) =>
+        HumanFormat.Truncate(message.GetProperty("payload").GetRawText(), isDetailed ? int.MaxValue : PayloadColumns);
+
+    private static IEnumerable<string> DetailsOf(JsonElement message)
+    {
+        if (OptionalText(message, "traceId") is { } trace) yield return $"  trace    {trace}";
+        if (!message.TryGetProperty("headers", out var headers)) yield break;
+        foreach (var header in headers.EnumerateObject()) yield return $"  header   {header.Name}: {header.Value}";
+    }
+}

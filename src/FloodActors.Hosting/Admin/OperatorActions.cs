@@ -1,0 +1,75 @@
+using System.Text.Json;
+
+namespace FloodActors.Hosting.Admin;
+
+/// <summary>
+/// The changes that the HTTP API and the CLI share. Each is named by its route below <c>/api</c>. The admin socket does
+/// not offer them, because applications enable it on the promise that it is read-only.
+/// </summary>
+internal static class OperatorActions
+{
+    public const string Pause = "groups/pause", Resume = "groups/resume", Cancel = "scheduled/cancel";
+
+    /// <summary>The fields that each action accepts.</summary>
+    public static IReadOnlyDictionary<string, string[]> Fields { get; } = new Dictionary<string, string[]>
+    {
+        [Pause] = ["group", "topic", "duration"], [Resume] = ["group", "topic"], [Cancel] = ["topic", "id"],
+    };
+
+    public static string UsageOf(string action) =>
+        $"Send application/json: an object with the strings \"{string.Join("\", \"", Fields[action])}\".";
+
+    /// <summary>Runs an action, and returns the function that writes its result into an open JSON object.</summary>
+    /// <exception cref="ArgumentException">The request is invalid.</exception>
+    /// <exception cref="KeyNotFoundException">The group is unknown.</exception>
+    public static async Task<Action<Utf8JsonWriter>> RunAsync(Flood flood, string action, ReadOnlyMemory<byte> request)
+    {
+        var fields = Parse(action, request.Span);
+        if (action == Cancel)
+        {
+            var wasWaiting = await flood.CancelScheduledAsync(Required("topic"), Required("id")).ConfigureAwait(false);
+            return json => json.WriteBoolean("cancelled", wasWaiting);
+        }
+        var (group, topic) = (Required("group"), fields.GetValueOrDefault("topic"));
+        TimeSpan? duration = fields.GetValueOrDefault("duration") is not { } text ? null : TryParseDuration(text)
+            ?? throw new ArgumentException("\"duration\" must be positive and have a unit, as in \"30m\" or \"2h\".");
+        var result = action == Pause
+            ? await flood.PauseGroupAsync(group, duration, topic).ConfigureAwait(false)
+            : await flood.ResumeGroupAsync(group, topic).ConfigureAwait(false);
+        return json => AdminJson.WritePauseResult(json, result);
+
+        string Required(string name) => fields.GetValueOrDefault(name) is { Length: > 0 } value
+            ? value : throw new ArgumentException($"\"{name}\" is missing. {UsageOf(action)}");
+    }
+
+    /// <summary>Parses a positive duration. A number without a unit is ambiguous, and thus invalid.</summary>
+    public static TimeSpan? TryParseDuration(string text)
+    {
+        try
+        {
+            return !LenientHoconValues.IsBare(LenientHoconValues.Plain(text))
+                && LenientHoconValues.Duration(text) is { Ticks: > 0 } duration ? duration : null;
+        }
+        catch (Exception e) when (e is FormatException or OverflowException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Rejects unknown fields, because a misspelt duration or topic would widen a pause.</summary>
+    private static Dictionary<string, string?> Parse(string action, ReadOnlySpan<byte> request)
+    {
+        try
+        {
+            var body = JsonElement.Parse(request, new() { AllowDuplicateProperties = false });
+            return body.EnumerateObject().ToDictionary(
+                field => Fields[action].Contains(field.Name) ? field.Name : throw new ArgumentException(
+                    $"The field \"{TerminalSanitizer.Of(field.Name)}\" is unknown. {UsageOf(action)}"),
+                field => field.Value.GetString());
+        }
+        catch (Exception e) when (e is JsonException or InvalidOperationException)
+        {
+            throw new ArgumentException($"The body is invalid. {UsageOf(action)}", e);
+        }
+    }
+}
