@@ -27,7 +27,7 @@ internal static class OperatorActions
         var fields = Parse(action, request.Span);
         if (action == Cancel)
         {
-            var wasWaiting = await flood.CancelScheduledAsync(Required("topic"), Required("id")).ConfigureAwait(false);
+            var wasWaiting = await CancelAsync(flood, Required("topic"), Required("id")).ConfigureAwait(false);
             return json => json.WriteBoolean("cancelled", wasWaiting);
         }
         var (group, topic) = (Required("group"), fields.GetValueOrDefault("topic"));
@@ -55,6 +55,12 @@ internal static class OperatorActions
             return null;
         }
     }
+
+    /// <summary>Looks first, because a node without a store, like the CLI's, refuses an unknown id.</summary>
+    private static async Task<bool> CancelAsync(Flood flood, string topic, string id) =>
+        (flood.Settings.StorePath.Length > 0
+            || (await flood.GetScheduledAsync().ConfigureAwait(false)).Any(one => one.Id == id && one.Topic == topic))
+        && await flood.CancelScheduledAsync(topic, id).ConfigureAwait(false);
 
     /// <summary>Rejects unknown fields, because a misspelt duration or topic would widen a pause.</summary>
     private static Dictionary<string, string?> Parse(string action, ReadOnlySpan<byte> request)

@@ -14,7 +14,7 @@ internal sealed class DashboardTestApp : IAsyncDisposable
 {
     private readonly TempFolder _folder = new();
 
-    private DashboardTestApp(string name, bool hasStore)
+    private DashboardTestApp(string name, bool hasStore, MessageIdMode ids)
     {
         var builder = WebApplication.CreateSlimBuilder().OnLoopback();
         builder.Services.AddAuthentication("none")
@@ -25,7 +25,7 @@ internal sealed class DashboardTestApp : IAsyncDisposable
             .WithFlood(flood => flood.Configure = settings => settings with
             {
                 NodeName = name,
-                MessageId = MessageIdMode.Sequence,
+                MessageId = ids,
                 StorePath = hasStore ? _folder.PathOf("flood.db") : "",
             }));
         builder.Services.AddFlood();
@@ -41,9 +41,10 @@ internal sealed class DashboardTestApp : IAsyncDisposable
     /// <summary>The operator's client, whose base address is the API.</summary>
     public HttpClient Http { get; } = new() { DefaultRequestHeaders = { { "Operator", "yes" } } };
 
-    public static async Task<DashboardTestApp> StartAsync(string name = "north", bool hasStore = true)
+    public static async Task<DashboardTestApp> StartAsync(
+        string name = "north", bool hasStore = true, MessageIdMode ids = MessageIdMode.Sequence)
     {
-        var node = new DashboardTestApp(name, hasStore);
+        var node = new DashboardTestApp(name, hasStore, ids);
         await node.App.StartAsync();
         node.Http.BaseAddress = new Uri($"{node.App.Urls.Single()}/flood/api/");
         return node;
