@@ -1,22 +1,55 @@
 using System.Globalization;
 using System.Text.Json;
 using FloodActors.Hosting.Admin;
+using Microsoft.AspNetCore.Http;
 
 namespace FloodActors.AspNetCore;
 
-/// <summary>Selects a dead-letter queue and, for a retry or a discard, the messages in it.</summary>
+/// <summary>Selects a dead-letter queue and messages in it.</summary>
 /// <param name="Group">The name of a consumer group.</param>
 /// <param name="Subscription">The name of a durable subscription.</param>
 /// <param name="Topic">The topic; null for a subscription to all messages.</param>
-/// <param name="Message">The id of one message; null for all.</param>
-internal sealed record DeadLetterRequest(string? Group, string? Subscription, string? Topic, MessageId? Message = null)
+internal sealed record DeadLetterRequest(string? Group, string? Subscription, string? Topic)
 {
-    public const string Usage = "Send application/json with \"group\" or \"subscription\", the \"topic\", and either "
-        + "the \"id\" of one message or \"all\": true.";
+    public const string Usage = "Send application/json with \"group\" or \"subscription\", the \"topic\", and one "
+        + "selection: an \"id\", a list of \"ids\", a \"cause\" or a text to \"find\" or both, or \"all\": true.";
+
+    /// <summary>The maximum number of dead letters in one response.</summary>
+    public const int MaxListed = 100;
+
+    public DeadLetterSearch Search { get; private init; } = new() { Limit = MaxListed, MaxSearchedBytes = 64 << 20 };
+
+    /// <summary>Parses the query of a listing.</summary>
+    /// <exception cref="ArgumentException">The query is invalid. The message is meant for the client.</exception>
+    public static DeadLetterRequest Parse(IQueryCollection query)
+    {
+        var request = new DeadLetterRequest(query["group"], query["subscription"], query["topic"]);
+        return request with
+        {
+            Search = request.Search with
+            {
+                Ids = query["id"] is [{ } id] ? [ParseId(id)] : null,
+                Find = Optional("find"),
+                Cause = Optional("cause") is { } cause ? ParseCause(cause) : null,
+                Cursor = Optional("cursor"),
+                IsNewestFirst = Optional("order") switch
+                {
+                    null or "oldest" => false,
+                    "newest" => true,
+                    _ => throw new ArgumentException("\"order\" must be \"oldest\" or \"newest\"."),
+                },
+                Limit = Optional("limit") is not { } text ? MaxListed
+                    : int.TryParse(text, NumberStyles.None, null, out var limit) ? Math.Min(limit, MaxListed)
+                    : throw new ArgumentException($"\"limit\" must be a number from 0 to {MaxListed}."),
+            },
+        };
+
+        string? Optional(string name) => query[name].ToString() is { Length: > 0 } value ? value : null;
+    }
 
     /// <summary>
-    /// Parses a JSON request body. The body must contain either <c>id</c> or <c>"all": true</c>, so that a forgotten id
-    /// cannot empty a queue.
+    /// Parses a JSON request body. The body must contain exactly one selection, so that a forgotten id cannot empty a
+    /// queue.
     /// </summary>
     /// <exception cref="ArgumentException">The body is invalid. The message is meant for the client.</exception>
     public static DeadLetterRequest Parse(ReadOnlyMemory<byte> body)
@@ -29,35 +62,47 @@ internal sealed record DeadLetterRequest(string? Group, string? Subscription, st
             {
                 if (field.Value.ValueKind == JsonValueKind.Null) continue;
                 if (field.Name == "all") all = field.Value.GetBoolean();
-                else request = request.With(field.Name, field.Value.GetString()!);
+                else request = request.With(field.Name, field.Value);
             }
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {
             throw new ArgumentException($"The body is invalid. {Usage}", e);
         }
-        return all == request.Message.HasValue
-            ? throw new ArgumentException($"The body needs exactly one of \"id\" and \"all\". {Usage}")
-            : request;
+        bool[] selections = [all, request.Search.Ids is not null, request.Search is not { Find: null, Cause: null }];
+        return selections.Count(isGiven => isGiven) == 1 ? request : throw NotOneSelection();
     }
 
     /// <exception cref="ArgumentException">The request does not name exactly one queue.</exception>
-    public IDeadLetterQueue QueueOf(Flood flood) => this switch
+    public DeadLetterQueue QueueOf(Flood flood) => (DeadLetterQueue)(this switch
     {
         { Group: { } group, Subscription: null, Topic: { } topic } => flood.GroupDeadLetters(topic, group),
         { Group: null, Subscription: { } name } => flood.Store.DeadLetters(name, Topic),
         _ => throw new ArgumentException(
             "Name either a \"group\" with its \"topic\", or a \"subscription\" with its \"topic\" if it has one."),
-    };
+    });
 
-    private DeadLetterRequest With(string field, string text) => field switch
+    private DeadLetterRequest With(string field, JsonElement value) => field switch
     {
-        "group" => this with { Group = text },
-        "subscription" => this with { Subscription = text },
-        "topic" => this with { Topic = text },
-        "id" => this with { Message = ParseId(text) },
+        "group" => this with { Group = value.GetString() },
+        "subscription" => this with { Subscription = value.GetString() },
+        "topic" => this with { Topic = value.GetString() },
+        "id" or "ids" when Search.Ids is not null => throw NotOneSelection(),
+        "id" => this with { Search = Search with { Ids = [ParseId(value.GetString()!)] } },
+        "ids" => this with
+        {
+            Search = Search with { Ids = [.. value.EnumerateArray().Select(id => ParseId(id.GetString() ?? ""))] },
+        },
+        "cause" => this with { Search = Search with { Cause = ParseCause(value.GetString()!) } },
+        // An empty text is no selection, because every dead letter contains it.
+        "find" => value.ValueEquals("") ? this : this with { Search = Search with { Find = value.GetString() } },
         _ => throw new ArgumentException($"The field \"{TerminalSanitizer.Of(field)}\" is unknown. {Usage}"),
     };
+
+    private static ArgumentException NotOneSelection() => new($"The body needs exactly one selection. {Usage}");
+
+    private static string ParseCause(string text) => DeadLetterGrouping.IsId(text) ? text
+        : throw new ArgumentException("\"cause\" must have 16 hexadecimal digits, as listed in \"causes\".");
 
     public static MessageId ParseId(string text) =>
         TryParseId(text) ?? throw new ArgumentException("\"id\" must have 32 hexadecimal digits.");

@@ -22,6 +22,15 @@ internal sealed record DeadLetterEntry(string Name, string? Topic, DeadLetterKey
     /// <summary>When the message was dead-lettered, in UTC ticks.</summary>
     public long Ticks { get; init; }
 
+    /// <summary>When the message last failed, in UTC ticks; 0 if that is <see cref="Ticks"/>.</summary>
+    public long LastFailureTicks { get; init; }
+
+    /// <summary>
+    /// The attempts to add to those of the message's stored entry. With 0, or without such an entry,
+    /// <see cref="Attempts"/> is stored instead.
+    /// </summary>
+    public int NewAttempts { get; init; }
+
     /// <summary>The row number in the store.</summary>
     public long Number { get; init; }
 
@@ -102,7 +111,10 @@ internal sealed record DeadLetterQuery(string? Name, string? Topic, params DeadL
     /// <summary>Restricts the result to one log position; null for all.</summary>
     public long? Position { get; init; }
 
-    /// <summary>Requests only <see cref="DeadLetterPage.Metadata"/> of the subscription, in a single page.</summary>
+    /// <summary>Restricts the messages to these row numbers; null for all.</summary>
+    public IReadOnlyCollection<long>? Numbers { get; init; }
+
+    /// <summary>Requests only <see cref="DeadLetterPage.Summaries"/> of the subscription, in a single page.</summary>
     public bool IsMetadataOnly { get; init; }
 
     /// <summary>
@@ -120,13 +132,25 @@ internal sealed record DeadLetterPage(
 {
     /// <summary>A description of each damaged dead letter that the page omits.</summary>
     public IReadOnlyList<string> Defects { get; init; } = [];
+
+    /// <summary>The result of a query with <see cref="DeadLetterQuery.IsMetadataOnly"/>.</summary>
+    public IReadOnlyList<DeadLetterSummary> Summaries { get; init; } = [];
 }
 
 /// <summary>A user's request to retry or discard dead letters.</summary>
 /// <param name="Name">The subscription name.</param>
 /// <param name="Topic">The subscribed topic; null for all topics.</param>
-/// <param name="Message">The affected message; null for all.</param>
+/// <param name="Messages">The affected messages; null for all.</param>
 /// <param name="Cause">
 /// <see cref="DeadLetterCause.Asked"/> to retry, or <see cref="DeadLetterCause.None"/> to discard.
 /// </param>
-internal sealed record DeadLetterCommand(string Name, string? Topic, MessageId? Message, DeadLetterCause Cause);
+internal sealed record DeadLetterCommand(
+    string Name, string? Topic, DeadLetterCause Cause, IReadOnlySet<MessageId>? Messages)
+{
+    public DeadLetterCommand(string name, string? topic, MessageId? message, DeadLetterCause cause)
+        : this(name, topic, cause, message is { } id ? new HashSet<MessageId> { id } : null)
+    {
+    }
+
+    public bool Affects(MessageId message) => Messages?.Contains(message) ?? true;
+}

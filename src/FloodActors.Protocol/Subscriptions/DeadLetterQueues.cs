@@ -153,7 +153,7 @@ internal sealed class DeadLetterQueues(
         Add(new DeadLetterEntry(subscriber.Name, subscriber.Topic, DeadLetterKey.Of(message), cause)
         {
             Message = cause == DeadLetterCause.None ? null : message, Reason = reason, Attempts = attempts,
-            OnStored = update.OnStored,
+            OnStored = update.OnStored, NewAttempts = update.NewAttempts, LastFailureTicks = update.LastFailureTicks,
         });
         if (!pausesWhenFull || wasFull || CountOf(subscriber) < MaxPerSubscription) return;
         var full = new SubscriberStuck(subscriber.Name, subscriber.Topic)

@@ -29,6 +29,7 @@ internal sealed class HandlerRetryState(
     // oldest first.
     private readonly List<(DeadLetterKey Name, FloodMessage Message, int Attempts)> _suspected = [];
     private bool _isDeadLettered; // Next is in the dead-letter queue
+    private int _recordedAttempts; // the part of Attempts that the dead letter of Next already counts
     private int _backoffs; // backoff delays since the last success
 
     /// <summary>
@@ -99,8 +100,7 @@ internal sealed class HandlerRetryState(
         // Mark the message as Failed, not Doubted (suspected). Suspected messages are retried automatically, which
         // could crash the process again.
         var reason = $"The process ended during attempt {Attempts}, so the message may crash its handler.";
-        batch.DeadLetterUpdates.Enqueue(
-            new DeadLetterUpdate(Next!, DeadLetterCause.Failed, reason, Attempts) { OnStored = onStored });
+        batch.DeadLetterUpdates.Enqueue(UpdateOf(DeadLetterCause.Failed, reason) with { OnStored = onStored });
         SetNext(batch, null, attempts: 0);
         return true;
     }
@@ -183,15 +183,17 @@ internal sealed class HandlerRetryState(
     private bool MoveToDeadLetters(
         SubscriberBatchDemand batch, DeadLetterCause cause, string reason, Exception? error = null)
     {
-        batch.DeadLetterUpdates.Enqueue(
-            new DeadLetterUpdate(Next!, cause, DeadLetterReason.Encode(reason, error), Attempts));
+        batch.DeadLetterUpdates.Enqueue(UpdateOf(cause, DeadLetterReason.Encode(reason, error)));
         SetNext(batch, null, attempts: 0);
         return true;
     }
 
+    private DeadLetterUpdate UpdateOf(DeadLetterCause cause, string reason) =>
+        new(Next!, cause, reason, Attempts) { NewAttempts = Attempts - _recordedAttempts };
+
     private void SetNext(SubscriberBatchDemand batch, FloodMessage? message, int attempts)
     {
-        (Next, Attempts) = (message, attempts);
+        (Next, Attempts, _recordedAttempts) = (message, attempts, attempts);
         (batch.Current, batch.LastError) = (message, null);
     }
 }

@@ -121,6 +121,12 @@ internal class SubscriberBatchDemand
 internal readonly record struct DeadLetterUpdate(
     FloodMessage Message, DeadLetterCause Cause, string Reason, int Attempts)
 {
+    /// <inheritdoc cref="DeadLetterEntry.NewAttempts"/>
+    public int NewAttempts { get; init; }
+
+    /// <summary>When the message failed, in UTC ticks; 0 if it has just failed.</summary>
+    public long LastFailureTicks { get; init; }
+
     /// <inheritdoc cref="DeadLetterEntry.OnStored"/>
     public Action? OnStored { get; init; }
 

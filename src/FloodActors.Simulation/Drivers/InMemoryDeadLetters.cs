@@ -63,7 +63,7 @@ internal sealed class InMemoryDeadLetters
         foreach (var (key, row) in _rows.ToList())
         {
             var id = row.Message!.Id;
-            if (row.Name != command.Name || row.Topic != command.Topic || (command.Message ?? id) != id) continue;
+            if (row.Name != command.Name || row.Topic != command.Topic || !command.Affects(id)) continue;
             if (command.Cause == DeadLetterCause.None) _rows.Remove(key);
             else _rows[key] = row with { Cause = command.Cause };
         }

@@ -21,7 +21,8 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         CREATE TABLE IF NOT EXISTS set_aside (
             number INTEGER PRIMARY KEY, name TEXT NOT NULL, topic TEXT NOT NULL, position INTEGER NOT NULL,
             key TEXT NOT NULL, cause INTEGER NOT NULL, attempts INTEGER NOT NULL, ticks INTEGER NOT NULL,
-            reason TEXT NOT NULL, id BLOB NOT NULL, record BLOB NOT NULL, UNIQUE (name, topic, position, key))
+            last_ticks INTEGER, reason TEXT NOT NULL, id BLOB NOT NULL, record BLOB NOT NULL,
+            UNIQUE (name, topic, position, key))
         """;
 
     /// <summary>
@@ -41,6 +42,7 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
 
     private readonly MessageGroupWriter _group = new();
     private bool _hasTable; // a rollback can undo the table's creation
+    private bool _hasLastTicks;
 
     /// <summary>Executes a dead-letter query.</summary>
     public static LogRangePage Read(SqliteStoreConnection connection, LogRangeQuery query, IPayloadDecoder? decoder)
@@ -54,7 +56,7 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         {
             return new LogRangePage(query.From, query.From)
             {
-                DeadLetters = new DeadLetterPage([], ReadMetadata(connection, query.DeadLetters)),
+                DeadLetters = new DeadLetterPage([]) { Summaries = ReadSummaries(connection, query.DeadLetters) },
             };
         }
         if (query.DeadLetters.Name is not null) return ReadMessages(connection, query, decoder);
@@ -73,19 +75,22 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         // Other nodes have copies of a group's dead letters, so the rows stay until the discard is replicated.
         var what = command.Cause != DeadLetterCause.None ? $"UPDATE set_aside SET cause = {(int)command.Cause}"
             : IsGroup(connection, command) ? MarkDiscarded : "DELETE FROM set_aside";
-        if (command.Message is not null) connection.Run(IdIndex);
+        if (command.Messages is not null) connection.Run(IdIndex);
         using var change = connection.PrepareOnce(
-            what + " WHERE name = ?1 AND topic = ?2" + (command.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
-        change.Set(1, command.Name).Set(2, command.Topic ?? "");
-        if (command.Message is { } message) change.Set(3, BytesOf(message));
-        change.Run();
-        var count = connection.Run("SELECT changes()") ?? 0;
+            $"{what} WHERE name = ?1 AND topic = ?2{(command.Messages is null ? "" : " AND substr(id, 1, 16) = ?3")}");
+        var count = command.Messages?.Sum(message => Run(change.Set(3, BytesOf(message)))) ?? Run(change);
         connection.Run(CountChange);
         return count;
+
+        long Run(PreparedSqliteStatement statement)
+        {
+            statement.Set(1, command.Name).Set(2, command.Topic ?? "").Run();
+            return connection.Run("SELECT changes()") ?? 0;
+        }
     }
 
     /// <summary>Reloads the cached state after a failure or an external change.</summary>
-    public void Refresh() => _hasTable = connection.HasTable("set_aside");
+    public void Refresh() => (_hasTable, _hasLastTicks) = (connection.HasTable("set_aside"), false);
 
     /// <summary>Retention fills at most half of the dead-letter queue, because a full queue stops delivery.</summary>
     public bool HasRoomForRetention(string name, string topic, long maxBytes) => !_hasTable || connection
@@ -103,14 +108,18 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
             return;
         }
         if (!_hasTable) connection.Run(Table);
-        _hasTable = true;
+        if (!_hasLastTicks && !HasLastTicks(connection))
+            connection.Run("ALTER TABLE set_aside ADD COLUMN last_ticks INTEGER");
+        _hasTable = _hasLastTicks = true;
         // A retried entry keeps its row number, and therefore its order.
         var save = connection.Cached(
             """
-            INSERT INTO set_aside (name, topic, position, key, cause, attempts, ticks, reason, id, record)
-            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
+            INSERT INTO set_aside (name, topic, position, key, cause, attempts, ticks, reason, id, record, last_ticks)
+            VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?)
             ON CONFLICT (name, topic, position, key) DO UPDATE SET cause = excluded.cause,
-                attempts = excluded.attempts, reason = excluded.reason, id = excluded.id, record = excluded.record
+                attempts = iif(
+                    ?12 > 0 AND substr(id, 1, 16) = substr(excluded.id, 1, 16), attempts + ?12, excluded.attempts),
+                last_ticks = excluded.last_ticks, reason = excluded.reason, id = excluded.id, record = excluded.record
             """);
         _group.Begin(SeenSet.NoPosition);
         _group.Add(deadLetter.Message!);
@@ -118,7 +127,9 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
             .Set(4, deadLetter.Which.Key)
             .Set(5, (long)deadLetter.Cause).Set(6, deadLetter.Attempts).Set(7, deadLetter.Ticks)
             .Set(8, deadLetter.Reason)
-            .Set(9, _group.Ids).Set(10, _group.Finish()).Run();
+            .Set(9, _group.Ids).Set(10, _group.Finish())
+            .Set(11, deadLetter.LastFailureTicks > 0 ? deadLetter.LastFailureTicks : deadLetter.Ticks)
+            .Set(12, deadLetter.NewAttempts).Run();
     }
 
     private static LogRangePage ReadMessages(
@@ -131,9 +142,12 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         var which = causes.Length == 0
             ? "" : $" AND position >= 0 AND cause IN ({string.Join(',', causes.Select(cause => (int)cause))})";
         if (query.DeadLetters.Position is { } position) which += $" AND position = {position}";
+        // With row numbers, the index would make SQLite visit the whole queue.
+        var rows = query.DeadLetters.Numbers is { } numbers
+            ? $"NOT INDEXED WHERE number IN ({string.Join(',', numbers)}) AND" : "WHERE";
         using var row = connection.PrepareOnce(
-            "SELECT number, position, cause, attempts, ticks, reason, id, record FROM set_aside "
-            + $"WHERE name = ? AND topic = ? AND number >= ?{which} ORDER BY number");
+            $"SELECT number, position, cause, attempts, ticks, reason, id, record, {LastTicks(connection)} "
+            + $"FROM set_aside {rows} name = ? AND topic = ? AND number >= ?{which} ORDER BY number");
         row.Set(1, name).Set(2, topic ?? "").Set(3, next);
         var defects = new List<string>();
         for (var bytes = 0L; bytes < PageBytes && row.Step();)
@@ -151,24 +165,18 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
             found.Add(new DeadLetterEntry(name, topic, DeadLetterKey.Of(message), (DeadLetterCause)row.Number(2))
             {
                 Message = message, Number = row.Number(0), Attempts = (int)row.Number(3), Ticks = row.Number(4),
-                Reason = row.Text(5),
+                Reason = row.Text(5), LastFailureTicks = row.Number(8),
             });
             (next, bytes) = (row.Number(0) + 1, bytes + message.AccountedSize);
         }
         return new LogRangePage(query.From, next) { DeadLetters = new DeadLetterPage(found) { Defects = defects } };
     }
 
-    public static List<DeadLetterMetadata> ReadMetadata(
-        SqliteStoreConnection connection, DeadLetterQuery? query = null)
+    public static List<DeadLetterMetadata> ReadMetadata(SqliteStoreConnection connection)
     {
         var metadata = new List<DeadLetterMetadata>();
         if (!connection.HasTable("set_aside")) return metadata;
-        using var row = connection.PrepareOnce(
-            "SELECT name, topic, position, key, cause FROM set_aside"
-            + (query is null ? "" : " WHERE name = ?1 AND topic = ?2")
-            + (query?.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
-        if (query is not null) row.Set(1, query.Name!).Set(2, query.Topic ?? "");
-        if (query?.Message is { } message) row.Set(3, BytesOf(message));
+        using var row = connection.PrepareOnce("SELECT name, topic, position, key, cause FROM set_aside");
         while (row.Step())
         {
             metadata.Add(new DeadLetterMetadata(
@@ -177,6 +185,39 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         }
         return metadata;
     }
+
+    private static List<DeadLetterSummary> ReadSummaries(SqliteStoreConnection connection, DeadLetterQuery query)
+    {
+        var summaries = new List<DeadLetterSummary>();
+        if (!connection.HasTable("set_aside")) return summaries;
+        using var row = connection.PrepareOnce(
+            $"SELECT id, reason, attempts, ticks, {LastTicks(connection)}, length(record), number, position, key, "
+            + "cause FROM set_aside WHERE name = ?1 AND topic = ?2"
+            + (query.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
+        row.Set(1, query.Name!).Set(2, query.Topic ?? "");
+        if (query.Message is { } message) row.Set(3, BytesOf(message));
+        while (row.Step())
+        {
+            // A damaged row is still counted. It is reported when its message is read.
+            var id = row.Bytes(0).Length >= MessageId.Size ? MessageId.Read(row.Bytes(0)) : default;
+            summaries.Add(new(id, row.Text(1), (int)row.Number(2), TimeIn(3), TimeIn(4), row.Number(5))
+            {
+                Rank = row.Number(6), Number = row.Number(6), Which = new(row.Number(7), row.Text(8)),
+                IsRetrying = (DeadLetterCause)row.Number(9) == DeadLetterCause.Asked,
+            });
+        }
+        return summaries;
+
+        DateTimeOffset TimeIn(int column) =>
+            new(Math.Clamp(row.Number(column), 0, DateTime.MaxValue.Ticks), TimeSpan.Zero);
+    }
+
+    /// <summary>The SQL for the time of the last failure. Earlier releases neither add nor fill its column.</summary>
+    private static string LastTicks(SqliteStoreConnection connection) =>
+        HasLastTicks(connection) ? "ifnull(last_ticks, ticks)" : "ticks";
+
+    private static bool HasLastTicks(SqliteStoreConnection connection) =>
+        connection.Run("SELECT 1 FROM pragma_table_info('set_aside') WHERE name = 'last_ticks'") is not null;
 
     /// <summary>Returns true if the store has replicated state of a consumer group with the command's name.</summary>
     private static bool IsGroup(SqliteStoreConnection connection, DeadLetterCommand command)

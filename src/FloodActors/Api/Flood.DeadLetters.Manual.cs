@@ -32,9 +32,12 @@ public sealed partial class Flood
         _ = RequiredStore;
         return Invoke(node =>
         {
-            node.State.Subscribers.Durable.DeadLetters.Apply(
-                (name, topic), new DeadLetterUpdate(
-                    failed.Message, DeadLetterCause.Failed, failed.StoredReason, failed.Attempts), isLogged: isLogged);
+            var update = new DeadLetterUpdate(
+                failed.Message, DeadLetterCause.Failed, failed.StoredReason, failed.Attempts)
+            {
+                LastFailureTicks = failed.LastFailureTicks,
+            };
+            node.State.Subscribers.Durable.DeadLetters.Apply((name, topic), update, isLogged: isLogged);
             return true;
         });
     }

@@ -22,29 +22,20 @@ public sealed partial class Flood
     /// <exception cref="InvalidOperationException">The node has no store.</exception>
     /// <exception cref="FloodStoreException">The store cannot be read.</exception>
     [EditorBrowsable(EditorBrowsableState.Never)]
-    public Task<IReadOnlyList<SetAsideMessage>> SetAsideAsync(string name, string? topic = null) =>
-        ListDeadLettersAsync(name, topic, int.MaxValue);
-
-    /// <summary>Lists a durable subscription's oldest dead letters, and reads no more pages than they need.</summary>
-    internal async Task<IReadOnlyList<SetAsideMessage>> ListDeadLettersAsync(string name, string? topic, int limit)
+    public async Task<IReadOnlyList<SetAsideMessage>> SetAsideAsync(string name, string? topic = null)
     {
         var store = RequiredStore;
         // The changes that are not in the store yet are applied last, because they are newer than the stored entries.
-        var (unsaved, discarded) = await UnsavedDeadLettersAsync(name, topic).ConfigureAwait(false);
-        // Exclude dead letters that the user has discarded but that are still in the store. A null id in the set stands
-        // for a request to discard all of them.
-        if (discarded.Contains(null)) return [];
-        // Each pending change may remove one of the stored entries.
-        var wanted = (long)limit + unsaved.Length + discarded.Count;
+        var (unsaved, commands) = await UnsavedDeadLettersAsync(name, topic).ConfigureAwait(false);
         var query = new DeadLetterQuery(CheckName(name), topic);
-        var stored = await SetAsideMessage.ReadAsync(store, query, LogDamagedDeadLetter, wanted).ConfigureAwait(false);
+        var stored = await SetAsideMessage.ReadAsync(store, query, LogDamagedDeadLetter).ConfigureAwait(false);
         var all = new OrderedDictionary<DeadLetterKey, DeadLetterEntry>();
         foreach (var deadLetter in stored.Concat(unsaved))
         {
             if (deadLetter.Cause == DeadLetterCause.None) all.Remove(deadLetter.Which);
             else all[deadLetter.Which] = deadLetter;
         }
-        return [.. all.Values.Select(SetAsideMessage.Of).Where(one => !discarded.Contains(one.Message.Id)).Take(limit)];
+        return [.. all.Values.Select(SetAsideMessage.Of).Where(one => !IsDiscarded(one.Message.Id, commands))];
     }
 
     /// <summary>
@@ -57,54 +48,90 @@ public sealed partial class Flood
     /// <returns>False if the dead-letter queue is empty.</returns>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<bool> RetryAsync(string name, string? topic = null, MessageId? message = null) =>
-        SubmitDeadLetterCommand(name, topic, message, DeadLetterCause.Asked);
+        ChangeDeadLettersAsync(new(CheckName(name), topic, message, DeadLetterCause.Asked));
 
     /// <summary>Discards a subscription's dead-lettered messages, so that they are never redelivered.</summary>
     /// <inheritdoc cref="RetryAsync"/>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<bool> DiscardAsync(string name, string? topic = null, MessageId? message = null) =>
-        DiscardEverywhereAsync(CheckName(name), topic, message);
+        ChangeDeadLettersAsync(new(CheckName(name), topic, message, DeadLetterCause.None));
 
-    /// <summary>Discards dead letters in this node's store and, if they are a group's, on the other nodes.</summary>
-    private async Task<bool> DiscardEverywhereAsync(string name, string? topic, MessageId? message)
+    /// <summary>
+    /// Retries or discards dead letters in this node's store. A group's are also discarded on the other nodes. Returns
+    /// false if the queue is empty.
+    /// </summary>
+    internal async Task<bool> ChangeDeadLettersAsync(DeadLetterCommand command)
     {
-        MessageId[] ids = !await IsGroupAsync(name, topic).ConfigureAwait(false) ? []
-            : message is null ? [.. (await SetAsideAsync(name, topic).ConfigureAwait(false)).Select(e => e.Message.Id)]
-            : await CountDeadLettersAsync(name, topic, message).ConfigureAwait(false) > 0 ? [message.Value] : [];
-        var hadAny = await SubmitDeadLetterCommand(name, topic, message, DeadLetterCause.None).ConfigureAwait(false);
+        var (name, topic, cause, messages) = command;
+        var copies = cause == DeadLetterCause.None && await IsGroupAsync(name, topic).ConfigureAwait(false)
+            ? await SummarizeDeadLettersAsync(name, topic, messages?.Count == 1 ? messages.First() : null)
+                .ConfigureAwait(false)
+            : [];
+        var hadAny = await Invoke(node =>
+        {
+            var queues = node.State.Subscribers.Durable.DeadLetters;
+            if (queues.CountOf((name, topic)) == 0) return false;
+            queues.Add(command);
+            return true;
+        }).ConfigureAwait(false);
         // Replicate the discard now. The periodic scan of the store takes seconds, and a retry could come first.
-        if (ids.Length > 0 && IGroupAdministration.Of(this, topic!, name) is { } group)
+        var ids = copies.Select(copy => copy.Id).Where(command.Affects).ToList();
+        if (ids.Count > 0 && IGroupAdministration.Of(this, topic!, name) is { } group)
             await group.DiscardAsync(ids).ConfigureAwait(false);
         return hadAny;
     }
 
-    /// <summary>Returns a subscription's dead-letter changes and discards that are not in the store yet.</summary>
-    private Task<(DeadLetterEntry[] Unsaved, HashSet<MessageId?> Discarded)> UnsavedDeadLettersAsync(
+    /// <summary>Identifies all of a durable subscription's dead letters, or those with one message id.</summary>
+    internal async Task<List<DeadLetterKey>> DeadLetterKeysAsync(string name, string? topic, MessageId? message) =>
+        [.. (await SummarizeDeadLettersAsync(name, topic, message).ConfigureAwait(false)).Select(one => one.Which)];
+
+    /// <summary>Describes a queue in this node's store, with the changes that are not written yet.</summary>
+    internal async Task<IReadOnlyList<DeadLetterSummary>> SummarizeDeadLettersAsync(
+        string name, string? topic, MessageId? message)
+    {
+        var rows = DeadLetterRowsOf(name, topic);
+        var (unsaved, commands) = await UnsavedDeadLettersAsync(name, topic).ConfigureAwait(false);
+        var all = (await rows.SummarizeAsync(message).ConfigureAwait(false)).ToDictionary(one => one.Which);
+        var (now, lastRank) = (DateTimeOffset.UtcNow, all.Values.Max(one => one.Number) ?? 0);
+        foreach (var entry in unsaved)
+        {
+            all.Remove(entry.Which, out var stored);
+            if (entry.Message is not { } dead || (message ?? dead.Id) != dead.Id) continue;
+            // The store adds the new attempts, and may have done so since the unsaved entries were taken.
+            var attempts = entry.NewAttempts > 0 && stored?.Id == dead.Id
+                ? Math.Max(stored.Attempts, entry.Attempts) : entry.Attempts;
+            var failedAt = entry.LastFailureTicks > 0 ? new DateTimeOffset(entry.LastFailureTicks, TimeSpan.Zero) : now;
+            all[entry.Which] = new(dead.Id, entry.Reason, attempts, stored?.Since ?? now, failedAt, dead.AccountedSize)
+            {
+                Rank = stored?.Rank ?? ++lastRank, Which = entry.Which, InMemory = () => dead,
+            };
+        }
+        return
+        [
+            .. all.Values.Where(one => !IsDiscarded(one.Id, commands))
+                .Select(one => commands.Any(retry => retry.Affects(one.Id)) ? one with { IsRetrying = true } : one),
+        ];
+    }
+
+    internal DeadLetterRows DeadLetterRowsOf(string name, string? topic) =>
+        new(RequiredStore, new DeadLetterQuery(name, topic), LogDamagedDeadLetter);
+
+    private static bool IsDiscarded(MessageId message, DeadLetterCommand[] commands) =>
+        commands.Any(command => command.Cause == DeadLetterCause.None && command.Affects(message));
+
+    /// <summary>Returns a subscription's dead-letter changes and commands that are not in the store yet.</summary>
+    private Task<(DeadLetterEntry[] Unsaved, DeadLetterCommand[] Commands)> UnsavedDeadLettersAsync(
         string name, string? topic) => Invoke(node =>
         {
             var queues = node.State.Subscribers.Durable.DeadLetters;
-            var discards = queues.Commands
-                .Where(command => (command.Name, command.Topic, command.Cause) == (name, topic, DeadLetterCause.None));
             return (
                 queues.Unsaved.Where(entry => entry.Name == name && entry.Topic == topic).ToArray(),
-                discards.Select(command => command.Message).ToHashSet());
+                queues.Commands.Where(command => command.Name == name && command.Topic == topic).ToArray());
         });
 
     /// <summary>Logs each damaged dead letter once, because dashboards and consumer groups poll their queues.</summary>
     private void LogDamagedDeadLetter(string defect)
     {
         if (_loggedDeadLetterDefects.TryAdd(defect, true)) Log.Warning("{Text}", defect);
-    }
-
-    private Task<bool> SubmitDeadLetterCommand(string name, string? topic, MessageId? message, DeadLetterCause cause)
-    {
-        CheckName(name);
-        return Invoke(node =>
-        {
-            var deadLetter = node.State.Subscribers.Durable.DeadLetters;
-            if (deadLetter.CountOf((name, topic)) == 0) return false;
-            deadLetter.Add(new DeadLetterCommand(name, topic, message, cause));
-            return true;
-        });
     }
 }

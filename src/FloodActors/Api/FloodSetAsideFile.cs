@@ -89,6 +89,9 @@ public sealed class FloodSetAsideFile : IDisposable
     /// <summary>Returns true if a subscription to all topics has this name, even without dead letters.</summary>
     internal bool HasAllTopicsSubscription(string name) => CallStore<bool>("HasAllTopicsSubscription", name);
 
+    internal DeadLetterQueue QueueOf(string name, string? topic, Action<string> onDamaged) =>
+        new FileDeadLetters(this, Flood.CheckName(name), topic, onDamaged);
+
     private long Execute(DeadLetterCommand command) => CallStore<long>("Execute", command);
 
     [UnconditionalSuppressMessage(
@@ -104,5 +107,17 @@ public sealed class FloodSetAsideFile : IDisposable
         {
             throw new FloodStoreException(inner.Message, inner);
         }
+    }
+
+    private sealed class FileDeadLetters(FloodSetAsideFile file, string name, string? topic, Action<string> onDamaged)
+        : DeadLetterQueue
+    {
+        protected override DeadLetterRows Rows => new(file._store, new DeadLetterQuery(name, topic), onDamaged);
+
+        public override Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(MessageId? message) =>
+            Rows.SummarizeAsync(message);
+
+        protected override Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change) =>
+            Task.FromResult(file.Execute(new DeadLetterCommand(name, topic, change, ids)));
     }
 }

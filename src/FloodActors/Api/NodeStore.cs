@@ -1,3 +1,4 @@
+using FloodActors.Storage;
 using FloodActors.Topics;
 
 namespace FloodActors;
@@ -54,37 +55,14 @@ public sealed class NodeStore
     /// </summary>
     private static string? StoredTopic(string? topic) => TopicPattern.HasWildcard(topic) ? null : topic;
 
-    private sealed class SubscriptionDeadLetters(Flood flood, string name, string? topic) : IDeadLetterQueue
+    private sealed class SubscriptionDeadLetters(Flood flood, string name, string? topic) : DeadLetterQueue
     {
-        public Task<IReadOnlyList<DeadLetteredMessage>> ListAsync(CancellationToken cancellation = default) =>
-            ListAsync(int.MaxValue, cancellation);
+        protected override DeadLetterRows Rows => flood.DeadLetterRowsOf(name, topic);
 
-        public async Task<IReadOnlyList<DeadLetteredMessage>> ListAsync(
-            int limit, CancellationToken cancellation = default)
-        {
-            ArgumentOutOfRangeException.ThrowIfNegative(limit);
-            var entries = await CancellableWait.Run(() => flood.ListDeadLettersAsync(name, topic, limit), cancellation)
-                .ConfigureAwait(false);
-            return [.. entries.Select(entry => entry.ToDeadLettered())];
-        }
+        public override Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(MessageId? message) =>
+            flood.SummarizeDeadLettersAsync(name, topic, message);
 
-        public Task<int> CountAsync(CancellationToken cancellation = default) =>
-            CancellableWait.Run(() => flood.CountDeadLettersAsync(name, topic, message: null), cancellation);
-
-        public Task<int> RetryAsync(MessageId? message = null, CancellationToken cancellation = default) =>
-            ApplyAsync(flood.RetryAsync, message, cancellation);
-
-        public Task<int> DiscardAsync(MessageId? message = null, CancellationToken cancellation = default) =>
-            ApplyAsync(flood.DiscardAsync, message, cancellation);
-
-        private async Task<int> ApplyAsync(
-            Func<string, string?, MessageId?, Task<bool>> command, MessageId? message, CancellationToken cancellation)
-        {
-            var count = await CancellableWait.Run(() => flood.CountDeadLettersAsync(name, topic, message), cancellation)
-                .ConfigureAwait(false);
-            return count > 0
-                && await CancellableWait.Run(() => command(name, topic, message), cancellation).ConfigureAwait(false)
-                ? count : 0;
-        }
+        protected override Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change) =>
+            flood.ChangeDeadLettersAsync(new(name, topic, change, ids));
     }
 }

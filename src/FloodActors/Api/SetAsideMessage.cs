@@ -12,6 +12,12 @@ public sealed record SetAsideMessage(FloodMessage Message, string Reason, int At
     /// <inheritdoc cref="DeadLetteredMessage.ExceptionDetails"/>
     public string? ExceptionDetails { get; init; }
 
+    /// <summary>When the message last failed, in UTC ticks; 0 for a failure that is not stored yet.</summary>
+    internal long LastFailureTicks { get; init; }
+
+    internal DateTimeOffset LastFailure =>
+        LastFailureTicks > 0 ? new DateTimeOffset(LastFailureTicks, TimeSpan.Zero) : Since;
+
     /// <summary>The reason and the exception in their stored form.</summary>
     internal string StoredReason => DeadLetterReason.Join(Reason, ExceptionDetails);
 
@@ -19,7 +25,10 @@ public sealed record SetAsideMessage(FloodMessage Message, string Reason, int At
         entry.Message!, entry.Reason, entry.Attempts,
         // Use the current time for a dead letter without a timestamp. Such a dead letter is not yet stored, so it was
         // added moments ago.
-        entry.Ticks > 0 ? new DateTimeOffset(entry.Ticks, TimeSpan.Zero) : DateTimeOffset.UtcNow);
+        entry.Ticks > 0 ? new DateTimeOffset(entry.Ticks, TimeSpan.Zero) : DateTimeOffset.UtcNow) with
+    {
+        LastFailureTicks = entry.LastFailureTicks,
+    };
 
     internal static SetAsideMessage Of(FloodMessage message, string storedReason, int attempts, DateTimeOffset since)
     {
@@ -27,15 +36,11 @@ public sealed record SetAsideMessage(FloodMessage Message, string Reason, int At
         return new(message, reason, attempts, since) { ExceptionDetails = exception };
     }
 
-    internal DeadLetteredMessage ToDeadLettered() =>
-        new(Message, Reason, Attempts, Since) { ExceptionDetails = ExceptionDetails };
-
     /// <summary>
-    /// Reads pages until it has at least <paramref name="wanted"/> intact entries, or all of them. A description of
-    /// each damaged entry goes to <paramref name="onDamaged"/>.
+    /// Reads the intact entries. A description of each damaged entry goes to <paramref name="onDamaged"/>.
     /// </summary>
     internal static async Task<IReadOnlyList<DeadLetterEntry>> ReadAsync(
-        IMessageStore store, DeadLetterQuery query, Action<string> onDamaged, long wanted = long.MaxValue)
+        IMessageStore store, DeadLetterQuery query, Action<string> onDamaged)
     {
         var all = new List<DeadLetterEntry>();
         for (var from = 0L; ;)
@@ -46,7 +51,6 @@ public sealed record SetAsideMessage(FloodMessage Message, string Reason, int At
             foreach (var defect in page.DeadLetters!.Defects) onDamaged(defect);
             if (page.DeadLetters.Messages is not { Count: > 0 } found) return all;
             all.AddRange(found);
-            if (all.Count >= wanted) return all;
             from = page.Next;
         }
     }

@@ -173,6 +173,10 @@ internal sealed record DeadLetterDto(
     [JsonPropertyName("headerExtension"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public byte[]? HeaderExtension { get; init; }
 
+    /// <summary>When the message last failed; null if that is <see cref="Since"/>, and in earlier releases.</summary>
+    [JsonPropertyName("lastFailure"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public DateTimeOffset? LastFailure { get; init; }
+
     /// <inheritdoc cref="WorkDeadLettered.IsSuspected"/>
     [JsonPropertyName("isSuspected"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsSuspected { get; init; }

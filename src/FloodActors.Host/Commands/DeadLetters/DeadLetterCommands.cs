@@ -15,6 +15,8 @@ internal static class DeadLetterCommands
     {
         if (selection.Name is null)
         {
+            if (selection.Search is not { Find: null, Cause: null, IsNewestFirst: false, Limit: int.MaxValue })
+                throw HostException.Usage("give the NAME of a subscription or group; 'flood dead-letters' lists them.");
             foreach (var (name, topic, count) in await selection.QueuesAsync())
             {
                 Console.Out.WriteLine(json
@@ -29,23 +31,49 @@ internal static class DeadLetterCommands
             return ExitCodes.Done;
         }
         selection = await selection.WithTopicAsync();
-        var omissions = new List<string>();
-        var all = await selection.ListAsync(omissions.Add);
-        foreach (var omission in omissions) Console.Error.WriteLine(TerminalSanitizer.Of(omission));
+        var (omissions, id) = (new HashSet<string>(), selection.Search.Ids?.Single().ToString());
+        var all = (await selection.ListAsync(omission => omissions.Add(omission)))
+            .SelectMany(page => page.GetProperty("deadLetters").EnumerateArray())
+            // Earlier releases ignore the id in the query.
+            .Where(dead => id is null || dead.GetProperty("id").ValueEquals(id)).ToList();
+        foreach (var omission in omissions) Warn(omission);
         if (all.Count + omissions.Count == 0 && !json) throw await NothingFound(selection);
         foreach (var dead in all)
-            Console.Out.WriteLine(json ? TerminalSafeJson.TextOf(dead) : TextOf(dead, selection.Message is not null));
+            Console.Out.WriteLine(json ? TerminalSafeJson.TextOf(dead) : TextOf(dead, isDetailed: id is not null));
+        return ExitCodes.Done;
+    }
+
+    /// <summary>Lists the causes of dead letters with their counts, largest first.</summary>
+    public static async Task<int> ListCauses(DeadLetterSelection selection, bool json)
+    {
+        if (selection is not { Name: not null, Search: { Cause: null, IsNewestFirst: false, Limit: int.MaxValue } })
+            throw HostException.Usage("--causes needs a NAME, and takes no --cause, --newest or --limit.");
+        var counts = selection.Search with { Limit = 0, IsNewestFirst = true };
+        selection = await (selection with { Search = counts }).WithTopicAsync();
+        var page = (await selection.ListAsync(Warn))[0];
+        WarnOfUnsearched(page.GetProperty("unsearched").GetInt32());
+        if (page.GetProperty("matches").GetInt32() == 0 && !json) throw await NothingFound(selection);
+        foreach (var cause in page.GetProperty("causes").EnumerateArray())
+        {
+            Console.Out.WriteLine(json ? TerminalSafeJson.TextOf(cause) : TerminalSanitizer.Of(
+                $"{cause.GetProperty("count"),8}  {cause.GetProperty("cause")}  {cause.GetProperty("label")}"));
+        }
+        if (page.GetProperty("otherCauses").GetInt32() is > 0 and var others)
+            Warn($"The list omits {Plural.Count(others, "rarer cause")}: narrow it with --find.");
         return ExitCodes.Done;
     }
 
     /// <summary>Requests redelivery of dead-lettered messages, or discards them.</summary>
     public static async Task<int> Retry(DeadLetterSelection selection, bool discards)
     {
+        if (selection.Search is { Ids: not null } and not { Find: null, Cause: null })
+            throw HostException.Usage("--message cannot be combined with --find or --cause.");
         var found = await selection.WithTopicAsync();
         // Discarding cannot be undone, and the command may be meant for an all-topics subscription of the same name.
         if (discards && found.Topic != selection.Topic)
             throw HostException.Failed($"to discard the dead letters of {found.Name}, add --topic {found.Topic}.");
-        var count = await found.ChangeAsync(discards);
+        var (count, unsearched) = await found.ChangeAsync(discards, Warn);
+        WarnOfUnsearched(unsearched);
         if (count == 0) throw await NothingFound(found);
         var what = Plural.Count(count, "message");
         Console.Out.WriteLine(
@@ -61,6 +89,15 @@ internal static class DeadLetterCommands
         return ExitCodes.Done;
     }
 
+    private static void Warn(string text) => Console.Error.WriteLine(TerminalSanitizer.Of(text));
+
+    private static void WarnOfUnsearched(int count)
+    {
+        if (count == 0) return;
+        Warn($"The search has not reached {Plural.Count(count, "older dead letter")}: run this command on the node's "
+            + "machine, without a URL.");
+    }
+
     private static string TextOf(JsonElement dead, bool isDetailed)
     {
         var payload = dead.GetProperty("message").GetProperty("payload").GetRawText();
@@ -71,11 +108,17 @@ internal static class DeadLetterCommands
             var attempts => $"tried {attempts} times",
         };
         if (!isDetailed) payload = HumanFormat.Truncate(payload, PayloadColumns);
-        var line = TerminalSanitizer.Of(
-            $"{HumanFormat.Time(dead.GetProperty("since").GetDateTimeOffset(), DateTimeOffset.Now)}  "
+        // Earlier releases send neither the last failure nor the trace id.
+        var failedAt = dead.TryGetProperty("lastFailure", out var last) ? last : dead.GetProperty("since");
+        var text = TerminalSanitizer.Of(
+            $"{HumanFormat.Time(failedAt.GetDateTimeOffset(), DateTimeOffset.Now)}  "
             + $"{dead.GetProperty("id")}  {tried}, payload {payload}: {dead.GetProperty("reason")}");
-        return isDetailed && dead.TryGetProperty("exception", out var error) && error.GetString() is { } exception
-            ? $"{line}\n{TerminalSanitizer.Lines(exception)}" : line;
+        if (Detail("exception") is { } exception) text += $"\n{TerminalSanitizer.Lines(exception)}";
+        if (Detail("traceId") is { } trace) text += $"\nTrace id: {TerminalSanitizer.Of(trace)}";
+        return text;
+
+        string? Detail(string name) =>
+            isDetailed && dead.TryGetProperty(name, out var value) ? value.GetString() : null;
     }
 
     /// <summary>Builds the error for an empty result. The same name may have messages under other topics.</summary>
@@ -87,7 +130,9 @@ internal static class DeadLetterCommands
             .Select(one => one.Topic is null ? "without --topic" : $"with --topic {one.Topic}").ToList();
         return HostException.Failed(
             $"no dead letters for {name}{(topic is null ? "" : $" in topic {topic}")}"
-            + (selection.Message is { } id ? $" with the id {id}" : "")
+            + (selection.Search.Ids is { } ids ? $" with the id {string.Join(" or ", ids)}" : "")
+            + (selection.Search.Cause is { } cause ? $" with the cause {cause}" : "")
+            + (selection.Search.Find is { } text ? $" that contain '{text}'" : "")
             + (others.Count > 0 ? $"; there are some {string.Join(", ", others)}."
                 : topic is not null && selection.Node is null
                     ? ". For a consumer group without a member on this node, use --node." : "."));

@@ -1,5 +1,6 @@
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using FloodActors.AspNetCore;
 using FloodActors.Hosting.Admin;
 
 namespace FloodActors.Host.Commands;
@@ -12,9 +13,15 @@ namespace FloodActors.Host.Commands;
 /// <param name="Node">The value of <c>--node</c>.</param>
 /// <param name="Name">The name of the subscription or group; null for an overview of all.</param>
 /// <param name="Topic">The topic; null for a subscription to all topics.</param>
-/// <param name="Message">The id of one message; null for all.</param>
-internal sealed record DeadLetterSelection(string? Store, string? Node, string? Name, string? Topic, MessageId? Message)
+/// <param name="Search">Selects dead letters in the queue.</param>
+internal sealed record DeadLetterSelection(
+    string? Store, string? Node, string? Name, string? Topic, DeadLetterSearch Search)
 {
+    private const int LocalPageSize = 1_000;
+
+    /// <summary>This many ids fit in the body of one HTTP request.</summary>
+    private const int IdsPerRequest = 100;
+
     /// <summary>Returns the subscriptions and groups that have dead letters.</summary>
     public async Task<IEnumerable<(string Name, string? Topic, int Count)>> QueuesAsync()
     {
@@ -53,73 +60,90 @@ internal sealed record DeadLetterSelection(string? Store, string? Node, string? 
             [.. queues.Where(queue => queue.Name == Name && queue.Count > 0).Select(queue => queue.Topic)];
     }
 
-    /// <summary>Returns the dead letters as JSON objects, oldest first.</summary>
+    /// <summary>Returns the pages of the listing, as <see cref="DeadLetterListing"/> writes them.</summary>
     /// <param name="onOmitted">Called with a description of dead letters that cannot be listed.</param>
-    public async Task<IReadOnlyList<JsonElement>> ListAsync(Action<string> onOmitted)
+    public async Task<List<JsonElement>> ListAsync(Action<string> onOmitted)
     {
         var isGroup = await IsReplicatedGroupAsync();
-        if (DashboardClient.IsUrl(Node, out _))
-        {
-            var query = string.Join('&', RequestOf(isGroup).Where(field => field.Value is not null)
-                .Select(field => $"{field.Key}={Uri.EscapeDataString((string)field.Value!)}"));
-            using var answer = await NodeClient.QueryAsync(Node, $"dead-letters?{query}");
-            var listed = answer.RootElement.GetProperty("deadLetters").Clone();
-            var omitted = answer.RootElement.GetProperty("total").GetInt32() - listed.GetArrayLength();
-            if (omitted > 0 && Message is null)
-                onOmitted($"{omitted} newer dead letters are omitted: list them on the node's machine, without a URL.");
-            // Earlier releases ignore the id in the query.
-            return [.. listed.EnumerateArray().Where(IsSelected)];
-        }
-        var all = isGroup
-            ? await TransientNode.RunAsync(Node, flood => flood.GroupDeadLetters(Topic!, Name!).ListAsync())
-            : [.. (await WithFileAsync(file => file.SetAsideAsync(Name!, Topic, onOmitted))).Select(
-                dead => new DeadLetteredMessage(dead.Message, dead.Reason, dead.Attempts, dead.Since)
-                {
-                    ExceptionDetails = dead.ExceptionDetails,
-                })];
-        return [.. all.Where(dead => Message is null || dead.Message.Id == Message).Select(ToJson)];
-
-        bool IsSelected(JsonElement dead) => Message is null || dead.GetProperty("id").ValueEquals($"{Message}");
+        if (!DashboardClient.IsUrl(Node, out _))
+            return await WithQueueAsync(isGroup, onOmitted, queue => ReadPagesAsync(page => ReadAsync(queue, page)));
+        if (Search is not { Find: null, Cause: null, IsNewestFirst: false, Limit: int.MaxValue })
+            return await ReadPagesAsync(page => QueryAsync(isGroup, page));
+        var oldest = await QueryAsync(isGroup, Search);
+        var omitted = oldest.GetProperty("total").GetInt32() - oldest.GetProperty("deadLetters").GetArrayLength();
+        if (omitted > 0 && Search.Ids is null)
+            onOmitted($"{omitted} newer dead letters are omitted: list them with --newest or --limit.");
+        return [oldest];
     }
 
-    /// <summary>Retries or discards the dead letters, and returns their number.</summary>
-    public async Task<long> ChangeAsync(bool discards)
+    /// <inheritdoc cref="DeadLetterSearch.ChangeAsync"/>
+    public async Task<(int Count, int Unsearched)> ChangeAsync(bool discards, Action<string> onDamaged)
     {
         var isGroup = await IsReplicatedGroupAsync();
-        if (DashboardClient.IsUrl(Node, out _))
+        if (!DashboardClient.IsUrl(Node, out _))
+            return await WithQueueAsync(isGroup, onDamaged, queue => Search.ChangeAsync(queue, discards));
+        var (count, unsearched) = (0, 0);
+        foreach (var ids in Search.Ids?.Chunk(IdsPerRequest) ?? [[]])
         {
             var request = RequestOf(isGroup);
-            request["all"] = Message is null;
+            request["all"] = Search is { Ids: null, Find: null, Cause: null };
+            // Earlier releases know only "id".
+            if (ids is [var id]) request["id"] = $"{id}";
+            else if (ids.Length > 0) request["ids"] = new JsonArray([.. ids.Select(one => (JsonNode)$"{one}")]);
             using var answer = await NodeClient.QueryAsync(
                 Node, discards ? "dead-letters/discard" : "dead-letters/retry", request.ToJsonString());
-            return answer.RootElement.GetProperty("count").GetInt64();
+            count += answer.RootElement.GetProperty("count").GetInt32();
+            if (answer.RootElement.TryGetProperty("unsearched", out var rest)) unsearched = rest.GetInt32();
         }
-        return isGroup
-            ? await TransientNode.RunAsync(Node, flood => discards
-                ? flood.GroupDeadLetters(Topic!, Name!).DiscardAsync(Message)
-                : flood.GroupDeadLetters(Topic!, Name!).RetryAsync(Message))
-            : await WithFileAsync(file => Task.FromResult(
-                discards ? file.Discard(Name!, Topic, Message) : file.Retry(Name!, Topic, Message)));
+        return (count, unsearched);
     }
 
-    private static JsonElement ToJson(DeadLetteredMessage dead)
+    private static async Task<JsonElement> ReadAsync(DeadLetterQueue queue, DeadLetterSearch page)
     {
-        var bytes = NodeStateJsonWriter.ObjectOf(json =>
-        {
-            json.WriteString("id", dead.Message.Id.ToString());
-            json.WriteString("reason", dead.Reason);
-            json.WriteString("exception", dead.ExceptionDetails);
-            json.WriteNumber("attempts", dead.Attempts);
-            json.WriteString("since", dead.Since);
-            json.WriteNumber("position", dead.Message.Position);
-            json.WritePropertyName("message");
-            NodeStateJsonWriter.DataMessage(json, dead.Message);
-        });
+        var listing = await (page with { Limit = Math.Min(page.Limit, LocalPageSize) }).ListAsync(queue);
+        var bytes = NodeStateJsonWriter.ObjectOf(json => listing.WriteTo(json, int.MaxValue, isForCli: true));
         return JsonElement.Parse(bytes.Span, new JsonDocumentOptions { MaxDepth = int.MaxValue });
     }
 
-    private JsonObject RequestOf(bool isGroup) =>
-        new() { [isGroup ? "group" : "subscription"] = Name, ["topic"] = Topic, ["id"] = Message?.ToString() };
+    private async Task<List<JsonElement>> ReadPagesAsync(Func<DeadLetterSearch, Task<JsonElement>> read)
+    {
+        var (pages, rest) = (new List<JsonElement>(), Search);
+        do
+        {
+            var page = await read(rest);
+            if (!page.TryGetProperty("next", out var next))
+                throw HostException.Failed("the node runs an earlier release, which can only list its oldest dead "
+                    + "letters. Upgrade it, or run this command on its machine without a URL.");
+            pages.Add(page);
+            var listed = page.GetProperty("deadLetters").GetArrayLength();
+            rest = rest with { Cursor = next.GetString(), Limit = rest.Limit - listed };
+        }
+        while (rest is { Cursor: not null, Limit: > 0 });
+        return pages;
+    }
+
+    private async Task<JsonElement> QueryAsync(bool isGroup, DeadLetterSearch page)
+    {
+        var request = RequestOf(isGroup);
+        request["id"] = page.Ids?.Single().ToString();
+        request["order"] = page.IsNewestFirst ? "newest" : null;
+        request["limit"] = $"{Math.Min(page.Limit, DeadLetterRequest.MaxListed)}";
+        request["cursor"] = page.Cursor;
+        var query = string.Join('&', request.Where(field => field.Value is not null)
+            .Select(field => $"{field.Key}={Uri.EscapeDataString((string)field.Value!)}"));
+        using var answer = await NodeClient.QueryAsync(Node, $"dead-letters?{query}");
+        return answer.RootElement.Clone();
+    }
+
+    private JsonObject RequestOf(bool isGroup) => new()
+    {
+        [isGroup ? "group" : "subscription"] = Name, ["topic"] = Topic,
+        ["find"] = Search.Find, ["cause"] = Search.Cause,
+    };
+
+    private Task<T> WithQueueAsync<T>(bool isGroup, Action<string> onDamaged, Func<DeadLetterQueue, Task<T>> use) =>
+        isGroup ? TransientNode.RunAsync(Node, flood => use((DeadLetterQueue)flood.GroupDeadLetters(Topic!, Name!)))
+            : WithFileAsync(file => use(file.QueueOf(Name!, Topic, onDamaged)));
 
     /// <summary>
     /// Returns true if <c>--node</c> leads to a consumer group's replicated dead letters. A local node with a member is

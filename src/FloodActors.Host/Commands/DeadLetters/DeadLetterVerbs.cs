@@ -23,7 +23,8 @@ internal static class DeadLetterVerbs
         var selectionOf = AddSelection(
             command, command.AddArgument<string?>(
                 "NAME", ArgumentArity.ExactlyOne, "The name of the subscription or group."),
-            "Only the message with this id. Default: all messages.");
+            "Only the message with this id. May be given several times. Default: all messages.",
+            ArgumentArity.OneOrMore);
         var discard = command.AddFlag("--discard", "Discard the messages instead of retrying them.");
         command.SetAction(parsed => DeadLetterCommands.Retry(selectionOf(parsed), parsed.GetValue(discard)));
         return command;
@@ -52,15 +53,29 @@ internal static class DeadLetterVerbs
             "NAME", ArgumentArity.ZeroOrOne,
             "The name of the subscription or group. Default: list all that have dead letters.");
         var selectionOf = AddSelection(
-            command, name, "Only the message with this id, with its whole payload and its exception.");
+            command, name, "Only the message with this id, with its whole payload and its exception.",
+            ArgumentArity.ExactlyOne);
+        var causes = command.AddFlag("--causes", "List the causes with their counts and ids, instead of the messages.");
+        var newest = command.AddFlag("--newest", "List the newest first. Default: the oldest first.");
+        var limit = command.AddNumber("--limit", 1, 1_000_000, "N", "List at most this many.");
         var json = command.AddFlag("--json", "Write one JSON object per line.");
-        command.SetAction(parsed => DeadLetterCommands.List(selectionOf(parsed), parsed.GetValue(json)));
+        command.SetAction(parsed =>
+        {
+            var selection = selectionOf(parsed);
+            var search = selection.Search with
+            {
+                IsNewestFirst = parsed.GetValue(newest), Limit = parsed.GetValue(limit) ?? int.MaxValue,
+            };
+            return parsed.GetValue(causes)
+                ? DeadLetterCommands.ListCauses(selection with { Search = search }, parsed.GetValue(json))
+                : DeadLetterCommands.List(selection with { Search = search }, parsed.GetValue(json));
+        });
         return command;
     }
 
     /// <summary>Adds the options that select dead letters, and returns the function that reads them.</summary>
     private static Func<ParseResult, DeadLetterSelection> AddSelection(
-        Command command, Argument<string?> name, string messageDescription)
+        Command command, Argument<string?> name, string messageDescription, ArgumentArity messageArity)
     {
         var store = command.AddText(
             "--store", "FILE",
@@ -73,11 +88,27 @@ internal static class DeadLetterVerbs
             "--topic", "TOPIC",
             "The topic of the subscription or group; omit it for a subscription to all topics. Default: the only topic "
                 + "in which NAME has dead letters.");
-        var message = command.AddParsed(
-            "--message", "ID", messageDescription, "an id of 32 hexadecimal digits, as listed by flood dead-letters",
-            DeadLetterRequest.TryParseId);
+        var message = command.AddOption<string[]>("--message", "ID", messageDescription);
+        message.Arity = messageArity;
+        Require(
+            message, text => DeadLetterRequest.TryParseId(text) is not null,
+            "an id of 32 hexadecimal digits, as listed by flood dead-letters");
+        var find = command.AddText("--find", "TEXT", "Only messages with this text in their payload, key or error.");
+        Require(find, text => text.Length > 0, "at least one character");
+        var cause = command.AddText("--cause", "ID", "Only messages with this cause; see flood dead-letters --causes.");
+        Require(cause, DeadLetterGrouping.IsId, "16 hexadecimal digits, as listed by flood dead-letters NAME --causes");
         return parsed => new DeadLetterSelection(
-            parsed.GetValue(store), parsed.GetValue(node), parsed.GetValue(name), parsed.GetValue(topic),
-            parsed.GetValue(message));
+            parsed.GetValue(store), parsed.GetValue(node), parsed.GetValue(name), parsed.GetValue(topic), new()
+            {
+                Ids = parsed.GetValue(message) is [_, ..] ids ? [.. ids.Select(DeadLetterRequest.ParseId)] : null,
+                Find = parsed.GetValue(find), Cause = parsed.GetValue(cause),
+            });
     }
+
+    private static void Require(Option option, Func<string, bool> isValid, string expected) =>
+        option.Validators.Add(result =>
+        {
+            if (result.Tokens.FirstOrDefault(token => !isValid(token.Value)) is { } invalid)
+                result.AddError($"{option.Name} {invalid.Value}: it must be {expected}.");
+        });
 }

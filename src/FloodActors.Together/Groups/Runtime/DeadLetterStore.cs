@@ -147,7 +147,7 @@ internal sealed partial class DeadLetterStore(
     /// Reads a message from the node's dead-letter table, or from the replicated value if the row cannot be read.
     /// Returns null if the message was never in the table, or if neither copy is usable.
     /// </summary>
-    public async Task<SetAsideMessage?> FindCopyAsync(MessageId id)
+    private async Task<SetAsideMessage?> FindCopyAsync(MessageId id)
     {
         if (!_copyPositions.TryGetValue(id, out var position)) return null;
         return await flood.FindSetAsideAsync(definition.Name, position, definition.Topic).ConfigureAwait(false)
@@ -184,8 +184,8 @@ internal sealed partial class DeadLetterStore(
         ? flood.RemoveSetAsideAsync(definition.Name, position, definition.Topic) : Task.CompletedTask);
 
     /// <summary>
-    /// Writes a dead letter as a keyed value, unless the value would exceed the size or count limits. There is no
-    /// callback: the state machine sees success when the value arrives, and reports a problem if no value arrives.
+    /// Writes a dead letter as a keyed value, unless the value would exceed the size or count limits. The state
+    /// machine is told of a refusal, and sees success when the value arrives.
     /// </summary>
     public void Replicate(ReplicatedDeadLetter letter)
     {
@@ -201,22 +201,36 @@ internal sealed partial class DeadLetterStore(
     {
         ReplicatedDeadLetter letter;
         lock (_queuedReplications) _queuedReplications.Remove(id, out letter);
-        var (key, sequenceId) = (ConsumerGroupKeyFormat.DeadLetter(_keyHash, id), letter.SequenceId);
-        if (await FindCopyAsync(id).ConfigureAwait(false) is not { Message.Body.Length: <= MaxMessageBytes } copy)
-            return;
+        if (await FindCopyAsync(id).ConfigureAwait(false) is { } copy
+            && !await TryReplicateAsync(letter, copy).ConfigureAwait(false))
+            enter(member => member.OnDeadLetterReplicationRefused(id));
+    }
+
+    /// <summary>Returns false if the dead letter is refused for a lasting reason.</summary>
+    private async Task<bool> TryReplicateAsync(ReplicatedDeadLetter letter, SetAsideMessage copy)
+    {
+        if (copy.Message.Body.Length > MaxMessageBytes) return false;
+        var (id, sequenceId, _) = letter;
+        var key = ConsumerGroupKeyFormat.DeadLetter(_keyHash, id);
+        // Keep the times that another member has replicated, because this member may have made its copy much later.
+        var earlier = await FindReplicatedAsync(id, copy.Message.Position).ConfigureAwait(false);
+        var since = (earlier ?? copy).Since;
+        var lastFailure = (earlier?.Attempts == copy.Attempts ? earlier : copy).LastFailure;
         var reason = _quota.Bytes < MaxValueBytesWithExceptions ? copy.StoredReason : copy.Reason;
         var header = copy.Message.Header;
         var baggage = MessageHeader.HasLargeHeaders(header) ? default : MessageHeader.OverflowOf(header);
         var exported = Flood.ExportMessage(copy.Message.WithHeader(header?[..^baggage.Length]));
-        var value = new DeadLetterDto(id.High, id.Low, reason, copy.Attempts, copy.Since, exported)
+        var value = new DeadLetterDto(id.High, id.Low, reason, copy.Attempts, since, exported)
         {
+            LastFailure = lastFailure == since ? null : lastFailure,
             HeaderExtension = baggage.IsEmpty ? null : baggage.ToArray(),
             Sequence = sequenceId == id ? null : [sequenceId.High, sequenceId.Low], IsSuspected = letter.IsSuspected,
         };
         var size = ((exported.Length + baggage.Length) * 4 / 3) + reason.Length + GroupValueRouter.ValueOverhead;
-        if (!_quota.HasRoom(key, size, MaxValues, MaxValueBytes)) return;
+        if (!_quota.HasRoom(key, size, MaxValues, MaxValueBytes)) return false;
         var dto = new GroupValueDto(definition.Name) { Topic = definition.Topic, DeadLetter = value };
-        await _values.AppendAsync(dto, key).ConfigureAwait(false);
+        return await _values.AppendAsync(dto, key).ConfigureAwait(false)
+            is not Rejected { Rejection.Reason: not (RejectReason.Busy or RejectReason.Leaving) };
     }
 
     public void RemoveReplicated(MessageId id) => RemoveValue(ConsumerGroupKeyFormat.DeadLetter(_keyHash, id));
@@ -253,8 +267,10 @@ internal sealed partial class DeadLetterStore(
         {
             var value = await flood.Topic(GroupMessageDto.Topic, new MetadataOnlyCodec("json")).LatestAsync(key)
                 .ConfigureAwait(false);
-            return value is not null && GroupValueDto.Parse(key, value.Message.Body.Span).DeadLetter is { } dead
-                ? SetAsideMessage.Of(Import(flood, dead, position), dead.Reason, dead.Attempts, dead.Since) : null;
+            if (value is null || GroupValueDto.Parse(key, value.Message.Body.Span).DeadLetter is not { } dead)
+                return null;
+            var copy = SetAsideMessage.Of(Import(flood, dead, position), dead.Reason, dead.Attempts, dead.Since);
+            return copy with { LastFailureTicks = (dead.LastFailure ?? dead.Since).UtcTicks };
         }
         catch (Exception e) when (e is InvalidDataException or UndecodablePayloadException)
         {

@@ -1,85 +1,94 @@
+using FloodActors.Storage;
+
 namespace FloodActors.Together.Groups;
 
 /// <summary>
 /// Gives access to a group's dead-letter queue from any node. If the node has a member of the group, calls go through
 /// that member. Otherwise the class reads the replicated dead letters, and uses <see cref="GroupAdministration"/>.
 /// </summary>
-internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string group) : IDeadLetterQueue
+internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string group) : DeadLetterQueue
 {
     private readonly string _id = GroupDefinition.IdOf(topic, group);
     private readonly GroupAdministration _administration = new(flood, topic, group);
 
-    public Task<IReadOnlyList<DeadLetteredMessage>> ListAsync(CancellationToken cancellation = default) =>
-        ListAsync(int.MaxValue, cancellation);
+    protected override DeadLetterRows Rows => flood.DeadLetterRowsOf(group, topic);
 
-    public async Task<IReadOnlyList<DeadLetteredMessage>> ListAsync(int limit, CancellationToken cancellation = default)
+    public override async Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(MessageId? message)
     {
-        ArgumentOutOfRangeException.ThrowIfNegative(limit);
         // Prefer the local member's list. It also has the dead letters that are not replicated, and learns sooner which
         // ones are finished.
-        var (runner, localIds) = (GroupRunner.Find(flood, _id), EnterMember(message: null, (_, _) => { }));
-        var values = (await LoadAsync(cancellation).ConfigureAwait(false))
-            .ToDictionary(value => value.Id);
-        // List the dead letters that are not replicated last. They are either new or did not fit the replication quota,
-        // so they are normally the most recent.
-        var ids = (localIds ?? [.. values.Keys])
-            .OrderBy(id => values.GetValueOrDefault(id)?.Since ?? DateTimeOffset.MaxValue);
-        var listed = new List<DeadLetteredMessage>();
-        foreach (var id in ids.TakeWhile(_ => listed.Count < limit))
-        {
-            var value = values.GetValueOrDefault(id);
-            var copy = localIds is null || runner is null
-                ? null : await runner.FindDeadLetterAsync(id).WaitAsync(cancellation).ConfigureAwait(false);
-            if (copy is not null) listed.Add(copy.ToDeadLettered() with { Since = value?.Since ?? copy.Since });
-            else if (value is not null && Import(value) is { } dead) listed.Add(dead);
-        }
-        return [.. listed.OrderBy(dead => dead.Since)];
+        Dictionary<MessageId, bool> isRetrying = [];
+        var hasMember = TryEnterMember(
+            member => isRetrying = IdsOf(member, message).ToDictionary(id => id, member.IsRetryingDeadLetter));
+        var values = (await _administration.LoadAsync().ConfigureAwait(false)).DeadLetters
+            .Where(value => message is null || value.Id == message).ToDictionary(value => value.Id, SummaryOf);
+        if (!hasMember) return [.. values.Values];
+        var copies = (await flood.SummarizeDeadLettersAsync(group, topic, message).ConfigureAwait(false))
+            .ToLookup(copy => copy.Id);
+        return
+        [
+            .. isRetrying.Keys.Select(id => Merge(copies[id].LastOrDefault(), values.GetValueOrDefault(id)))
+                .OfType<DeadLetterSummary>()
+                .Select(dead => dead with
+                {
+                    Rank = dead.Since.UtcTicks, IsRetrying = dead.IsRetrying || isRetrying[dead.Id],
+                }),
+        ];
     }
 
-    public async Task<int> CountAsync(CancellationToken cancellation = default) =>
-        EnterMember(message: null, (_, _) => { })?.Count
-        ?? (await LoadAsync(cancellation).ConfigureAwait(false)).Count();
-
-    public Task<int> RetryAsync(MessageId? message = null, CancellationToken cancellation = default) =>
-        ChangeAsync(message, (member, ids) => member.RetryDeadLetters(ids), _administration.RetryAsync, cancellation);
-
-    public Task<int> DiscardAsync(MessageId? message = null, CancellationToken cancellation = default) => ChangeAsync(
-        message, (member, ids) => member.DiscardDeadLetters(ids), _administration.DiscardAsync, cancellation);
-
-    /// <summary>Changes the matching dead letters, and returns their number.</summary>
-    private async Task<int> ChangeAsync(
-        MessageId? message, Action<GroupMemberStateMachine, List<MessageId>> withMember,
-        Func<List<MessageId>, Task> withoutMember, CancellationToken cancellation)
+    protected override async Task<List<MessageId>> IdsAsync(MessageId? message)
     {
-        cancellation.ThrowIfCancellationRequested();
-        if (EnterMember(message, withMember) is { } changed) return changed.Count;
-        var ids = (await LoadAsync(cancellation).ConfigureAwait(false))
-            .Select(dead => dead.Id).Where(id => message is null || id == message).ToList();
-        await withoutMember(ids).WaitAsync(cancellation).ConfigureAwait(false);
-        return ids.Count;
+        List<MessageId> ids = [];
+        return TryEnterMember(member => ids.AddRange(IdsOf(member, message)))
+            ? ids : await base.IdsAsync(message).ConfigureAwait(false);
     }
+
+    protected override async Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change)
+    {
+        var selected = ids?.ToList() ?? await IdsAsync(null).ConfigureAwait(false);
+        if (change == DeadLetterCause.Asked && !TryEnterMember(member => member.RetryDeadLetters(selected)))
+            await _administration.RetryAsync(selected).ConfigureAwait(false);
+        if (change == DeadLetterCause.None && !TryEnterMember(member => member.DiscardDeadLetters(selected)))
+            await _administration.DiscardAsync(selected).ConfigureAwait(false);
+    }
+
+    private static IEnumerable<MessageId> IdsOf(GroupMemberStateMachine member, MessageId? message) =>
+        member.DeadLetterIds.Where(id => message is null || id == message);
 
     /// <summary>
-    /// Runs an action on the local member's matching dead letters, and returns their ids. Returns null if this node has
-    /// no running member.
+    /// Combines a local copy with its replicated value. The times come from the value unless the copy has a later
+    /// attempt, because a copy's times only say when this node wrote it.
     /// </summary>
-    private List<MessageId>? EnterMember(MessageId? message, Action<GroupMemberStateMachine, List<MessageId>> action)
+    private static DeadLetterSummary? Merge(DeadLetterSummary? copy, DeadLetterSummary? value) =>
+        copy is null || value is null ? copy ?? value : copy with
+        {
+            Since = value.Since, LastFailure = (copy.Attempts > value.Attempts ? copy : value).LastFailure,
+            InMemory = copy.InMemory ?? value.InMemory,
+        };
+
+    /// <summary>Runs an action on the local member. Returns false if this node has no running member.</summary>
+    private bool TryEnterMember(Action<GroupMemberStateMachine> action)
     {
-        List<MessageId>? ids = null;
+        var isRunning = false;
         GroupRunner.Find(flood, _id)?.Enter(member =>
         {
-            if (member is { HasJoined: true, IsStopped: false })
-                action(member, ids = [.. member.DeadLetterIds.Where(id => message is null || id == message)]);
+            isRunning = member is { HasJoined: true, IsStopped: false };
+            if (isRunning) action(member);
         });
-        return ids;
+        return isRunning;
     }
 
-    private DeadLetteredMessage? Import(DeadLetterDto value)
+    private DeadLetterSummary SummaryOf(DeadLetterDto value) =>
+        new(value.Id, value.Reason, value.Attempts, value.Since, value.LastFailure ?? value.Since, value.Message.Length)
+        {
+            Rank = value.Since.UtcTicks, InMemory = () => Import(value),
+        };
+
+    private FloodMessage? Import(DeadLetterDto value)
     {
         try
         {
-            return SetAsideMessage.Of(DeadLetterStore.Import(flood, value), value.Reason, value.Attempts, value.Since)
-                .ToDeadLettered();
+            return DeadLetterStore.Import(flood, value);
         }
         catch (InvalidDataException)
         {
@@ -87,7 +96,4 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
             return null;
         }
     }
-
-    private async Task<IEnumerable<DeadLetterDto>> LoadAsync(CancellationToken cancellation) =>
-        (await _administration.LoadAsync().WaitAsync(cancellation).ConfigureAwait(false)).DeadLetters;
 }

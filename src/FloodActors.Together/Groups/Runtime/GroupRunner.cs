@@ -189,9 +189,6 @@ internal sealed partial class GroupRunner
         await StopAsync(abandons, deadline.Token).ConfigureAwait(false);
     }
 
-    /// <inheritdoc cref="DeadLetterStore.FindCopyAsync"/>
-    public Task<SetAsideMessage?> FindDeadLetterAsync(MessageId id) => _deadLetters.FindCopyAsync(id);
-
     /// <summary>
     /// Passes an input to the member's state machine under the lock, appends the resulting records and schedules the
     /// next tick. Does nothing once the runner has ended.

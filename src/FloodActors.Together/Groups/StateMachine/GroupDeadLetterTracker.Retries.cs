@@ -38,6 +38,8 @@ internal sealed partial class GroupDeadLetterTracker
         if (!_requestsByMessage.TryGetValue(request.Message, out var all))
             _requestsByMessage[request.Message] = all = [];
         all.Add(open);
+        if (request.Trigger == RetryTrigger.Operator && _entries.TryGetValue(request.Message, out var entry))
+            entry.AttemptsBeforeRequest = entry.Attempts;
         if (context.Queues.Find(request.Message) is { } item) context.Queues.Expedite(item);
         _nextRetryCheckAt = long.MinValue;
     }
@@ -114,6 +116,12 @@ internal sealed partial class GroupDeadLetterTracker
             context.Outbox.Send(new RetryRequested([new RetryRequest(NewRequestId(), id, keyHash, IsForwarded: true)]));
         }
         foreach (var request in requests) Serve(request, isReported: !requesterPartitions.IsEmpty());
+    }
+
+    /// <summary>Brings the next check forward only if a request waits, because a check visits all requests.</summary>
+    private void CheckRetrySoon(MessageId message)
+    {
+        if (_requestsByMessage.ContainsKey(message)) _nextRetryCheckAt = long.MinValue;
     }
 
     private void Serve(MessageId request, bool isReported)

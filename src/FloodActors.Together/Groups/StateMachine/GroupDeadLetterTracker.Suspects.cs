@@ -13,13 +13,13 @@ internal sealed partial class GroupDeadLetterTracker
 
     public void OnSuccess(long startedAt) => _successStartedAt = startedAt;
 
-    /// <summary>Describes a dead letter's open retry; null if there is none, or if an operator asked for it.</summary>
-    public (int EarlierAttempts, bool FollowsSuccess)? AutomaticRetryOf(MessageId id)
+    /// <summary>The trigger of a dead letter's open retry; null without one, or if an operator asked for it.</summary>
+    public RetryTrigger? AutomaticRetryOf(MessageId id)
     {
-        if (!_requestsByMessage.TryGetValue(id, out var open) || !_entries.TryGetValue(id, out var entry)
+        if (!_requestsByMessage.TryGetValue(id, out var open) || !_entries.ContainsKey(id)
             || open.Exists(one => one.Request.Trigger == RetryTrigger.Operator)) return null;
         // Only the first request is sure to precede the call.
-        return (entry.Attempts, open[0].Request.Trigger == RetryTrigger.Success);
+        return open[0].Request.Trigger;
     }
 
     /// <summary>
@@ -46,7 +46,8 @@ internal sealed partial class GroupDeadLetterTracker
 
     private bool IsTimerDue(TrackedDeadLetter entry, PartitionSet owned)
     {
-        var retries = Math.Clamp(entry.Attempts - context.Policy.MaxAttempts.GetValueOrDefault(), 0, 20);
+        var attempts = entry.Attempts - entry.AttemptsBeforeRequest;
+        var retries = Math.Clamp(attempts - context.Policy.MaxAttempts.GetValueOrDefault(), 0, 20);
         var delayMs = Math.Min(DeadLetterQueues.MinRedeliveryDelayMs << retries, DeadLetterQueues.MaxRedeliveryDelayMs);
         return context.Now - entry.SuspectedAt >= delayMs && owned.Contains(PartitionSet.PartitionOf(KeyHashOf(entry)));
     }

@@ -32,10 +32,11 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         _entries.Count >= context.Timeouts.MaxDeadLetters && DeadCount >= context.Timeouts.MaxDeadLetters;
 
     /// <summary>
-    /// The number of dead-lettered messages that are still not replicated after more than one attempt.
+    /// The number of dead-lettered messages that are still not replicated after a refusal and another attempt. An
+    /// attempt that only waits behind others is no refusal.
     /// </summary>
     public int UnreplicatedCount =>
-        _unsettled.Count(entry => entry is { IsReplicated: false, ReplicationAttempts: > 1 });
+        _unsettled.Count(entry => entry is { IsReplicated: false, WasRefused: true, ReplicationAttempts: > 1 });
 
     /// <summary>
     /// Whether a dead letter is being written to this node's store, or still awaits its first replication attempt.
@@ -57,6 +58,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         .DefaultIfEmpty(long.MaxValue).Min();
 
     public bool Contains(MessageId id) => _entries.TryGetValue(id, out var entry) && entry.IsDead;
+
+    /// <summary>The attempts that a dead letter has had so far; 0 for any other message.</summary>
+    public int AttemptsOf(MessageId id) => _entries.TryGetValue(id, out var entry) && entry.IsDead ? entry.Attempts : 0;
 
     public bool HasCopyOf(MessageId id) => _entries.TryGetValue(id, out var entry) && entry.HasCopy;
 
@@ -124,10 +128,15 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
             entry.SuspectedAt = value.IsSuspected ? entry.SuspectedAt ?? context.Now : null;
         if (!entry.IsValueStale) Describe(entry, reason, attempts);
         if (entry.SequenceId == id) entry.SequenceId = value.SequenceId;
-        entry.IsReplicated = true;
+        (entry.IsReplicated, entry.WasRefused) = (true, false);
         MarkDead(entry);
         if (!entry.HasCopy) entry.Payload ??= payload;
         Copy(entry);
+    }
+
+    public void OnReplicationRefused(MessageId id)
+    {
+        if (_entries.TryGetValue(id, out var entry)) entry.WasRefused = true;
     }
 
     public void OnValueRemoved(MessageId id)
@@ -148,7 +157,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         (entry.IsCopying, entry.HasCopy, entry.KeyHash, entry.Payload) = (false, true, keyHash, null);
         Copy(entry);
         if (entry.IsValueStale) Replicate(entry);
-        _nextRetryCheckAt = long.MinValue;
+        CheckRetrySoon(id);
     }
 
     public void OnCopyFailed(MessageId id, bool isMissing)
@@ -251,7 +260,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         if (!entry.IsDead) (DeadCount, Count) = (DeadCount + 1, Count + (entry.HasCopy ? 1 : 0));
         (entry.IsDead, entry.NeedsClassification) = (true, false);
         _unsettled.Add(entry);
-        _nextRetryCheckAt = long.MinValue;
+        CheckRetrySoon(entry.Id);
         if (context.Queues.Find(entry.Id) is not { IsDeadLetterRetry: false } item) return;
         (entry.Position, entry.SequenceId) = (item.LogPosition, item.SequenceId);
         if (!entry.HasCopy) entry.Payload ??= item.Payload;
@@ -294,6 +303,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
 
         public int Attempts { get; set; }
 
+        /// <summary>The attempts before an operator's last retry, which restarts the automatic backoff.</summary>
+        public int AttemptsBeforeRequest { get; set; }
+
         /// <summary>
         /// True if the message is dead-lettered. False if it is listed as failing but is still being retried.
         /// </summary>
@@ -328,6 +340,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         public bool IsCopyCurrent { get; set; }
 
         public bool IsReplicated { get; set; }
+
+        /// <summary>Whether a limit has kept the dead letter from being replicated.</summary>
+        public bool WasRefused { get; set; }
 
         /// <summary>
         /// Whether the replicated dead letter must be rewritten, because this member has a newer failure reason.

@@ -214,8 +214,8 @@ internal sealed class RetryOrDeadLetterDecider(
         if (deadLetters.IsFull && !item.IsDeadLetterRetry) return false;
         _deadLetteredSinceSuccess++;
         var retry = deadLetters.AutomaticRetryOf(item.Id);
-        count += retry?.EarlierAttempts ?? 0;
-        var isSuspected = Policy.RetriesDeadLettersAfterSuccess && mayBeOutage && retry?.FollowsSuccess != true;
+        count += deadLetters.AttemptsOf(item.Id);
+        var isSuspected = Policy.RetriesDeadLettersAfterSuccess && mayBeOutage && retry != RetryTrigger.Success;
         var text = $"Message {item.Id} is dead-lettered after {Plural.Count(count, "attempt")}: {reason}";
         context.Driver.Report(new(GroupDiagnosticEventKind.DeadLettered, text, error)
         {

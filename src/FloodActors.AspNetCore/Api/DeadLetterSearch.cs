@@ -1,0 +1,89 @@
+using FloodActors.Storage;
+
+namespace FloodActors.AspNetCore;
+
+/// <summary>Selects dead letters in a queue, for the HTTP API and the CLI.</summary>
+internal sealed record DeadLetterSearch
+{
+    /// <summary>The ids of the messages; null for any.</summary>
+    public HashSet<MessageId>? Ids { get; init; }
+
+    /// <summary>A text that the error or the message must contain, in any case; null for any.</summary>
+    public string? Find { get; init; }
+
+    /// <summary>The <see cref="DeadLetterGrouping.IdOf"/> of a cause; null for any.</summary>
+    public string? Cause { get; init; }
+
+    public bool IsNewestFirst { get; init; }
+
+    /// <summary>The <see cref="DeadLetterListing.Next"/> of the previous page; null for the first page.</summary>
+    public string? Cursor { get; init; }
+
+    /// <summary>The maximum number of dead letters on the page.</summary>
+    public int Limit { get; init; } = int.MaxValue;
+
+    /// <summary>The search for <see cref="Find"/> ends after this many bytes of messages.</summary>
+    public long MaxSearchedBytes { get; init; } = long.MaxValue;
+
+    /// <exception cref="ArgumentException">The cursor is invalid.</exception>
+    public async Task<DeadLetterListing> ListAsync(DeadLetterQueue queue, CancellationToken cancellation = default)
+    {
+        var all = await queue.SummarizeAsync(null).WaitAsync(cancellation);
+        var (earlier, ahead) = SplitAtCursor(all.Where(dead => Ids?.Contains(dead.Id) ?? true));
+        // The search starts at the cursor, so that further pages reach what the first one left unsearched.
+        var searched = WithinBudget(ahead.Concat(earlier));
+        var causes = (await FindAsync(queue, searched, cancellation))
+            .GroupBy(dead => DeadLetterGrouping.LabelOf(dead.StoredReason))
+            .OrderByDescending(cause => cause.Count()).ThenBy(cause => cause.Key, StringComparer.Ordinal).ToList();
+        var matches = causes.Where(cause => Cause is null || DeadLetterGrouping.IdOf(cause.Key) == Cause)
+            .SelectMany(cause => cause).ToHashSet<DeadLetterSummary>(ReferenceEqualityComparer.Instance);
+        var candidates = ahead.FindAll(matches.Contains);
+        var page = await queue.ReadAsync(candidates, Limit, cancellation);
+        var last = Limit > 0 && page.Count == Limit && page[^1].Summary != candidates[^1] ? page[^1].Summary
+            : searched.Count < ahead.Count ? searched[^1] : null;
+        return new DeadLetterListing(
+            all.Count, matches, causes.ConvertAll(cause => (cause.Key, cause.Count())), page,
+            last is null ? null : DeadLetterCursor.Format(last), earlier.Count + ahead.Count - searched.Count);
+    }
+
+    /// <summary>Retries or discards all matches. Also returns <see cref="DeadLetterListing.Unsearched"/>.</summary>
+    public async Task<(int Count, int Unsearched)> ChangeAsync(DeadLetterQueue queue, bool discards)
+    {
+        if (Find is null && Cause is null) return (await queue.ChangeAsync(Ids, discards), 0);
+        var listing = await (this with { Limit = 0, IsNewestFirst = true }).ListAsync(queue);
+        return (await queue.ChangeAsync([.. listing.Matches.Select(dead => dead.Id)], discards), listing.Unsearched);
+    }
+
+    private (List<DeadLetterSummary> Earlier, List<DeadLetterSummary> Ahead) SplitAtCursor(
+        IEnumerable<DeadLetterSummary> all)
+    {
+        var ordered = all.OrderBy(DeadLetterCursor.KeyOf).ToList();
+        if (IsNewestFirst) ordered.Reverse();
+        if (Cursor is null) return ([], ordered);
+        var (cursor, direction) = (DeadLetterCursor.Parse(Cursor), IsNewestFirst ? -1 : 1);
+        var passed = ordered.Count(dead => direction * DeadLetterCursor.KeyOf(dead).CompareTo(cursor) <= 0);
+        return (ordered[..passed], ordered[passed..]);
+    }
+
+    private List<DeadLetterSummary> WithinBudget(IEnumerable<DeadLetterSummary> ordered)
+    {
+        var (taken, bytes) = (new List<DeadLetterSummary>(), 0L);
+        foreach (var dead in ordered)
+        {
+            if (Find is not null && bytes >= MaxSearchedBytes) break;
+            taken.Add(dead);
+            bytes += dead.Size;
+        }
+        return taken;
+    }
+
+    private async Task<IEnumerable<DeadLetterSummary>> FindAsync(
+        DeadLetterQueue queue, List<DeadLetterSummary> searched, CancellationToken cancellation)
+    {
+        if (Find is not { } text) return searched;
+        var byError = searched.ToLookup(dead => dead.StoredReason.Contains(text, StringComparison.OrdinalIgnoreCase));
+        var others = await queue.ReadAsync([.. byError[false]], int.MaxValue, cancellation);
+        return byError[true].Concat(
+            others.Where(dead => MessageSearch.Matches(dead.Message, text)).Select(dead => dead.Summary));
+    }
+}
