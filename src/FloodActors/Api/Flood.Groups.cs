@@ -112,7 +112,7 @@ public sealed partial class Flood
         if (name == group)
         {
             // Deleting a former member's offset keeps the group, which may only be scaled to zero.
-            if (!isRunning) await DiscardEverywhereAsync(name, topic, message: null).ConfigureAwait(false);
+            if (!isRunning) await DiscardAsync(name, topic, message: null).ConfigureAwait(false);
             return null;
         }
         if (isRunning) return false;

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using FloodActors.AspNetCore;
+using FloodActors.Hosting.Admin;
 
 namespace FloodActors.Host.Commands;
 

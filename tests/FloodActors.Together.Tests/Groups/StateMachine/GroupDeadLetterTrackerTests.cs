@@ -28,6 +28,7 @@ public sealed class GroupDeadLetterTrackerTests
         _table.OnCopied(Id, keyHash: 1);
         TickAfter(5_000);
         Assert.Equal((1, false, 42), (Replications, _table.HasPendingWrites, _table.OldestNeededPosition()));
+        _table.OnReplicationRefused(Id);
         TickAfter(5_000);
         Assert.Equal((2, 1), (Replications, _table.UnreplicatedCount));
 
@@ -35,6 +36,17 @@ public sealed class GroupDeadLetterTrackerTests
         TickAfter(60_000);
         Assert.Equal((2, long.MaxValue), (Replications, _table.OldestNeededPosition()));
         Assert.Equal([Id], _table.Ids);
+    }
+
+    [Fact]
+    public void Replication_that_is_only_slow_is_not_reported()
+    {
+        _table.OnDeadLettered(new WorkDeadLettered(Id, "failed", 3, []), isOwn: true);
+        _table.OnMessageFound(new LogEntry(42, Id, From: null, IsLate: false, Payload: 1UL, Size: 100));
+        _table.OnCopied(Id, keyHash: 1);
+        for (var round = 0; round < 5; round++) TickAfter(60_000);
+
+        Assert.Equal((6, 0), (Replications, _table.UnreplicatedCount));
     }
 
     [Fact]

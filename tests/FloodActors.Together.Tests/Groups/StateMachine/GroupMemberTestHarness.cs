@@ -188,6 +188,7 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
         var attempts = _copiedAttempts.GetValueOrDefault(letter.Id, 1);
         if (HasRoomForDeadLetterValues)
             _pending.Enqueue(() => Member.OnDeadLetterValue(letter, "", attempts, 1UL));
+        else _pending.Enqueue(() => Member.OnDeadLetterReplicationRefused(letter.Id));
     }
 
     public void Start(MessageHandlerInvocation call)

@@ -63,6 +63,17 @@ public sealed class GroupRetryPolicyTests
     }
 
     [Fact]
+    public void Failed_retry_adds_its_attempts_without_lengthening_the_automatic_backoff()
+    {
+        var options = Defaults with { MaxAttempts = 3, RetryDeadLettersAfterSuccess = true };
+        var node = new GroupMemberTestHarness(options.ToPolicy()) { Handler = _ => Failure };
+        var id = node.Publish();
+        node.Run(20_000).Member.RetryDeadLetters([id]);
+
+        Assert.Equal([3, 6, 7], node.Run(60_000).Records.OfType<WorkDeadLettered>().Select(dead => dead.Attempts));
+    }
+
+    [Fact]
     public void Postponed_message_does_not_wait_for_the_retries_of_a_bad_batch()
     {
         var node = new GroupMemberTestHarness(Defaults.ToPolicy());

@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.RegularExpressions;
 using FloodActors.Storage;
 
-namespace FloodActors.AspNetCore;
+namespace FloodActors.Hosting.Admin;
 
 /// <summary>
 /// Groups dead letters by cause. A cause is the error message with <c>*</c> in place of quoted text and of each word

@@ -1,8 +1,7 @@
 using System.Text.Json;
-using FloodActors.Hosting.Admin;
 using FloodActors.Storage;
 
-namespace FloodActors.AspNetCore;
+namespace FloodActors.Hosting.Admin;
 
 /// <summary>The result of a <see cref="DeadLetterSearch"/>, and its JSON form.</summary>
 /// <param name="Total">The length of the queue.</param>

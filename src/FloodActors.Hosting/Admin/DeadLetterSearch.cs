@@ -1,6 +1,6 @@
 using FloodActors.Storage;
 
-namespace FloodActors.AspNetCore;
+namespace FloodActors.Hosting.Admin;
 
 /// <summary>Selects dead letters in a queue, for the HTTP API and the CLI.</summary>
 internal sealed record DeadLetterSearch
@@ -28,17 +28,17 @@ internal sealed record DeadLetterSearch
     /// <exception cref="ArgumentException">The cursor is invalid.</exception>
     public async Task<DeadLetterListing> ListAsync(DeadLetterQueue queue, CancellationToken cancellation = default)
     {
-        var all = await queue.SummarizeAsync(null).WaitAsync(cancellation);
+        var all = await queue.SummarizeAsync(null).WaitAsync(cancellation).ConfigureAwait(false);
         var (earlier, ahead) = SplitAtCursor(all.Where(dead => Ids?.Contains(dead.Id) ?? true));
         // The search starts at the cursor, so that further pages reach what the first one left unsearched.
         var searched = WithinBudget(ahead.Concat(earlier));
-        var causes = (await FindAsync(queue, searched, cancellation))
+        var causes = (await FindAsync(queue, searched, cancellation).ConfigureAwait(false))
             .GroupBy(dead => DeadLetterGrouping.LabelOf(dead.StoredReason))
             .OrderByDescending(cause => cause.Count()).ThenBy(cause => cause.Key, StringComparer.Ordinal).ToList();
         var matches = causes.Where(cause => Cause is null || DeadLetterGrouping.IdOf(cause.Key) == Cause)
             .SelectMany(cause => cause).ToHashSet<DeadLetterSummary>(ReferenceEqualityComparer.Instance);
         var candidates = ahead.FindAll(matches.Contains);
-        var page = await queue.ReadAsync(candidates, Limit, cancellation);
+        var page = await queue.ReadAsync(candidates, Limit, cancellation).ConfigureAwait(false);
         var last = Limit > 0 && page.Count == Limit && page[^1].Summary != candidates[^1] ? page[^1].Summary
             : searched.Count < ahead.Count ? searched[^1] : null;
         return new DeadLetterListing(
@@ -49,9 +49,10 @@ internal sealed record DeadLetterSearch
     /// <summary>Retries or discards all matches. Also returns <see cref="DeadLetterListing.Unsearched"/>.</summary>
     public async Task<(int Count, int Unsearched)> ChangeAsync(DeadLetterQueue queue, bool discards)
     {
-        if (Find is null && Cause is null) return (await queue.ChangeAsync(Ids, discards), 0);
-        var listing = await (this with { Limit = 0, IsNewestFirst = true }).ListAsync(queue);
-        return (await queue.ChangeAsync([.. listing.Matches.Select(dead => dead.Id)], discards), listing.Unsearched);
+        if (Find is null && Cause is null) return (await queue.ChangeAsync(Ids, discards).ConfigureAwait(false), 0);
+        var listing = await (this with { Limit = 0, IsNewestFirst = true }).ListAsync(queue).ConfigureAwait(false);
+        var ids = listing.Matches.Select(dead => dead.Id).ToHashSet();
+        return (await queue.ChangeAsync(ids, discards).ConfigureAwait(false), listing.Unsearched);
     }
 
     private (List<DeadLetterSummary> Earlier, List<DeadLetterSummary> Ahead) SplitAtCursor(
@@ -82,7 +83,7 @@ internal sealed record DeadLetterSearch
     {
         if (Find is not { } text) return searched;
         var byError = searched.ToLookup(dead => dead.StoredReason.Contains(text, StringComparison.OrdinalIgnoreCase));
-        var others = await queue.ReadAsync([.. byError[false]], int.MaxValue, cancellation);
+        var others = await queue.ReadAsync([.. byError[false]], int.MaxValue, cancellation).ConfigureAwait(false);
         return byError[true].Concat(
             others.Where(dead => MessageSearch.Matches(dead.Message, text)).Select(dead => dead.Summary));
     }
