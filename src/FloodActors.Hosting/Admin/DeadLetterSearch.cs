@@ -82,7 +82,9 @@ internal sealed record DeadLetterSearch
         DeadLetterQueue queue, List<DeadLetterSummary> searched, CancellationToken cancellation)
     {
         if (Find is not { } text) return searched;
-        var byError = searched.ToLookup(dead => dead.StoredReason.Contains(text, StringComparison.OrdinalIgnoreCase));
+        // The stack trace is not searched, because an order's number could match a line number in every dead letter.
+        var byError = searched.ToLookup(
+            dead => dead.StoredReason.Split("\n   at ", 2)[0].Contains(text, StringComparison.OrdinalIgnoreCase));
         var others = await queue.ReadAsync([.. byError[false]], int.MaxValue, cancellation).ConfigureAwait(false);
         return byError[true].Concat(
             others.Where(dead => MessageSearch.Matches(dead.Message, text)).Select(dead => dead.Summary));

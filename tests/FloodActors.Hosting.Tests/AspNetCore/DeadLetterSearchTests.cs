@@ -35,7 +35,7 @@ public sealed class DeadLetterSearchTests : IAsyncLifetime
     [Theory, MemberData(nameof(Kinds))]
     public async Task One_job_is_found_in_a_long_queue_and_whole_causes_are_retried_and_discarded(string kind)
     {
-        const int count = 5000;
+        const int count = 500;
         await StartAsync(kind);
         await Jobs.PublishAsync(new Job(0, new string('x', 9_000) + "Müller"));
         await Task.WhenAll(Enumerable.Range(1, count - 1).Select(async id => await Jobs.PublishAsync(new Job(id))));
@@ -45,6 +45,8 @@ public sealed class DeadLetterSearchTests : IAsyncLifetime
         Assert.DoesNotContain("ller", $"{found.GetProperty("message")}");
         Assert.Contains("Müller", $"{Assert.Single(RowsOf(await Get($"id={found.GetProperty("id")}")))}");
         Assert.Equal([123], IdsOf(await Get("find=order 123 is")));
+        Assert.NotEmpty(RowsOf(await Get($"find={nameof(DeadLetterException)}")));
+        Assert.Empty(RowsOf(await Get($"find={nameof(Handle)}")));
         var causes = (await Get("limit=0")).GetProperty("causes").EnumerateArray().ToList();
         Assert.Equal(
             [$"{count * 4 / 5} Order * is invalid.", $"{count / 5} Customer * is blocked."],

@@ -1,3 +1,5 @@
+using FloodActors.Storage;
+
 namespace FloodActors.Together.Groups;
 
 /// <summary>
@@ -126,7 +128,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         // A value with fewer attempts may be older than the last record, so it cannot ask for another retry.
         if (!entry.IsValueStale && attempts >= entry.Attempts)
             entry.SuspectedAt = value.IsSuspected ? entry.SuspectedAt ?? context.Now : null;
-        if (!entry.IsValueStale) Describe(entry, reason, attempts);
+        // A long queue is replicated without exceptions, which must not erase the one in this member's copy.
+        var isKnown = attempts == entry.Attempts && reason == DeadLetterReason.Split(entry.Reason).Reason;
+        if (!entry.IsValueStale && !isKnown) Describe(entry, reason, attempts);
         if (entry.SequenceId == id) entry.SequenceId = value.SequenceId;
         (entry.IsReplicated, entry.WasRefused) = (true, false);
         MarkDead(entry);

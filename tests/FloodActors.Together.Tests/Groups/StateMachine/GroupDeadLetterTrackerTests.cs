@@ -49,6 +49,16 @@ public sealed class GroupDeadLetterTrackerTests
         Assert.Equal((6, 0), (Replications, _table.UnreplicatedCount));
     }
 
+    [Theory, InlineData(3, 1), InlineData(4, 2)]
+    public void Value_without_an_exception_replaces_the_copy_only_for_another_failure(int attempts, int copies)
+    {
+        _table.OnValue(new(Id, Id), "failed\n\u001eSystem.IO.IOException", 3, 1UL);
+        _table.OnCopied(Id, keyHash: 1);
+        _table.OnValue(new(Id, Id), "failed", attempts, 1UL);
+
+        Assert.Equal(copies, CountOf(_context, nameof(IGroupDriver.CopyDeadLetter)));
+    }
+
     [Fact]
     public void Failed_copy_to_the_dead_letter_table_is_retried_from_the_same_log_position()
     {
