@@ -25,6 +25,7 @@ internal sealed class DashboardTestApp : IAsyncDisposable
             .WithFlood(flood => flood.Configure = settings => settings with
             {
                 NodeName = name,
+                Trace = true,
                 MessageId = ids,
                 StorePath = hasStore ? _folder.PathOf("flood.db") : "",
             }));

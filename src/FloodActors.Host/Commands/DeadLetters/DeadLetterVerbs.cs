@@ -91,6 +91,7 @@ internal static class DeadLetterVerbs
                 + "in which NAME has dead letters.");
         var message = command.AddOption<string[]>("--message", "ID", messageDescription);
         message.Arity = messageArity;
+        message.CustomParser = result => [.. result.Tokens.Select(token => token.Value)];
         Require(
             message, text => DeadLetterRequest.TryParseId(text) is not null,
             "an id of 32 hexadecimal digits, as listed by flood dead-letters");
