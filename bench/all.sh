@@ -6,7 +6,7 @@
 #
 #   RUNS             runs for each case, 3 by default; tables show the median and the range
 #   SECTION          the sections to measure, all by default
-#   --write          also replace the summary (documented-path, replicas, queries, groups, outbox) in docs/benchmarks.md
+#   --write          also replace the tables of the measured sections in docs/benchmarks.md
 #   --no-build       use the existing Release build
 #   --timeout S      the time limit for each section in seconds, 900 for each run by default
 #   --list           print the names of the sections
@@ -18,7 +18,7 @@ cd "$(dirname "$script")/.." || exit
 
 page=docs/benchmarks.md
 # Only the summary is on the page.
-summary=(documented-path replicas queries groups outbox)
+summary=(documented-path replicas queries groups outbox schedule)
 all_sections=("${summary[@]}" cold large throughput latency start-up ready-to-run backlog transport
   store scaling signalr fusioncache mediator steady store-cost burst growth)
 
@@ -43,6 +43,7 @@ command_of() {
     burst) echo "FloodActors.Benchmarks burst $fleet" ;;
     groups) echo "SharedWork compare --runs $runs" ;;
     outbox) echo "Outbox --runs $runs" ;;
+    schedule) echo "SharedWork schedule --runs $runs" ;;
     backlog) echo "SharedWork backlog --messages 250000 1000000 --runs $runs" ;;
     transport) echo "FloodActors.Benchmarks processes --systems akka akka-sockets --nodes 2" \
       "--sizes 200 10000 --warm-up 5 --seconds 2 $fleet" ;;

@@ -16,6 +16,7 @@
     - href: guides/consumer-groups.md
     - href: guides/dead-letters.md
     - href: guides/outbox.md
+    - href: guides/scheduling.md
     - href: guides/singletons.md
     - href: guides/presence-and-queries.md
 - name: Integration
@@ -57,6 +58,7 @@
     - href: internals/protocol.md
     - href: internals/messaging.md
     - href: internals/outbox.md
+    - href: internals/scheduling.md
     - href: internals/membership.md
     - href: internals/transport.md
     - href: internals/networks.md
