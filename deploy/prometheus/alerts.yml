@@ -112,7 +112,11 @@ groups:
             {{ $value | humanizeDuration }}."
           description: "The handler is blocked or keeps failing. See the node's log for the cause."
       - alert: FloodSubscriberFallsBehind
-        expr: flood_subscriber_age_seconds > 900
+        # FloodGroupPauseForgotten covers a paused group, whose subscriber is NAME or $group:NAME.
+        expr: >-
+          flood_subscriber_age_seconds > 900 unless on (flood_name, flood_subscriber, flood_topic)
+          (label_replace(flood_group_paused_seconds > 0, "flood_subscriber", "$1", "flood_group", "(.*)")
+          or label_replace(flood_group_paused_seconds > 0, "flood_subscriber", "$$group:$1", "flood_group", "(.*)"))
         labels:
           severity: warning
         annotations:
@@ -187,6 +191,7 @@ groups:
             voters."
       - alert: FloodGroupFallsBehind
         expr: max by (flood_name, flood_group, flood_topic) (flood_group_lag > 1000 and deriv(flood_group_lag[5m]) > 0)
+          unless on (flood_name, flood_group, flood_topic) flood_group_paused_seconds > 0
         for: 5m
         labels:
           severity: warning
@@ -194,6 +199,14 @@ groups:
           summary: "{{ $labels.flood_group }} has {{ printf \"%.0f\" $value }} unfinished messages and the lag is
             growing."
           description: "The handlers are too slow for the traffic. Add members, or raise MaxConcurrency."
+      - alert: FloodGroupPauseForgotten
+        expr: max by (flood_name, flood_group, flood_topic) (flood_group_paused_seconds) > 3600
+        labels:
+          severity: warning
+        annotations:
+          summary: "{{ $labels.flood_group }} has been paused for {{ $value | humanizeDuration }}."
+          description: "The stores keep the backlog only within flood.store.keep-unhandled and flood.store.keep-bytes.
+            End the pause in the dashboard, or with `flood resume`."
       - alert: FloodGroupDeadLetters
         expr: max by (flood_name, flood_group, flood_topic) (flood_group_dead_letters) > 0
         for: 5m

@@ -21,16 +21,41 @@ public sealed class HostedJobTests
     {
         using var host = await StartAsync(services => AddSender(services, isGroup));
         await PublishAsync(host, TimeSpan.FromDays(90));
-        await Eventually.HoldsAsync(
-            async () => await Record.ExceptionAsync(() => host.Services.WhenFloodIdleAsync(TimeSpan.Zero))
-                is TimeoutException e && e.Message.Contains("postponed", StringComparison.Ordinal),
-            "the error names the postponed job");
+        await host.Services.WhenFloodIdleAsync();
         Assert.Empty(_sent);
 
         _clock.Advance(TimeSpan.FromDays(90));
 
         await host.Services.WhenFloodIdleAsync();
         Assert.Single(_sent);
+    }
+
+    [Fact]
+    public async Task Paused_group_is_idle_and_has_a_metric_until_it_is_resumed()
+    {
+        using var host = await StartAsync(services => AddSender(services, isGroup: true));
+        var (flood, pausedSeconds) = (host.Services.GetRequiredService<Flood>(), -1L);
+        using var meters = new MeterListener();
+        meters.InstrumentPublished = (instrument, _) =>
+        {
+            if (instrument.Name == "flood.group.paused") meters.EnableMeasurementEvents(instrument);
+        };
+        meters.SetMeasurementEventCallback<long>((_, value, tags, _) =>
+        {
+            if (tags.ToArray().Any(tag => Equals(tag.Value, _topic))) pausedSeconds = value;
+        });
+        meters.Start();
+
+        await flood.PauseGroupAsync("send");
+        await PublishAsync(host);
+        await host.Services.WhenFloodIdleAsync();
+        meters.RecordObservableInstruments();
+        Assert.Equal((0, true), (_sent.Count, pausedSeconds > 0));
+
+        await flood.ResumeGroupAsync("send");
+        await host.Services.WhenFloodIdleAsync();
+        meters.RecordObservableInstruments();
+        Assert.Equal((1, 0), (_sent.Count, pausedSeconds));
     }
 
     [Fact]

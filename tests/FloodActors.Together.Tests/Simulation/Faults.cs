@@ -100,6 +100,9 @@ public enum Faults
 
     /// <summary>For its first seconds, a process sees no other member, although it receives their records.</summary>
     SlowPresence = 1 << 28,
+
+    /// <summary>An operator pauses the group on any node, and later resumes it.</summary>
+    OperatorPause = 1 << 29,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.
@@ -126,4 +129,5 @@ public enum InjectedGroupDefect
     ContentIdsAreDropped,
     PostponedCopiesAreIgnored,
     RelocationsAreDropped,
+    OperatorPauseIsIgnored,
 }

@@ -22,6 +22,7 @@ internal sealed partial class GroupSimulation
     private void CheckStart(SimHandlerCall call)
     {
         _lastActivityAt = Now;
+        if (MustKnowOfPause(call.Process)) Fail($"{call} starts although the group is paused");
         foreach (var other in _running) CheckNoOverlap(call, other);
         if (call.Job is not { } job) return;
         if (job.Calls.Find(earlier => earlier.HasSucceeded) is { } success) CheckRepeatIsExcused(call, success);
@@ -149,7 +150,7 @@ internal sealed partial class GroupSimulation
 
     private void CheckStandstillIsReported()
     {
-        if (Now - _lastActivityAt < SilentStandstillMs || _running.Count > 0) return;
+        if (Now - _lastActivityAt < SilentStandstillMs || _running.Count > 0 || _isGroupPaused) return;
         var settled = Members.Where(process => !process.IsPaused && Now - process.StableSince >= SilentStandstillMs)
             .ToList();
         var isWorkWaiting = Has(Faults.Singleton)

@@ -112,6 +112,7 @@ internal sealed partial class GroupSimulation
         // Stop members again after retention has deleted the first postponed messages.
         if (HasLongDelays) After(_lastFaultEndsAt = FaultPeriodMs + KeepForMs, InjectFault);
         if (Has(Faults.BadBatch)) After(FaultPeriodMs, PublishBadBatch);
+        if (Has(Faults.OperatorPause)) After(Random.NextInt64(1_000, FaultPeriodMs), PauseGroup);
         if (Has(Faults.Retention)) After(1_000, ApplyRetention);
 
         RunUntil(() => Now > _lastFaultEndsAt, "the faults did not end");
@@ -197,6 +198,7 @@ internal sealed partial class GroupSimulation
             Now = end;
             CheckStandstillIsReported();
             CheckNoReadyJobWaits();
+            CheckPausedRoundsAreCancelled();
         }
     }
 

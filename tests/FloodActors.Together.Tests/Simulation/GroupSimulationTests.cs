@@ -51,6 +51,11 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.LongDelays | Faults.RelocationLimits | Operations,
         Faults.LenientRetries | Faults.Outages | Faults.Deployments,
         Faults.LenientRetries | Faults.Outages | Operations | Failures,
+        Faults.OperatorPause | Operations | Faults.Kills | Faults.SlowSync,
+        Faults.OperatorPause | Failures | Handlers,
+        Faults.OperatorPause | Faults.LenientRetries | Faults.Outages | Faults.Deployments | Faults.Quorum,
+        Faults.OperatorPause | Faults.LongDelays | Operations,
+        Faults.OperatorPause | Faults.Singleton | Failures | Faults.Deployments | Faults.LostStores,
     ];
 
     [Theory]
@@ -157,6 +162,8 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(
         InjectedGroupDefect.PostponedCopiesAreIgnored, Faults.LongDelays | Faults.Retention | Faults.Deployments)]
     [InlineData(InjectedGroupDefect.RelocationsAreDropped, Faults.LongDelays | Faults.Retention | Faults.LostStores)]
+    [InlineData(InjectedGroupDefect.OperatorPauseIsIgnored, Faults.OperatorPause)]
+    [InlineData(InjectedGroupDefect.OperatorPauseIsIgnored, Faults.OperatorPause | Faults.Singleton)]
     public void Group_simulation_detects_each_injected_defect_within_500_seeds(
         InjectedGroupDefect mutation, Faults faults) =>
         Assert.Contains(

@@ -9,6 +9,8 @@ namespace FloodActors.Together.Tests.Simulation;
 /// </summary>
 internal sealed partial class SimProcess
 {
+    public static readonly string PauseKey = ConsumerGroupKeyFormat.Pause(KeyHash);
+
     private readonly GroupSimulation _world;
     private readonly List<Action> _deferred = [];
     private readonly HashSet<SimLink> _syncedLinks = [];
@@ -59,6 +61,9 @@ internal sealed partial class SimProcess
 
     /// <summary>When the process last started or resumed.</summary>
     public long StableSince { get; private set; }
+
+    /// <summary>When the process last resumed; null if it was never frozen.</summary>
+    public long? ThawedAt { get; private set; }
 
     private SimStore Store => Node.Store;
 
@@ -111,7 +116,7 @@ internal sealed partial class SimProcess
 
     public void Resume(long pausedMs)
     {
-        (IsPaused, IsStarved, StableSince) = (false, false, _world.Now);
+        (IsPaused, IsStarved, StableSince, ThawedAt) = (false, false, _world.Now, _world.Now);
         if (Has(InjectedGroupDefect.PausesAreHidden)) _clockOffset -= pausedMs;
         foreach (var action in _deferred) After(_world.Random.Next(3), action);
         _deferred.Clear();
@@ -258,6 +263,10 @@ internal sealed partial class SimProcess
                     checkpoint.Member, new MessageId(0, (ulong)value.Version),
                     MessageIdRangeSet.Decode(checkpoint.Finished),
                     checkpoint.Generation, checkpoint.InFlight);
+            }
+            else if (key == PauseKey)
+            {
+                if (!Has(InjectedGroupDefect.OperatorPauseIsIgnored)) member.OnPause((GroupPause?)value.Body);
             }
             else if (value.Body is SimDeadLetter dead)
             {

@@ -23,8 +23,12 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
     {
         // A node that has just started knows no groups yet. Its peers may also have gone for good, so limit the wait.
         using (var timeout = new CancellationTokenSource(StepTimeout))
+        {
             await flood.WaitForInitialSyncAsync("a group command", timeout.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await GroupRunner.WhenCreatedAsync(flood).WaitAsync(timeout.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
         var known = await flood.GetGroupsAsync().ConfigureAwait(false);
         var groups = known.Where(IsSelected).ToList();
         if (groups.Count == 0) throw new KeyNotFoundException(DescribeUnknown(known));
@@ -65,6 +69,8 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
         var pause = Pauses ? new PauseDto(group.Pause?.Since ?? now, now + Duration) : null;
         await WriteAsync(hash, new GroupValueDto(name) { Topic = group.Topic, Pause = pause }).ConfigureAwait(false);
         var (id, expected) = (GroupDefinition.IdOf(group.Topic, name), pause?.Since.ToUnixTimeMilliseconds() ?? 0);
+        // A local member that is still joining has no advertisement, but its status must show the change.
+        GroupRunner.Find(flood, id)?.PassValues();
         var members = await AwaitMembersAsync(id, IsBehind).ConfigureAwait(false);
         var unreachable = (await NonMemberGroupSnapshot.LoadAsync(flood, hash).ConfigureAwait(false))
             .SelectMany(state => state.Checkpoints).Where(one => one.State != (int)GroupState.Stopped)

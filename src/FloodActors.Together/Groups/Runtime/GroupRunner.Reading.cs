@@ -289,7 +289,7 @@ internal sealed partial class GroupRunner
     }
 
     /// <summary>Empties the inbox. The lock makes a caller wait for the values that another caller has taken.</summary>
-    private void PassValues()
+    public void PassValues()
     {
         lock (_valuesGate)
         {

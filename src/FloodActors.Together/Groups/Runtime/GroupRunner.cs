@@ -95,6 +95,10 @@ internal sealed partial class GroupRunner
     public static bool IsAnyStarting(Flood flood) =>
         Running.Any(entry => !entry.Value.IsCompleted && entry.Key.Flood.Equals(flood.Actor));
 
+    /// <summary>Completes when the members that this node is creating have been created or have failed.</summary>
+    public static Task WhenCreatedAsync(Flood flood) => Task.WhenAll(
+        Running.Where(entry => entry.Key.Flood.Equals(flood.Actor)).Select(entry => Task.WhenAny(entry.Value)));
+
     /// <summary>Starts a group member on this node. The task completes when the member has joined.</summary>
     public static async Task<GroupRunner> StartAsync(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupHandler handler,
