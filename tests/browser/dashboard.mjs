@@ -1,7 +1,7 @@
 // Steps and assertions that apply to every page of the dashboard.
 import { strict as assert } from "node:assert";
 
-export const pageNames = ["Overview", "Messages", "Topics", "Groups", "Dead letters", "Maps", "Nodes"];
+export const pageNames = ["Overview", "Messages", "Topics", "Groups", "Scheduled", "Dead letters", "Maps", "Nodes"];
 export const desktop = { width: 1440, height: 900 }, phone = { width: 360, height: 780 };
 
 /** Returns a list that collects script errors and requests to anything but the dashboard's own URL. */
@@ -20,6 +20,15 @@ export async function visit(page, name) {
   await page.locator("#pages").getByRole("link", { name }).click();
   await page.waitForFunction(
     name => document.title.startsWith(name) && !document.querySelector("main").innerText.includes("Loading…"), name);
+}
+
+export const press = (parent, name) => parent.getByRole("button", { name, exact: true }).click();
+
+/** Presses a button of the confirmation that contains a text, and waits until the confirmation has closed. */
+export async function answer(page, text, label) {
+  const question = page.getByRole("alertdialog").filter({ hasText: text });
+  await press(question, label);
+  await question.waitFor({ state: "hidden" });
 }
 
 /** Asserts that the frame fits the window, that nothing needs scrolling sideways, and that no heading is broken. */

@@ -5,7 +5,7 @@ import { once } from "node:events";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import path from "node:path";
-import { assertFits, desktop, pageNames, phone, visit, watchForProblems } from "./dashboard.mjs";
+import { answer, assertFits, desktop, pageNames, phone, press, visit, watchForProblems } from "./dashboard.mjs";
 import { browse, kill, post, service, withNodes } from "./nodes.mjs";
 
 await withNodes(180, async () => {
@@ -27,7 +27,7 @@ await withNodes(180, async () => {
   await page.locator("#status.bad", { hasText: "6 dead letters · 1 unhealthy group" }).waitFor();
   await screenshot("overview");
   await follow(region("Needs attention"), "shipping No work is done");
-  await row("shipping unhealthy orders no quorum 1 0 3 0").waitFor();
+  await row(/^shipping unhealthy orders no quorum 1 0 0\/s 3 \d+\ss 0 /).waitFor();
   await region("shipping").getByText("No quorum: 1 of 3 voters; missing: south, west").waitFor();
   await region("shipping").getByText("No work is done").waitFor();
   await screenshot("group");
@@ -92,7 +92,6 @@ await withNodes(180, async () => {
 
   // A dead letter is one click away from the overview, and from its subscription.
   const queue = page.locator("#queue"), details = page.getByRole("dialog");
-  const press = (parent, name) => parent.getByRole("button", { name, exact: true }).click();
   for (const [name, start, link] of [["billing", "Overview", "billing 3 dead"], ["audit", "Groups", "3 dead"]]) {
     await visit(page, start);
     await follow(name === "audit" ? row(name) : region("Needs attention"), link);
@@ -104,7 +103,7 @@ await withNodes(180, async () => {
     await screenshot(name);
 
     // The details stay open while the list is reloaded.
-    await Promise.all([page.waitForResponse(/api\/dead-letters/), page.evaluate(() => openQueue.poller.expire())]);
+    await Promise.all([page.waitForResponse(/api\/dead-letters/), page.evaluate(() => Poller.expireAll())]);
     assert.match(await details.innerText(), headersAndTrace);
 
     await page.setViewportSize(phone);
@@ -114,17 +113,18 @@ await withNodes(180, async () => {
     await page.setViewportSize(desktop);
 
     // A discard needs a confirmation.
-    page.once("dialog", question => question.dismiss());
     await press(queue, "Discard all");
-    page.once("dialog", question => question.accept());
+    await answer(page, `Discard 3 dead letters of ${name}?`, "Go back");
     await press(row("order 1"), "Discard");
-    await queue.getByText("Discarded 1 message.").waitFor();
-    await queue.getByText("2 messages.", { exact: true }).waitFor();
+    await answer(page, `Discard 1 dead letter of ${name}?`, "Discard");
+    await page.getByText("Discarded 1 message.").waitFor();
+    await queue.getByText("1–2 of 2", { exact: true }).waitFor();
 
     await press(row("order 2"), "Retry");
     await row("order 2").waitFor({ state: "detached" });
     await row("order 3").waitFor();
     await press(queue, "Retry all");
+    await answer(page, `Retry 1 dead letter of ${name}?`, "Retry");
     await queue.getByText("The queue is empty.").waitFor();
     const own = () => handled.filter(line => line.startsWith(name));
     while (own().length < 2) await once(output, "line");

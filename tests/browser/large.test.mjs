@@ -26,6 +26,7 @@ await withNodes(180, async () => {
     nodes.push({ name: `order-service-7d9f8b6c5-x${i}`, address: address(i), links });
   }
   await page.route("**/api/nodes", route => route.fulfill({ json: { nodes } }));
+  await visit(page, "Nodes");
   await page.getByRole("link", { name: "16 nodes" }).waitFor();
 
   // Every page fits the screen, and its size does not grow with the data.
@@ -66,7 +67,7 @@ await withNodes(180, async () => {
   await page.locator("#to-topic").fill("devices.9876");
   await page.locator("#known-topics [value='devices.9876.temperature']").waitFor({ state: "attached" });
   await visit(page, "Maps");
-  await page.getByText("The list has 500 recently changed keys.").waitFor();
+  await row("sessions Order 10,000").waitFor();
   await page.getByLabel("Find a map or key").fill("oldest");
   await row(/oldest.*Ann/).waitFor();
   await post(url, { topic: "sessions", key: "oldest", json: { Id: 0, Customer: "Eve" } });
@@ -85,7 +86,7 @@ await withNodes(180, async () => {
   // On a phone, the header leads to a Retry button that needs no scrolling.
   await page.setViewportSize(phone);
   await deadLetters.click();
-  await page.getByText("5,000 messages; the oldest 100 are shown.").waitFor();
+  await page.getByText("1–50 of 5,000").waitFor();
   const retry = page.getByRole("button", { name: "Retry", exact: true }).first(), box = await retry.boundingBox();
   assert.ok(box.y + box.height < phone.height);
   await retry.click();

@@ -43,7 +43,9 @@ export function node(...args) {
 export async function service(...args) {
   const child = start("dotnet", [application, "--urls", "http://127.0.0.1:0", ...args]);
   const output = createInterface({ input: child.stdout });
-  return { child, output, url: (await once(output, "line"))[0] + "/flood/" };
+  const [address] = await Promise.race([once(output, "line"), once(output, "close")]);
+  if (!address) throw new Error("The test application ended during its start.");
+  return { child, output, url: address + "/flood/" };
 }
 
 /** Kills a process, and waits until it has released its files. */

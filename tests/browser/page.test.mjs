@@ -90,13 +90,14 @@ await withNodes(180, async () => {
   const received = await b.until(e => e.event === "message" && e.topic === "levels");
   assert.deepEqual([received.key, received.payload], ["upper-lock", { cm: 120 }]);
   await visit(page, "Maps");
+  await page.getByRole("link", { name: "levels" }).click();
   const value = page.locator("#maps tbody tr", { hasText: "upper-lock" });
   await value.getByText("120").waitFor();
   await post(url, { topic: "levels", key: "upper-lock", json: { cm: 121 } });
   await value.getByText("121").waitFor();
   assert.equal(await page.locator("#maps tbody tr").count(), 1);
   await post(url, { topic: "levels", key: "upper-lock", removed: true });
-  await page.getByText("No map values.").waitFor();
+  await page.getByText("The map is empty.").waitFor();
   await visit(page, "Messages");
 
   // Markup from peers is rendered as text, and bidirectional control characters are escaped.
@@ -117,8 +118,10 @@ await withNodes(180, async () => {
 
   // Search and filters select messages, and Pause freezes the list.
   await visit(page, "Messages");
+  await log.getByRole("columnheader", { name: "Key" }).waitFor();
   await page.getByLabel("Search the messages").fill("afar");
   await log.locator("tbody tr").nth(1).waitFor({ state: "detached" });
+  assert.equal(await log.getByRole("columnheader", { name: "Key" }).count(), 0);
   await page.getByLabel("Search the messages").fill("");
   await page.getByLabel("Filter by publisher").selectOption("far");
   await log.locator("tbody tr").nth(1).waitFor({ state: "detached" });

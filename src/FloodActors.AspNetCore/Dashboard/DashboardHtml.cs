@@ -14,8 +14,9 @@ internal static class DashboardHtml
     /// <summary>The scripts in dependency order.</summary>
     private static readonly string[] Scripts =
     [
-        "text.js", "dom.js", "api.js", "router.js", "details.js", "messages.js", "send.js", "topics.js", "groups.js",
-        "dead-letters.js", "maps.js", "rates.js", "nodes.js", "graph.js", "overview.js", "main.js",
+        "text.js", "dom.js", "api.js", "router.js", "paging.js", "actions.js", "details.js", "messages.js", "send.js",
+        "topics.js", "pause.js", "groups.js", "scheduled.js", "dead-letters.js", "maps.js", "rates.js", "jobs.js",
+        "nodes.js", "graph.js", "overview.js", "main.js",
     ];
 
     private static readonly string Style = Read("page.css");

@@ -1,4 +1,5 @@
 // Requests to the node. All URLs are relative, so the dashboard works under any path.
+const minPollIntervalMs = 1500;
 const hasType = (response, type) => response.headers.get("content-type")?.startsWith(type);
 const isDenied = response => response.type === "opaqueredirect" || [401, 403].includes(response.status);
 
@@ -21,24 +22,35 @@ async function callApi(url, body, failure = "The request failed") {
 
 /** The latest response of a route. Only `read` starts a request, so a page that is not shown costs the node nothing. */
 class Poller {
+  static #currentEpoch = 0;
   data = null;
+  /** The URL that `data` came from. */
+  dataUrl = null;
   error = "";
   #url;
+  #epoch;
   #intervalMs;
-  #dueAt = 0;
+  #startedAt = 0;
+  #elapsedMs = 0;
+  #isHastened = false;
   #isLoading = false;
 
   constructor(intervalMs) { this.#intervalMs = intervalMs; }
 
   /** Returns the latest response, or null before the first. Renders again when a newer one arrives. */
   read(url) {
-    if (!this.#isLoading && !connectionProblem && (url !== this.#url || performance.now() >= this.#dueAt))
-      this.#load(url);
+    // A node that answers slowly is asked less often.
+    const waitMs = Math.max(this.#isHastened || this.error ? minPollIntervalMs : this.#intervalMs, 3 * this.#elapsedMs);
+    const isDue = this.#epoch !== Poller.#currentEpoch || performance.now() >= this.#startedAt + waitMs;
+    if (!this.#isLoading && (url !== this.#url || (isDue && !connectionProblem))) this.#load(url);
     return this.data;
   }
 
-  /** Makes the next `read` start a request. */
-  expire() { this.#url = null; }
+  /** Shortens the current interval, because the response is known to have changed. */
+  hasten() { this.#isHastened = true; }
+
+  /** Makes the next `read` of every poller start a request. */
+  static expireAll() { Poller.#currentEpoch++; }
 
   /** Describes a failed or unfinished first request, or a failed update. */
   get notice() {
@@ -47,16 +59,18 @@ class Poller {
   }
 
   async #load(url) {
-    const start = performance.now();
+    this.#startedAt = performance.now();
+    this.#epoch = Poller.#currentEpoch;
+    this.#isHastened = false;
     this.#url = url;
     this.#isLoading = true;
     try {
       this.data = await callApi(url);
+      this.dataUrl = url;
       this.error = "";
     } catch (error) { this.error = error.message; }
     this.#isLoading = false;
-    // A node that answers slowly is asked less often.
-    this.#dueAt = start + Math.max(this.#intervalMs, 3 * (performance.now() - start));
+    this.#elapsedMs = performance.now() - this.#startedAt;
     scheduleRender();
   }
 }

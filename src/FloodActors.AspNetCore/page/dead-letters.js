@@ -11,69 +11,112 @@ const readQueues = () => [...readGroups().map(groupQueue), ...readSubscriptions(
 const deadLetterLink = ({ url, size }) => size === 0 ? "0"
   : h("a", { href: url, class: "badge bad", "aria-label": count(size, "dead letter") }, number(size));
 
-/** The queue that is shown. It has its own poller and result, so a late response never appears under another queue. */
-let openQueue = null;
+const deadLetterList = new PagedList("api/dead-letters", "deadLetters", 5000);
+const chosenQueue = ({ group, subscription, topic } = route.parameters) => queueOf({ group, subscription, topic });
+const groupOfQueue = queue => readGroups().find(group => groupQueue(group).url === queue.url);
 
 function showDeadLetters() {
   const queues = readQueues();
   // The URL records the default queue, so that the buttons do not switch to another one when this one becomes empty.
-  if (!queueOf(route.parameters).name && queues.length > 0) setParameters(queues[0].selector);
-  const { group, subscription, topic } = route.parameters, chosen = queueOf({ group, subscription, topic });
-  if (chosen.url !== openQueue?.url) openQueue = { ...chosen, poller: new Poller(5000) };
-  const size = queues.find(queue => queue.url === chosen.url)?.size;
-  if (size !== openQueue.size) openQueue.poller.expire();
-  openQueue.size = size;
+  if (!chosenQueue().name && queues.length > 0) setParameters(queues[0].selector);
+  const chosen = chosenQueue(), size = queues.find(queue => queue.url === chosen.url)?.size ?? 0;
+  if (size !== deadLetterList.page?.total) deadLetterList.poller.hasten();
 
   render(byId("queues"), queues.map(({ url, name, selector, size }) =>
     h("a", { key: url, href: url, "aria-current": url === chosen.url },
       h("span", {}, name, " ", h("small", { class: "soft" }, selector.topic)), " ", badge("bad", number(size)))));
-  render(byId("queue"), chosen.name ? queueView(openQueue) : groupPoller.notice || placeholder("No dead letters."));
+  render(byId("queue"), chosen.name ? queueView(chosen) : groupPoller.notice || placeholder("No dead letters."));
 }
 
 function queueView(queue) {
-  const list = queue.poller.read(withQuery("api/dead-letters", queue.selector));
-  const { total, deadLetters } = list ?? { total: 0, deadLetters: [] }, disabled = total === 0;
-  const columns = { Message: "", Reason: "", Attempts: "number optional", Age: "time soft", Actions: "actions" };
+  const filter = { find: searchText() || undefined, cause: route.parameters.cause || undefined };
+  const page = deadLetterList.read(queue.selector, { order: "newest", ...filter });
+  const { rows, selection } = deadLetterList, group = groupOfQueue(queue), isFiltered = filter.find || filter.cause;
+  const columns = {
+    Select: mayChange && "select", Message: "lead", Reason: "whole", Attempts: "number labelled",
+    "Last failure": "time labelled", Actions: mayChange && "actions",
+  };
+  const selectAll = deadLetterList.checkbox("Select all on this page", rows.map(dead => dead.id));
   return [
-    h("div", { class: "tools" }, h("h3", {}, "Dead letters of " + queue.name),
-      h("button", { disabled, onclick: () => changeDeadLetters(queue, "retry") }, "Retry all"),
-      h("button", { disabled, class: "bad", onclick: () => changeDeadLetters(queue, "discard") }, "Discard all")),
-    h("p", { class: "note" },
-      toned("soft", total > 0 && count(total, "message")
-        + (total > deadLetters.length ? `; the oldest ${deadLetters.length} are shown. ` : ". ")),
-      h("span", { role: "status" }, queue.result)),
-    h("div", { key: queue.url, class: "scroll" }, queue.poller.notice,
-      list && (table(columns, deadLetters.map(dead => deadLetterRow(queue, dead)))
-        || placeholder("The queue is empty."))),
+    h("div", { class: "tools" },
+      h("h3", {}, "Dead letters of " + queue.name), group && pauseButton(group),
+      selection.length > 0 ? queueButtons(queue, { ids: selection }, { suffix: ` ${selection.length} selected` })
+        : page?.matches > 0 && queueButtons(queue, filter, { suffix: isFiltered ? " all matches" : " all" })),
+    note(pauseText(group?.pause), "warn"), note(olderMembersText(group?.pause), "bad"),
+    page?.unsearched > 0
+      && note(`The queue is too large to read at once: ${count(page.unsearched, "message")} not searched.`, "warn"),
+    page && causesView(queue, page, filter),
+    deadLetterList.view(table(columns, rows.map(dead => deadLetterRow(queue, dead)), { Select: selectAll }), {
+      empty: isFiltered ? "No dead letter matches." : "The queue is empty.", total: page?.matches,
+      remark: selection.length > 0 && "The list stands still while rows are selected.",
+    }),
   ];
 }
 
+function causesView(queue, { causes, otherCauses }, { find, cause: chosen }) {
+  return (causes.length > 0 || chosen) && h("section", { key: "causes", id: "causes", "aria-label": "Causes" },
+    h("h4", { class: "soft" }, count(causes.length + otherCauses, "cause"),
+      otherCauses > 0 && `, of which the ${causes.length} largest are shown`,
+      chosen && [" · ", link(urlOf("dead-letters", { ...queue.selector, find }), "Show all causes")]),
+    h("ul", {}, causes.map(({ cause, label, count: size }) => h("li", { key: cause },
+      button([h("b", {}, number(size)), " ", clipped(label)],
+        () => setParameters({ cause: cause !== chosen && cause }),
+        { key: "filter", class: "cause", "aria-pressed": String(cause === chosen) }),
+      queueButtons(queue, { find, cause }, { size: "small", subject: "the cause " + label })))));
+}
+
 function deadLetterRow(queue, dead) {
-  const actions = ["Retry", "Discard"].map(label =>
-    h("button", { class: "small", onclick: () => changeDeadLetters(queue, label.toLowerCase(), dead.id) }, label));
   return {
-    key: dead.id, class: "opens", onclick: event => { if (!event.target.closest(".actions")) openDeadLetter(dead); },
-    cells: [preview(dead.message), clipped(dead.reason), number(dead.attempts), age(dead.since), actions],
+    ...opensDetails({ open: dead.id }, dead),
+    cells: [
+      deadLetterList.checkbox("Select " + payloadText(dead.message).slice(0, 60), [dead.id]),
+      [preview(dead.message), dead.retrying && badge("warn", "retry requested")], clipped(dead.reason),
+      number(dead.attempts), h("span", { title: dateAndTime(dead.lastFailure) }, age(dead.lastFailure) + " ago"),
+      queueButtons(queue, { ids: [dead.id] }, { size: "small" }),
+    ],
   };
 }
 
-function openDeadLetter({ id, message, reason, exception, attempts, since }) {
-  openMessage("Dead letter", message, { Time: dateAndTime(since), Reason: reason, Attempts: number(attempts) },
-    copyable("Stack trace", exception?.replaceAll("\r\n", "\n")), copyable("Message id", id));
+const deadLetterDetails = {
+  title: "Dead letter", intervalMs: 2000, missing: "The queue no longer has this message.",
+  url: ({ open: id }) => withQuery("api/dead-letters", { ...chosenQueue().selector, id }),
+  pick: response => response.deadLetters[0],
+  actions: dead => queueButtons(chosenQueue(), { ids: [dead.id] }),
+  view: ({ id, traceId, message, reason, exception, attempts, since, lastFailure, retrying }) =>
+    messageView({ ...message, id, traceId }, {
+      Time: null, "In queue since": dateAndTime(since), "Last failure": dateAndTime(lastFailure), Reason: reason,
+      Attempts: [number(attempts), " ", retrying && badge("warn", "retry requested")],
+    }, copyable("Stack trace", exception?.replaceAll("\r\n", "\n"))),
+};
+
+/** The Retry and Discard buttons for a `target`, which has `ids`, or else an optional `find` and `cause`. */
+function queueButtons(queue, target, { suffix = "", size, subject } = {}) {
+  return ["Retry", "Discard"].map(verb => action(verb + suffix, () => perform(() => requestChange(queue, verb, target)),
+    { key: verb, class: size, "aria-label": subject && `${verb} ${subject}` }));
 }
 
-/** Retries or discards one message, or the whole queue if there is no id. */
-async function changeDeadLetters(queue, action, id) {
-  const subject = id ? "this message" : "every dead letter of " + visible(queue.name);
-  if (action === "discard" && !confirm(`Discard ${subject}? A discarded message is never delivered again.`)) return;
-  queue.result = "Working…";
-  scheduleRender();
-  try {
-    const result = await callApi("api/dead-letters/" + action, { ...queue.selector, ...id ? { id } : { all: true } });
-    queue.result = result.count === 0 ? `The queue no longer has ${id ? "this message" : "any messages"}.`
-      : `${action === "retry" ? "Requested a retry of" : "Discarded"} ${count(result.count, "message")}.`;
-  } catch (error) { queue.result = toned("bad", error.message); }
-  queue.poller.expire();
-  groupPoller.expire();
-  scheduleRender();
+/** Asks before anything but the retry of one row. The node counts again, because the list can be outdated. */
+async function requestChange(queue, verb, target) {
+  const { ids, find, cause } = target, change = () => changeDeadLetters(queue, verb, target);
+  if (verb === "Retry" && ids?.length === 1) return change();
+  const counts = !ids && await callApi(withQuery("api/dead-letters", { ...queue.selector, find, cause, limit: "0" }));
+  const size = ids ? ids.length : find || cause ? counts.matches : counts.total;
+  if (size === 0) return "The queue no longer has such messages.";
+  const content = [
+    cause && h("p", {}, "Cause: ", h("b", {}, counts.causes.find(one => one.cause === cause)?.label ?? cause)),
+    find && h("p", {}, "Search: ", h("b", {}, find)),
+    h("p", {}, verb === "Discard" ? "A discarded message is never delivered again."
+      : `The handler runs again for each message${groupOfQueue(queue)?.pause ? " when the group is resumed" : ""}.`),
+  ];
+  const title = `${verb} ${count(size, "dead letter")} of ${queue.name}?`;
+  confirmChange({ title, content, label: verb, isDestructive: verb === "Discard" }, change);
+  return null;
+}
+
+async function changeDeadLetters(queue, verb, target) {
+  const messages = target.ids || target.find || target.cause ? target : { all: true };
+  const result = await callApi("api/dead-letters/" + verb.toLowerCase(), { ...queue.selector, ...messages });
+  deadLetterList.select(target.ids ?? deadLetterList.selection, false);
+  return result.count === 0 ? "The queue no longer has such messages."
+    : `${verb === "Retry" ? "Requested a retry of" : "Discarded"} ${count(result.count, "message")}.`;
 }

@@ -3,8 +3,12 @@
 const byId = id => document.getElementById(id);
 const svgTags = new Set(["svg", "g", "line", "circle", "path", "text", "title"]);
 
-/** Describes an element. `key` identifies it among its siblings. Children that are null, false or "" are omitted. */
-const h = (tag, { key, onclick, ...attributes }, ...children) => ({ tag, key, onclick, attributes, children });
+/**
+ * Describes an element. `key` identifies it among its siblings, and `properties` holds state that no attribute sets.
+ * Children that are null, false or "" are omitted.
+ */
+const h = (tag, { key, onclick, properties, ...attributes }, ...children) =>
+  ({ tag, key, properties: { onclick, ...properties }, attributes, children });
 
 /** Updates an element's children in place, so that focus, selected text and a click in progress survive. */
 function render(parent, ...children) {
@@ -29,7 +33,7 @@ function createNode(tag) {
   return svgTags.has(tag) ? document.createElementNS("http://www.w3.org/2000/svg", tag) : document.createElement(tag);
 }
 
-function updateElement(element, { attributes, onclick, children }) {
+function updateElement(element, { attributes, properties, children }) {
   const previous = element.view?.attributes ?? {};
   for (const name in { ...previous, ...attributes }) {
     const value = attributes[name];
@@ -37,7 +41,7 @@ function updateElement(element, { attributes, onclick, children }) {
     if ((value ?? false) === false) element.removeAttribute(name);
     else element.setAttribute(name, name === "title" ? visible(value) : value);
   }
-  element.onclick = onclick;
+  Object.assign(element, properties);
   render(element, children);
 }
 
@@ -46,18 +50,27 @@ const toned = (tone, ...content) => h("span", { class: tone }, content);
 const badge = (tone, text) => h("span", { class: "badge " + tone }, text);
 const link = (href, ...content) => h("a", { href }, content);
 const note = (text, tone = "soft") => text && h("p", { class: "note " + tone }, text);
+const failureNote = text => h("p", { class: "note bad", role: "alert" }, text);
 const omissionNote = (shown, total, what) =>
   total > shown && note(`${shown} of ${count(total, what)} are shown. The filter finds the others.`);
 const placeholder = text => h("p", { class: "placeholder" }, text);
 const card = (title, ...content) =>
   h("section", { key: title, class: "card", "aria-label": title }, h("h3", {}, title), content);
 
-/** `columns` maps each heading to the CSS classes of its cells. A row has its `cells` and any attributes. */
-function table(columns, rows) {
-  const classes = Object.values(columns);
-  const headings = Object.keys(columns).map((text, i) => h("th", { scope: "col", class: classes[i] }, text));
-  const row = ({ cells, ...attributes }) =>
-    h("tr", attributes, cells.map((cell, i) => h("td", { class: classes[i] }, cell)));
+/** A button without a handler is disabled, in a way that keeps the keyboard's focus on it. */
+const button = (label, onclick, attributes) =>
+  h("button", { key: label, type: "button", onclick, "aria-disabled": !onclick && "true", ...attributes }, label);
+
+/**
+ * `columns` maps each heading to the CSS classes of its cells, or to false to omit the column. A row has its `cells`
+ * and any attributes. `controls` maps a heading to an element that replaces its text.
+ */
+function table(columns, rows, controls = {}) {
+  const names = Object.keys(columns);
+  const cell = (tag, name, content) => columns[name] !== false
+    && h(tag, { key: name, scope: tag === "th" && "col", class: columns[name], "data-label": name }, content);
+  const headings = names.map(name => cell("th", name, controls[name] ?? name));
+  const row = ({ cells, ...attributes }) => h("tr", attributes, cells.map((one, i) => cell("td", names[i], one)));
   return rows.length > 0 && h("table", {}, h("thead", {}, h("tr", {}, headings)), h("tbody", {}, rows.map(row)));
 }
 
@@ -86,5 +99,5 @@ document.addEventListener("keydown", event => {
   while (row && !row.querySelector("a, button")) row = row[direction];
   if (!row) return;
   event.preventDefault();
-  row.querySelector("a, button").focus();
+  (event.target.matches("input") && row.querySelector("input") || row.querySelector("a, button")).focus();
 });

@@ -18,7 +18,8 @@ function graphNodes() {
 }
 
 /** Draws the nodes on an ellipse, starting with this node. Units are pixels, so text has one size on every screen. */
-function showGraph() {
+function showGraph(parent) {
+  if (byId("network").parentNode !== parent) parent.prepend(byId("network"));
   const all = graphNodes(), { width, height } = byId("graph").getBoundingClientRect();
   const isNotable = node => node.self || (node.health ?? "connected") !== "connected";
   const nodes = all.filter((node, i) => i < maxDrawnNodes || isNotable(node));

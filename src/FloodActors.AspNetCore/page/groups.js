@@ -4,7 +4,8 @@ const maxShownGroups = 200, maxStreamedSubscriptions = 50, stuckAfterMs = 60_000
 
 /** Returns the groups, those that need an operator first. */
 const readGroups = () => (groupPoller.read("api/groups")?.groups ?? [])
-  .toSorted((a, b) => a.healthy - b.healthy || !a.deadLetters - !b.deadLetters || compareNames(a.name, b.name));
+  .toSorted((a, b) => a.healthy - b.healthy || !a.pause - !b.pause
+    || !a.deadLetters - !b.deadLetters || compareNames(a.name, b.name));
 
 /** Returns the durable subscriptions, without those that only store a group's offset. */
 function readSubscriptions() {
@@ -18,9 +19,9 @@ function readSubscriptions() {
 const blockageOf = subscription => subscription.trouble
   || (subscription.runningMs > stuckAfterMs && `A handler has run for ${age(Date.now() - subscription.runningMs)}.`);
 const groupUrl = group => urlOf("groups", { group: group.name, topic: group.topic });
-const stateBadge = name => badge(
-  name === "active" ? "good" : ["no-quorum", "no-members", "paused"].includes(name) ? "bad" : "warn",
-  name.replace("-", " "));
+const stateTones = { active: "good", "no-quorum": "bad", "no-members": "bad", paused: "bad" };
+const stateLabels = { paused: "paused by failures" };
+const stateBadge = name => badge(stateTones[name] ?? "warn", stateLabels[name] ?? name.replaceAll("-", " "));
 
 function showGroups() {
   const { find = "", group: name, topic = null } = route.parameters;
@@ -36,21 +37,32 @@ function groupList(find) {
     groupTable(groups.slice(0, maxShownGroups)) || note(find ? "No group matches." : "No groups."));
 }
 
-function groupTable(groups) {
+/** The overview's table `isBrief`. */
+function groupTable(groups, isBrief = false) {
   const columns = {
-    Group: "wrap", Topic: "optional", State: "state", Members: "number optional", "In flight": "number optional",
-    Lag: "number", "Dead letters": "number",
+    Group: "wrap lead", Topic: !isBrief && "name optional", State: "state",
+    Members: !isBrief && "number spare", "In flight": !isBrief && "number spare", Rate: "number labelled",
+    Lag: "number labelled", "Oldest waiting": "number labelled", "Dead letters": "number labelled",
+    Actions: !isBrief && mayChange && "actions single",
   };
-  return table(columns, groups.map(group => ({
+  return groups.length > 0 && h("div", { key: "groups", class: "groups stacked" }, table(columns, groups.map(group => ({
     key: groupUrl(group),
     cells: [
-      [link(groupUrl(group), h("b", {}, group.name)), " ", !group.healthy && badge("bad", "unhealthy")],
-      clipped(group.topic) ?? toned("soft", "singleton task"), stateBadge(group.state), number(group.members.length),
-      ...group.topic === null ? ["", "", ""] : [
-        number(sum(group.members, member => member.inFlight)), number(group.lag), deadLetterLink(groupQueue(group)),
+      [
+        link(groupUrl(group), h("b", {}, group.name)), " ", !group.healthy && badge("bad", "unhealthy"),
+        !isBrief && group.pause && [
+          h("small", { class: "soft" }, "Paused " + pausePeriod(group.pause)),
+          h("small", { class: "bad" }, olderMembersText(group.pause)),
+        ],
       ],
+      clipped(group.topic) ?? toned("soft", "singleton task"), stateBadge(group.state), number(group.members.length),
+      ...group.topic === null ? ["", "", "", "", ""] : [
+        number(sum(group.members, member => member.inFlight)), perSecond(group.rate), number(group.lag),
+        group.oldestWaiting ? age(group.oldestWaiting) : "–", deadLetterLink(groupQueue(group)),
+      ],
+      pauseButton(group, "small"),
     ],
-  })));
+  }))));
 }
 
 function groupDetails(name, topic) {

@@ -1,7 +1,10 @@
 // Follows the node's events, and renders the header and the current page.
 const pages = {
-  overview: showOverview, messages: showMessages, topics: showTopics, groups: showGroups,
+  overview: showOverview, messages: showMessages, topics: showTopics, groups: showGroups, scheduled: showScheduled,
   "dead-letters": showDeadLetters, maps: showMaps, nodes: showNodes,
+};
+const detailsOfPages = {
+  messages: messageDetails, scheduled: scheduledDetails, "dead-letters": deadLetterDetails, maps: valueDetails,
 };
 const firstRetryMs = 500, maxRetryMs = 5000;
 
@@ -24,12 +27,13 @@ function renderAll() {
   byId("connecting").hidden = true;
   document.title = `${byId(route.page).querySelector("h2").textContent} · ${visible(state.name)} · flood`;
   pages[route.page]();
+  showDetails(detailsOfPages[route.page]);
+  showResult();
 }
 
 /** The history is the first event of a connection. The node then sends its messages and values again. */
 function receiveHistory({ counts }) {
   feed.isOutdated = true;
-  recentValues.clear();
   samples = [];
   counts.forEach(addSample);
 }
@@ -47,11 +51,11 @@ function receiveStatus(status) {
 async function followNode() {
   const handlers = { history: receiveHistory, status: receiveStatus, messages: receiveMessages, values: receiveValues };
   for (let retryMs = firstRetryMs; ; retryMs = Math.min(2 * retryMs, maxRetryMs)) {
-    connectionProblem = await readEvents((name, data) => {
+    connectionProblem = await checkAccess().then(() => readEvents((name, data) => {
       retryMs = firstRetryMs;
       handlers[name]?.(data);
       scheduleRender();
-    }).catch(() => "node not responding");
+    })).catch(() => "node not responding");
     scheduleRender();
     await new Promise(done => setTimeout(done, retryMs));
   }

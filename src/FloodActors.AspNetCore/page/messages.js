@@ -1,4 +1,6 @@
-// The Messages page. More messages are buffered than shown, so a search also finds those that have left the list.
+// The Messages page. Its history comes from the node's store or catch-up window, and its live view from the stream.
+// The live view buffers more messages than it shows, so a search also finds those that have left the list.
+const historyList = new PagedList("api/history", "messages", 3000), topicMapPoller = new Poller(30_000);
 const shownMessages = 200, maxBufferedMessages = 2000, maxFilterOptions = 100;
 
 /** `lines` holds messages and notices, newest first. `listed` is the same list, except during a pause. */
@@ -20,7 +22,7 @@ function noticeOf(event) {
 function receiveMessages({ events, passedOver }) {
   if (feed.isOutdated) Object.assign(feed, { lines: [], passedOver: 0, isOutdated: false });
   const lines = events.filter(event => event.event === "message" || noticeOf(event))
-    .map(event => ({ time: Date.now(), ...event, id: ++feed.lastId, notice: noticeOf(event) }));
+    .map(event => ({ time: Date.now(), ...event, lineId: ++feed.lastId, notice: noticeOf(event) }));
   feed.lines = [...lines.reverse(), ...feed.lines].slice(0, maxBufferedMessages);
   feed.passedOver += passedOver;
   feed.sincePause += lines.filter(line => !line.notice).length;
@@ -37,18 +39,57 @@ function matchesFilters(line) {
 function showMessages() {
   // The rows also stand still during a click and behind the details, so that the user keeps their place.
   if (!feed.isPaused && !byId("details").open && !byId("log").matches(":active")) feed.listed = feed.lines;
+  const view = route.parameters.view || (route.parameters.topic ? "history" : "live"), isLive = view === "live";
+  if (byId("view").value !== view) byId("view").value = view;
   render(byId("pause"), !feed.isPaused ? "Pause"
-    : feed.sincePause ? `Resume (${number(feed.sincePause)} new)` : "Resume");
-  showFilter(byId("publisher"), "All publishers", feed.listed.map(publisherOf));
-  showFilter(byId("topic"), "All topics", feed.listed.map(line => line.topic));
+    : isLive && feed.sincePause ? `Resume (${number(feed.sincePause)} new)` : "Resume");
   suggestTopics();
+  const knownTopics = suggestionPoller.data?.topics.filter(isPublishable) ?? [];
+  byId("publisher").hidden = !isLive;
+  showFilter(byId("publisher"), "All publishers", feed.listed.map(publisherOf));
+  showFilter(byId("topic"), "All topics", [...feed.listed, ...knownTopics].map(one => one.topic));
+  render(byId("log"), isLive ? liveView() : historyView());
+  render(byId("passed-over"),
+    isLive && feed.passedOver && `${count(feed.passedOver, "message")} not shown (rate too high)`);
+}
+
+function liveView() {
+  const { find, topic } = route.parameters;
+  return [
+    (find || topic) && note(["The live view has only the last messages. ",
+      link(urlOf("messages", { view: "history", topic, find }), "Search the history")]),
+    h("div", { key: "live", class: "scroll" }, messageTable(feed.listed.filter(matchesFilters).slice(0, shownMessages))
+      || placeholder(feed.listed.length > 0 ? "No recent message matches." : "No messages yet.")),
+  ];
+}
+
+function historyView() {
+  const { topic } = route.parameters, find = searchText();
+  const isHeld = feed.isPaused || byId("details").open || !historyList.isFirstPage;
+  const page = historyList.read({ topic }, { find }, isHeld);
+  const isMap = topic && page?.messages.length === 0
+    && topicMapPoller.read(withQuery("api/maps", { find: topic }))?.maps.some(map => map.name === topic);
+  return [
+    isMap && note(["This topic is a map. ", link(urlOf("maps", { map: topic }), "Show its values")]),
+    historyList.view(messageTable(historyList.rows),
+      { empty: find ? "No message matches." : "This node retains no such messages.", remark: page && extentOf(page) }),
+  ];
+}
+
+/** Says how far the node has looked, because the work of one request is limited. */
+function extentOf({ source, scannedTo, next }) {
+  const place = source === "store" ? "store" : "catch-up window";
+  return next ? `Searched the ${place}${scannedTo ? " back to " + moment(scannedTo) : " in part"}.`
+    : `Searched the whole ${place}.`;
+}
+
+function messageTable(lines) {
+  const hasDates = lines.length > 0 && moment(lines.at(-1).time) !== clock(lines.at(-1).time);
   const columns = {
-    Time: "time soft", Publisher: "name publisher optional", Topic: "name", Key: "key optional", Payload: "",
+    Time: hasDates ? "date wrap soft" : "time soft", Publisher: "name publisher optional", Topic: "name",
+    Key: lines.some(line => line.key) && "key optional", Payload: "",
   };
-  byId("log").classList.toggle("keyless", !feed.listed.some(line => line.key));
-  render(byId("log"), table(columns, feed.listed.filter(matchesFilters).slice(0, shownMessages).map(messageRow))
-    || placeholder(feed.listed.length > 0 ? "No recent message matches." : "No messages yet."));
-  render(byId("passed-over"), feed.passedOver && `${count(feed.passedOver, "message")} not shown (rate too high)`);
+  return table(columns, lines.map(line => messageRow(line, hasDates ? dateAndTime(line.time) : clock(line.time))));
 }
 
 function showFilter(select, label, names) {
@@ -58,19 +99,29 @@ function showFilter(select, label, names) {
   if (select.value !== chosen) select.value = chosen;
 }
 
-const noticeRow = ({ id, time, notice }) => ({
-  key: id, class: "opens notice", onclick: () => openDetails("Notice", copyable("Text", notice)),
-  cells: [clock(time), "", "", "", preview({ payload: notice })],
-});
-
-function messageRow(line) {
-  if (line.notice) return noticeRow(line);
-  const path = line.peer ? `Received from ${line.peer}, ${count(line.hops, "hop")}` : "Published on this node";
-  return {
-    key: line.id, class: "opens", onclick: () => openMessage("Message", line, { Route: path }),
-    cells: [clock(line.time), clipped(publisherOf(line)), clipped(line.topic), clipped(line.key), preview(line)],
+function messageRow(line, time) {
+  const { id, lineId, notice, topic, key, position } = line;
+  return notice ? {
+    ...opensDetails({ open: "notice" }, line), key: lineId, class: "opens notice",
+    cells: [time, "", "", "", preview({ payload: notice })],
+  } : {
+    ...opensDetails({ open: id, in: topic, key, position }, line),
+    cells: [time, clipped(publisherOf(line)), clipped(topic), clipped(key), preview(line)],
   };
 }
+
+/** A message never changes, so it is requested only if its row is missing or truncated. No node retains a notice. */
+const messageDetails = {
+  title: "Message", intervalMs: Infinity,
+  missing: "This node did not find the message. It may have been deleted or replaced.",
+  url: ({ open: id, in: topic, key, position }, known) => id !== "notice" && (!known || known.size)
+    && (key ? valueUrl(topic, key) : withQuery("api/history", { id, topic, position })),
+  pick: (response, { open: id }) => (response.messages ?? response.values).find(message => message.id === id),
+  view: line => line.notice ? copyable("Text", line.notice) : messageView(line, {
+    Route: line.peer ? `Received from ${line.peer}, ${count(line.hops, "hop")}`
+      : line.hops > 0 ? count(line.hops, "hop") : "Published on this node",
+  }),
+};
 
 byId("pause").addEventListener("click", () => {
   byId("pause").ariaPressed = feed.isPaused = !feed.isPaused;

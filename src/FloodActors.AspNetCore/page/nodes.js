@@ -30,6 +30,7 @@ function showNodes() {
     card("All nodes", nodePoller.notice, nodeTable()),
     card("Active publishers", publisherTable() || note("None.")));
   render(byId("node-facts"), state.stats.store && storeCard(state.stats.store), statisticsCard(state.stats));
+  showGraph(byId("node-column"));
 }
 
 function peerTable() {

@@ -12,6 +12,10 @@ function readProblems() {
     readPeers().filter(peer => peer.health !== "connected")
       .map(({ peer, health }) => problem(urlOf("nodes"), peer, `The peer is ${health}.`, linkTones[health])),
     readGroups().map(group => group.problems.map(fault => problem(groupUrl(group), group.name, fault))),
+    readGroups().filter(group => group.pause).map(group => problem(groupUrl(group), group.name,
+      [pauseText(group.pause), " ", olderMembersText(group.pause)], olderMembersText(group.pause) ? "bad" : "warn")),
+    state.undecodable.map(one =>
+      problem(undecodableUrl(one.map), one.map, `This node cannot decode ${count(one.count, "value")}.`)),
     readSubscriptions().filter(blockageOf)
       .map(one => problem(urlOf("groups", { find: one.subscriber }), one.subscriber, blockageOf(one))),
     readQueues().map(queue => problem(queue.url, queue.name, count(queue.size, "dead letter"))),
@@ -20,18 +24,25 @@ function readProblems() {
 
 function showOverview() {
   const problems = readProblems().map(({ url, subject, text, tone }) =>
-    h("a", { key: url + subject, href: url, class: "problem" }, h("b", { class: "dot " + tone }, subject), " ", text));
+    h("a", { key: url + subject + tone, href: url, class: "problem" },
+      h("b", { class: "dot " + tone }, subject), " ", text));
   render(byId("problem-count"), problems.length > 0 && count(problems.length, "problem"));
   render(byId("problems"),
     problems.length > 0 ? problems : groupPoller.notice || note("Nothing needs attention.", "dot good"));
   render(byId("rates"), Object.entries(rates).map(rateChart));
-  render(byId("activity"), busiestTopics(), groupSummary());
+  render(byId("busiest"), busiestTopics());
 
   // A loopback address is unreachable from other machines.
   byId("loopback").hidden = !/(^|@)(127\.|localhost:|\[::1\])/.test(state.address);
   byId("alone").hidden = state.peers.length > 0;
   render(byId("join"), copyable("Command that adds a peer", state.join));
-  showGraph();
+
+  // A flood without groups has no jobs to show, and shows its nodes in their place.
+  const groups = readGroups().sort((a, b) => b.lag - a.lag);
+  byId("jobs").hidden = groups.length === 0;
+  byId("no-jobs").hidden = groups.length > 0 || !(groupPoller.data || groupPoller.error);
+  if (groups.length > 0) render(byId("jobs"), jobChart(), groupSummary(groups));
+  else showGraph(byId("no-jobs"));
 }
 
 function busiestTopics() {
@@ -48,12 +59,10 @@ function busiestTopics() {
     rows && (table({ Topic: "", Messages: "number large", Rate: "number" }, rows) || note("No topics yet.")));
 }
 
-function groupSummary() {
-  const rows = readGroups().sort((a, b) => b.lag - a.lag).slice(0, overviewRows).map(group => ({
-    key: groupUrl(group),
-    cells: [link(groupUrl(group), group.name), stateBadge(group.state), group.topic && number(group.lag)],
-  }));
-  return rows.length > 0 && card("Groups by lag", table({ Group: "", State: "state", Lag: "number" }, rows));
+function groupSummary(groups) {
+  return h("section", { class: "card list", "aria-label": "Groups by lag" },
+    h("div", { class: "tools" }, h("h3", {}, "Groups by lag"), link(urlOf("groups"), count(groups.length, "group"))),
+    h("div", { class: "scroll" }, groupTable(groups.slice(0, maxShownGroups), true)));
 }
 
 /** Shows the header's summary, which is green only if nothing needs attention, and the counts in the navigation. */
@@ -63,8 +72,10 @@ function showSummary() {
   const deadLetters = sum(readQueues(), queue => queue.size);
   const unhealthy = readGroups().filter(group => !group.healthy).length;
   const blocked = readSubscriptions().filter(blockageOf).length;
-  for (const [page, n] of [["groups", unhealthy + blocked], ["dead-letters", deadLetters], ["nodes", disconnected]])
-    render(byId(page + "-badge"), n > 0 && badge("bad", number(n)));
+  const paused = readGroups().filter(group => group.pause).length;
+  const undecodable = sum(state.undecodable, one => one.count);
+  const counts = { groups: unhealthy + blocked, "dead-letters": deadLetters, maps: undecodable, nodes: disconnected };
+  for (const [page, n] of Object.entries(counts)) render(byId(page + "-badge"), n > 0 && badge("bad", number(n)));
 
   const links = peers.length === 0 ? "no peers yet" : count(state.stats.peers, "link")
     + (disconnected ? `, ${disconnected} disconnected` : "") + (lagging ? `, ${lagging} lagging` : "");
@@ -72,6 +83,8 @@ function showSummary() {
     deadLetters && link(urlOf("dead-letters"), count(deadLetters, "dead letter")),
     unhealthy && link(urlOf("groups"), count(unhealthy, "unhealthy group")),
     blocked && link(urlOf("groups"), count(blocked, "blocked subscription")),
+    paused && link(urlOf("groups"), count(paused, "paused group")),
+    undecodable && link(urlOf("maps"), count(undecodable, "undecodable value")),
     state.stats.store?.failure && link(urlOf("nodes"), "store failing"),
   ].filter(Boolean);
   const tones = readProblems().map(problem => problem.tone);

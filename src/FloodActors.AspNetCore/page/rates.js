@@ -18,18 +18,30 @@ function addSample(sample) {
 const rateBetween = (from, to, read) => Math.max(0, read(to) - read(from)) * 1000 / Math.max(1, to.at - from.at);
 const currentRate = read => samples.length > 1 ? rateBetween(samples.at(-2), samples.at(-1), read) : 0;
 
-/** The chart spans the available history, from half a minute up to `chartSeconds`. */
+const ratePoints = (read, intervals = 1) => samples.slice(1)
+  .map((sample, i) => ({ at: sample.at, rate: rateBetween(samples[Math.max(0, i + 1 - intervals)], sample, read) }));
+const peakOf = points => Math.max(0, ...points.map(point => point.rate));
+
+/** A chart spans the available history, from half a minute up to `chartSeconds`. */
+const chartSpanMs = () => Math.max(30_000, samples.length > 1 ? samples.at(-1).at - samples[1].at : 0);
+
+/** Draws each series' `points` in its `tone`, on a scale from zero to the rate `top`. */
+function chart(top, series) {
+  const x = point => (100 - 100 * (samples.at(-1).at - point.at) / chartSpanMs()).toFixed(2);
+  return h("svg", { class: "chart", viewBox: "0 0 100 100", preserveAspectRatio: "none", "aria-hidden": true },
+    series.map(({ tone, points }) => {
+      const line = "M" + points.map(point => `${x(point)} ${(99 - 98 * point.rate / top).toFixed(1)}`).join("L");
+      return points.length > 0 && h("g", { class: tone },
+        h("path", { d: line }), h("path", { class: "area", d: `${line}V100H${x(points[0])}` }));
+    }));
+}
+
 function rateChart([label, read]) {
-  const points = samples.slice(1).map((sample, i) => ({ at: sample.at, rate: rateBetween(samples[i], sample, read) }));
-  const peak = Math.max(0, ...points.map(point => point.rate));
-  const end = samples.at(-1)?.at, spanMs = Math.max(30_000, points.length && end - points[0].at);
-  const x = point => (100 - 100 * (end - point.at) / spanMs).toFixed(2);
-  const line = "M" + points.map(point => `${x(point)} ${(39 - 37 * point.rate / (peak || 1)).toFixed(1)}`).join("L");
+  const points = ratePoints(read), peak = peakOf(points);
   return h("figure", { class: "card" },
     h("figcaption", {}, toned("soft", label), h("b", {}, connectionProblem ? "–" : perSecond(currentRate(read))),
-      h("small", { class: "soft" }, `peak ${perSecond(peak)} in ${age(Date.now() - spanMs)}`)),
-    h("svg", { viewBox: "0 0 100 40", preserveAspectRatio: "none", "aria-hidden": true },
-      points.length > 0 && [h("path", { d: line }), h("path", { class: "area", d: `${line}V40H${x(points[0])}` })]));
+      h("small", { class: "soft" }, `peak ${perSecond(peak)} in ${duration(chartSpanMs())}`)),
+    chart(peak || 1, [{ tone: "self", points }]));
 }
 
 /** The history has no publishers, so their rates need two samples from this connection. */

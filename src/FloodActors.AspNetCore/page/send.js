@@ -12,9 +12,7 @@ function readSendForm() {
   const text = byId("text").value;
   const topic = byId("to-topic").value.trim() || undefined, key = byId("to-key").value.trim() || undefined;
   if (key && !topic) throw new Error("Enter a topic: a key requires one.");
-  try {
-    return byId("as-json").checked ? { topic, key, json: parseJson(text) } : { topic, key, text };
-  } catch (error) { throw new Error("Invalid JSON: " + error.message); }
+  return byId("as-json").checked ? { topic, key, json: parseTypedJson(text) } : { topic, key, text };
 }
 
 byId("send").addEventListener("submit", async event => {
@@ -23,6 +21,7 @@ byId("send").addEventListener("submit", async event => {
   try {
     const message = readSendForm(), result = await callApi("api/messages", message, "The message was not accepted");
     byId("text").value = "";
+    Poller.expireAll();
     if (!result.new) answer("warn", "Duplicate: a message with the same content already exists.");
     else if (message.topic) answer("good", `Sent to ${message.topic}.`);
     else answer("warn", "Sent without a topic. Only subscribers to all messages receive it.");

@@ -4,19 +4,23 @@ const number = new Intl.NumberFormat("en").format;
 const count = (n, what) => `${number(n)} ${what}${n === 1 ? "" : "s"}`;
 const perSecond = rate => (rate >= 10 || rate === 0 ? number(Math.round(rate)) : rate.toFixed(1)) + "/s";
 const megabytes = bytes => bytes < 1e9 ? (bytes / 1e6).toFixed(1) + "\u00a0MB" : (bytes / 1e9).toFixed(1) + "\u00a0GB";
-const sum = (items, read) => items.reduce((total, item) => total + read(item), 0);
+const sum = (items, read) => items.reduce((total, item, i) => total + read(item, i), 0);
 const compareNames = new Intl.Collator("en", { numeric: true }).compare;
 const anyContains = (texts, part) => texts.some(text => text?.toLowerCase().includes(part.trim().toLowerCase()));
 
 const clockFormat = new Intl.DateTimeFormat([], { timeStyle: "medium", hourCycle: "h23" });
 const clock = time => clockFormat.format(new Date(time));
 const dateAndTime = time => new Date(time).toLocaleString([], { hourCycle: "h23" });
+/** A time, with its date unless that is today. */
+const moment = time => new Date(time).toDateString() === new Date().toDateString() ? clock(time) : dateAndTime(time);
+const age = time => duration(Date.now() - new Date(time));
 
-function age(time) {
-  const seconds = Math.max(0, Math.round((Date.now() - new Date(time)) / 1000));
+function duration(ms) {
+  const seconds = Math.max(0, Math.round(ms / 1000));
   return seconds < 120 ? seconds + "\u00a0s"
     : seconds < 7200 ? Math.round(seconds / 60) + "\u00a0min"
-    : Math.round(seconds / 3600) + "\u00a0h";
+    : seconds < 172_800 ? Math.round(seconds / 3600) + "\u00a0h"
+    : Math.round(seconds / 86_400) + "\u00a0d";
 }
 
 /** Replaces bidirectional and control characters with visible symbols. Line breaks and tabs are preserved. */
@@ -31,6 +35,14 @@ function parseJson(text) {
   if (!JSON.rawJSON || !longNumber.test(text)) return JSON.parse(text);
   return JSON.parse(text, (_, value, { source }) =>
     typeof value === "number" && longNumber.test(source) && String(value) !== source ? JSON.rawJSON(source) : value);
+}
+
+/** Parses the user's input. Where the browser allows it, every number is sent as it was typed, such as 1.50. */
+function parseTypedJson(text) {
+  try {
+    return JSON.parse(text, (_, value, context) =>
+      typeof value === "number" && JSON.rawJSON ? JSON.rawJSON(context.source) : value);
+  } catch (error) { throw new Error("Invalid JSON: " + error.message); }
 }
 
 const payloadText = ({ payload }, indent) =>

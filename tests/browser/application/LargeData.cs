@@ -28,7 +28,7 @@ internal static class LargeData
     private static Task Reject(MessageContext<Order> order) =>
         throw new DeadLetterException($"The customer {order.Value.Customer} has no billing address.");
 
-    private static async Task RepeatAsync(int times, Func<int, Task> action)
+    public static async Task RepeatAsync(int times, Func<int, Task> action)
     {
         foreach (var batch in Enumerable.Range(0, times).Chunk(200)) await Task.WhenAll(batch.Select(action));
     }
