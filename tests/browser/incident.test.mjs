@@ -161,6 +161,7 @@ async function operatorPausesFindsRetriesOneCauseAndResumes() {
   await inspect("pause");
   await answer(page, "Pause billing?", "Pause");
   await row(/^billing Paused since \d.*, until \d.* paused by operator/).waitFor();
+  await see(/^Paused billing\. $/);
   await inspect("groups");
 
   // From here on, every call of the handler succeeds and is recorded.
@@ -186,7 +187,7 @@ async function operatorPausesFindsRetriesOneCauseAndResumes() {
   await row("retry requested").nth(49).waitFor();
   assert.deepEqual((await facts()).billed, []);
 
-  await press(page, "Resume billing");
+  await press(page, "Resume group billing");
   await visit(page, "Overview");
   await row(/^billing active [\d,.]+\/s 0 – 4,900 dead letters$/).waitFor();
   await region("Jobs").getByText(/^Handled \S+ 101 in/).waitFor();
@@ -198,16 +199,19 @@ async function pauseCancelsASingletonTask() {
   await untilService(service => service.isReporting);
   await visit(page, "Groups");
   await press(page, "Pause report");
-  await answer(page, "The task is cancelled", "Pause");
+  await withResponses(/api\/groups\/pause/, result => result.unsupported.push("south"),
+    () => answer(page, "The task is cancelled", "Pause"));
+  await see("Members of an earlier release cannot pause, and keep working: south.");
   await row(/^report Paused since .*until it is resumed/).waitFor();
   await untilService(service => !service.isReporting);
-  assert.equal(await row("earlier release").count(), 0);
+  await row("earlier release").waitFor({ state: "detached" });
 
   await withResponses(/api\/groups$/, ({ groups }) => {
-    groups.find(group => group.name === "report").pause.unsupported = ["south"];
+    groups.find(group => group.name === "report").members
+      .push({ node: "south", state: "active", partitions: 0, inFlight: 0 });
     groups.find(group => group.name === "billing").state = "paused";
   }, async () => {
-    await row(/^report .*earlier release cannot pause, and keep working: south/).waitFor();
+    await row(/^report .*Still working: south. A member of an earlier release cannot pause/).waitFor();
     await row(/^billing orders paused by failures .* Pause billing$/).waitFor();
     await follow(page, "report");
     await inspect("older member");

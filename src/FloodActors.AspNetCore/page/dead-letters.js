@@ -39,10 +39,10 @@ function queueView(queue) {
   const selectAll = deadLetterList.checkbox("Select all on this page", rows.map(dead => dead.id));
   return [
     h("div", { class: "tools" },
-      h("h3", {}, "Dead letters of " + queue.name), group && pauseButton(group),
+      h("h3", {}, "Dead letters of " + queue.name), group && pauseButton(group, { suffix: " group" }),
       selection.length > 0 ? queueButtons(queue, { ids: selection }, { suffix: ` ${selection.length} selected` })
         : page?.matches > 0 && queueButtons(queue, filter, { suffix: isFiltered ? " all matches" : " all" })),
-    note(pauseText(group?.pause), "warn"), note(olderMembersText(group?.pause), "bad"),
+    note(pauseText(group?.pause), "warn"), note(unpausedText(group), "bad"),
     page?.unsearched > 0
       && note(`The queue is too large to read at once: ${count(page.unsearched, "message")} not searched.`, "warn"),
     page && causesView(queue, page, filter),
@@ -116,7 +116,7 @@ async function requestChange(queue, verb, target) {
 async function changeDeadLetters(queue, verb, target) {
   const messages = target.ids || target.find || target.cause ? target : { all: true };
   const result = await callApi("api/dead-letters/" + verb.toLowerCase(), { ...queue.selector, ...messages });
-  deadLetterList.select(target.ids ?? deadLetterList.selection, false);
+  deadLetterList.select(deadLetterList.selection, false);
   return result.count === 0 ? "The queue no longer has such messages."
     : `${verb === "Retry" ? "Requested a retry of" : "Discarded"} ${count(result.count, "message")}.`;
 }

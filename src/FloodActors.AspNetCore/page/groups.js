@@ -52,15 +52,15 @@ function groupTable(groups, isBrief = false) {
         link(groupUrl(group), h("b", {}, group.name)), " ", !group.healthy && badge("bad", "unhealthy"),
         !isBrief && group.pause && [
           h("small", { class: "soft" }, "Paused " + pausePeriod(group.pause)),
-          h("small", { class: "bad" }, olderMembersText(group.pause)),
+          h("small", { class: "bad" }, unpausedText(group)),
         ],
       ],
       clipped(group.topic) ?? toned("soft", "singleton task"), stateBadge(group.state), number(group.members.length),
       ...group.topic === null ? ["", "", "", "", ""] : [
-        number(sum(group.members, member => member.inFlight)), perSecond(group.rate), number(group.lag),
+        number(sum(group.members, member => member.inFlight)), perSecond(group.rate ?? 0), number(group.lag),
         group.oldestWaiting ? age(group.oldestWaiting) : "–", deadLetterLink(groupQueue(group)),
       ],
-      pauseButton(group, "small"),
+      pauseButton(group, { size: "small" }),
     ],
   }))));
 }

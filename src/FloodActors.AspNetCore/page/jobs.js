@@ -2,7 +2,7 @@
 const jobSeries = [["Handled", "good", sample => sample.handled], ["Failed", "bad", sample => sample.failed]];
 
 /** Other nodes report their counts about as often as this node samples them, so a rate spans several samples. */
-const samplesPerJobRate = 3;
+const samplesPerJobRate = 5;
 
 function jobChart() {
   const series = jobSeries.map(([label, tone, read]) => ({

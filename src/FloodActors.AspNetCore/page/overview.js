@@ -13,7 +13,7 @@ function readProblems() {
       .map(({ peer, health }) => problem(urlOf("nodes"), peer, `The peer is ${health}.`, linkTones[health])),
     readGroups().map(group => group.problems.map(fault => problem(groupUrl(group), group.name, fault))),
     readGroups().filter(group => group.pause).map(group => problem(groupUrl(group), group.name,
-      [pauseText(group.pause), " ", olderMembersText(group.pause)], olderMembersText(group.pause) ? "bad" : "warn")),
+      [pauseText(group.pause), " ", unpausedText(group)], unpausedText(group) ? "bad" : "warn")),
     state.undecodable.map(one =>
       problem(undecodableUrl(one.map), one.map, `This node cannot decode ${count(one.count, "value")}.`)),
     readSubscriptions().filter(blockageOf)

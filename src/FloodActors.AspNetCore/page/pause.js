@@ -6,13 +6,18 @@ const pauseDurations = {
 
 const pausePeriod = ({ since, until }) => `since ${moment(since)}, until ${until ? moment(until) : "it is resumed"}`;
 const pauseText = pause => pause && `Paused by an operator ${pausePeriod(pause)}.`;
-const olderMembersText = pause => pause?.unsupported.length > 0
-  && `Members of an earlier release cannot pause, and keep working: ${pause.unsupported.join(", ")}.`;
 
-function pauseButton(group, size) {
+/** Names the members that still work during a pause. */
+function unpausedText(group) {
+  const working = group?.pause ? group.members.filter(member => member.state === "active") : [];
+  return working.length > 0
+    && `Still working: ${working.map(member => member.node).join(", ")}. A member of an earlier release cannot pause.`;
+}
+
+function pauseButton(group, { size, suffix = "" }) {
   const label = group.pause ? "Resume" : "Pause";
-  return action(label, () => group.pause ? perform(() => changePause(group, "resume")) : confirmPause(group),
-    { key: "pause", class: size, "aria-label": `${label} ${group.name}` });
+  return action(label + suffix, () => group.pause ? perform(() => changePause(group, "resume")) : confirmPause(group),
+    { key: "pause", class: size, "aria-label": `${label}${suffix} ${group.name}` });
 }
 
 function confirmPause(group) {
@@ -28,9 +33,12 @@ function confirmPause(group) {
 
 async function changePause({ name, topic }, verb, duration) {
   // The empty topic names a singleton task.
-  const { pause, unconfirmed } = await callApi("api/groups/" + verb, { group: name, topic: topic ?? "", duration });
+  const { unsupported, unconfirmed } =
+    await callApi("api/groups/" + verb, { group: name, topic: topic ?? "", duration });
   return [
-    `${verb === "pause" ? "Paused" : "Resumed"} ${name}. `, toned("bad", olderMembersText(pause)),
-    unconfirmed?.length > 0 && toned("warn", ` These members have not confirmed it yet: ${unconfirmed.join(", ")}.`),
+    `${verb === "pause" ? "Paused" : "Resumed"} ${name}. `,
+    unsupported.length > 0
+      && toned("bad", `Members of an earlier release cannot pause, and keep working: ${unsupported.join(", ")}.`),
+    unconfirmed.length > 0 && toned("warn", ` These members have not confirmed it yet: ${unconfirmed.join(", ")}.`),
   ];
 }
