@@ -104,6 +104,7 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
         IReadOnlyList<PeerInfo> peers = [];
         IReadOnlyList<NamedSubscriber> subscribers = [];
         IReadOnlyList<UndecodableJson> undecodable = [];
+        string? scheduleProblem = null;
         try
         {
             (handled, failed) = await JobCounter.SampleAsync(node.Flood)
@@ -114,6 +115,8 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
             subscribers =
                 await node.Flood.SubscribersAsync().WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
             undecodable = await MapView.ReadUndecodableAsync(node.Flood)
+                .WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
+            scheduleProblem = await ScheduledView.FindProblemAsync(node.Flood)
                 .WaitAsync(HttpApiHandlers.QueryTimeout, context.RequestAborted);
         }
         catch (TimeoutException)
@@ -151,6 +154,7 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
         json.WriteEndArray();
         json.WriteNumber("others", others);
         AdminJson.WriteUndecodable(json, undecodable);
+        json.WriteString("scheduleProblem", scheduleProblem);
         End(context, json);
     }
 

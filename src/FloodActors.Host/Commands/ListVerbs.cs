@@ -106,6 +106,7 @@ internal static class ListVerbs
             foreach (var line in isDetailed ? DetailsOf(message) : []) yield return line;
         }
         yield return $"{rows.GetArrayLength()} of {Count(page, "total", "scheduled message")}";
+        if (OptionalText(page, "problem") is { } problem) yield return $"problem: {problem}";
     }
 
     private static string PayloadOf(JsonElement message, bool isDetailed) =>

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using FloodActors.Together.Scheduling;
 
 namespace FloodActors.Hosting.Admin;
 
@@ -31,6 +32,7 @@ internal static class ScheduledView
                 payload, payload.FullSize, NodeStateJsonWriter.KindOf(message),
                 message.Headers is { Count: > 0 } headers ? headers : null, message.Trace?.TraceId.ToString())));
         }
+        var problem = await FindProblemAsync(flood).WaitAsync(cancellation).ConfigureAwait(false);
         return json =>
         {
             json.WriteStartArray("scheduled");
@@ -39,8 +41,12 @@ internal static class ScheduledView
             json.WriteNumber("total", all.Count);
             json.WriteString("next", end < all.Count ? ListQuery.CursorOf(KeyOf(all[end - 1])) : null);
             json.WriteNumber("scanned", end - start);
+            json.WriteString("problem", problem);
         };
     }
+
+    /// <summary>Describes a rejected or overdue message, or returns null. It does not sort the schedule.</summary>
+    public static Task<string?> FindProblemAsync(Flood flood) => MessageScheduler.FindProblemAsync(flood);
 
     /// <summary>Returns a key that sorts like the list. No name contains a control character.</summary>
     private static string KeyOf(ScheduledMessage message) =>

@@ -109,9 +109,9 @@ public sealed class CliHelpAndCompletionTests
     [Theory]
     [InlineData(
         "flood ",
-        "backup check completion dead-letters delete-group demo get groups help keys log man nodes peers retry run "
-            + "send simulate stats sub topics")]
-    [InlineData("flood s", "send simulate stats sub")]
+        "backup cancel check completion dead-letters delete-group demo get groups help keys log man maps messages "
+            + "nodes pause peers resume retry run scheduled send simulate stats sub topics")]
+    [InlineData("flood s", "scheduled send simulate stats sub")]
     [InlineData("flood --pe", "--peer")]
     [InlineData("flood run --pe", "--peer")]
     [InlineData("/usr/bin/flood send --ti", "--timeout")]

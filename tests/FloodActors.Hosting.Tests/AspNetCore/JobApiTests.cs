@@ -86,6 +86,7 @@ public sealed class JobApiTests : IAsyncLifetime
             Assert.Equal(wasWaiting, result.GetProperty("cancelled").GetBoolean());
         }
         Assert.Equal("cDa", await Ids(""));
+        Assert.Null((await _node.PageEventAsync("status")).Text("scheduleProblem"));
 
         async Task<string> Ids(string query) => string.Concat((await _node.PagesAsync($"scheduled?{query}"))
             .SelectMany(page => page.Rows("scheduled")).Select(row => row.Text("id")));

@@ -40,9 +40,6 @@ internal static class GroupsCommand
             ? $"{TitleOf(group)}: {Text(group, "state")}"
             : $"{TitleOf(group)}: {Text(group, "state")}, lag {Number(group, "lag")}, "
                 + $"{Number(group, "inFlight")} in flight, {Count(group, "deadLetters", "dead letter")}";
-        if (PauseOf(group) is { } pause) yield return $"  paused   {pause}";
-        if (Time(group, "oldestWaiting") is { } oldest) yield return $"  oldest   waiting since {oldest}";
-        if (group.TryGetProperty("rate", out var rate) && rate.GetDouble() > 0) yield return $"  handled  {rate}/s";
         var members = group.GetProperty("members").EnumerateArray().ToList();
         var nodeWidth = members.Select(member => Text(member, "node").Length).DefaultIfEmpty().Max();
         foreach (var member in members)
@@ -60,5 +57,8 @@ internal static class GroupsCommand
                 + (missing.Count > 0 ? $"; missing: {string.Join(", ", missing)}" : "");
         }
         foreach (var problem in Texts(group, "problems")) yield return $"  problem  {problem}";
+        if (PauseOf(group) is { } pause) yield return $"  paused   {pause}";
+        if (Time(group, "oldestWaiting") is { } oldest) yield return $"  oldest   waiting since {oldest}";
+        if (group.TryGetProperty("rate", out var rate) && rate.GetDouble() > 0) yield return $"  handled  {rate}/s";
     }
 }
