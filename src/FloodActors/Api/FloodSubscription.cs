@@ -36,14 +36,6 @@ public sealed class FloodSubscription : IAsyncDisposable
         : throw new InvalidOperationException(
             $"The subscription to '{Topic}' has no dead-letter queue: subscribe with a DurableName.");
 
-    /// <summary>True until every message has been handled or dead-lettered. Read it on the node's thread.</summary>
-    internal bool IsBusy => _sink is { IsClosed: false, State: { } state }
-        && (state.AwakeIndex >= 0 || _sink.FinishedMessages < state.DeliveredMessages
-            || !_sink.Batch.DeadLetterUpdates.IsEmpty);
-
-    /// <summary>True while a message waits for a delay that the handler requested.</summary>
-    internal bool HasPostponed => _sink.Batch.DueTicks > DateTime.UtcNow.Ticks;
-
     /// <summary>
     /// True until every message has been handled or dead-lettered, or waits for a requested delay that outlasts
     /// <paramref name="horizon"/>. Call it on the node's thread.

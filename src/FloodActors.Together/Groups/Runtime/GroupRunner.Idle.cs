@@ -6,21 +6,12 @@ internal sealed partial class GroupRunner
     private readonly TimeProvider? _testClock;
     private readonly PriorityQueue<(WorkItem Item, long RetryAt), DateTimeOffset> _dueByTestClock = new();
 
-    /// <summary>Whether a message waits on this member for a delay that the handler requested.</summary>
-    public bool HasPostponed
-    {
-        get
-        {
-            lock (_gate) return _member.Postponed.IsAnyWaiting;
-        }
-    }
-
     /// <summary>
     /// Returns the id of a group whose member on this node is still starting, has not read the log up to
     /// <paramref name="end"/>, or has work that is due within <paramref name="horizon"/>. Returns null if there is
     /// no such group.
     /// </summary>
-    public static string? FindBusy(Flood flood, long end, TimeSpan horizon = default) => Running
+    public static string? FindBusy(Flood flood, long end, TimeSpan horizon) => Running
         .Where(entry => entry.Key.Flood.Equals(flood.Actor) && IfCreated(entry.Value)?.IsIdle(end, horizon) != true)
         .Select(entry => entry.Key.Group).FirstOrDefault();
 

@@ -51,10 +51,6 @@ internal sealed partial class PostponedMessageKeeper(
     /// <summary>Whether the store has recently refused a copy.</summary>
     public bool IsRefused => context.Now - _refusedAt < 2 * SaveRetryMs;
 
-    /// <summary>Whether a message waits on this member for a delay that the handler requested.</summary>
-    public bool IsAnyWaiting => context.Queues.Items.Any(
-        item => item.State == WorkItemState.Delayed && attempts.Find(item.Id)?.State == AttemptState.Ended);
-
     private IPostponedMessageStore? Store => context.Driver.PostponedStore;
 
     /// <summary>
