@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Discovery;
+using FloodActors.Together.Scheduling;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -57,6 +58,9 @@ internal static class FloodHealthChecks
             outbox.AddHealthData(data);
             if (outbox.Problem is { } stall) warning = warning is null ? stall : $"{warning}\n{stall}";
         }
+        if (await MessageScheduler.FindProblemAsync(flood).WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false)
+            is { } overdue)
+            warning = warning is null ? overdue : $"{warning}\n{overdue}";
         return warning is not null
             ? HealthCheckResult.Degraded(warning, data: data)
             : HealthCheckResult.Healthy(
