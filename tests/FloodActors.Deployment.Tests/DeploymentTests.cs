@@ -33,8 +33,9 @@ public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<Deploym
         var named = ContainerScenario.Named.Keys.Concat(HostNameScenario.Named.Keys).ToList();
         var spacing = (names.Count / named.Count) + 1;
         foreach (var (index, name) in named.Index()) names.Insert(spacing * index, name);
-        // Aged scenarios wait for up to a minute, so they must not start last.
-        foreach (var (index, name) in AgedScenario.Named.Keys.Index()) names.Insert(spacing * index, name);
+        // Aged and job scenarios wait for up to a minute, so they must not start last.
+        var slow = AgedScenario.Named.Keys.Concat(JobScenario.Sample.Select(seed => $"{JobScenario.DrawnName}:{seed}"));
+        foreach (var (index, name) in slow.Index()) names.Insert(spacing * index, name);
         return names;
     }
 
@@ -43,6 +44,7 @@ public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<Deploym
         var (key, random) = name.Split(':') is [var prefix, var seed]
             ? (prefix, RandomExtensions.FromSeed(Parse(seed)))
             : (name, null);
+        if (key == JobScenario.DrawnName && random is not null) return new JobRunner(JobScenario.Draw(random));
         if (key == AgedScenario.DrawnName && random is not null) return new AgedRunner(AgedScenario.Draw(random));
         if (AgedScenario.Named.TryGetValue(name, out var aged)) return new AgedRunner(aged);
         if (HostNameScenario.Named.TryGetValue(key, out var hosts))
@@ -54,8 +56,9 @@ public sealed class DeploymentTests(DeploymentPool pool) : IClassFixture<Deploym
             : new ScenarioRunner(Scenario.Draw(Parse(name)));
     }
 
-    private static bool IsContainer(string name) =>
-        char.IsLetter(name[0]) ? !AgedScenario.IsSelectedBy(name) : ContainerScenario.IsDrawnBy(Parse(name));
+    private static bool IsContainer(string name) => char.IsLetter(name[0])
+        ? !AgedScenario.IsSelectedBy(name) && !JobScenario.IsSelectedBy(name)
+        : ContainerScenario.IsDrawnBy(Parse(name));
 
     private static IEnumerable<string> ParseRange(string range) =>
         range.Split(':') is [var name, var seeds] ? ParseRange(seeds).Select(seed => $"{name}:{seed}")

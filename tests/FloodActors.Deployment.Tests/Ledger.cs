@@ -16,6 +16,9 @@ internal sealed class Ledger
     /// </summary>
     public List<Period> Failures { get; } = [];
 
+    /// <summary>The failures in which a node kept running, or was frozen, but could not hear the others.</summary>
+    public List<Period> Isolations { get; } = [];
+
     private IEnumerable<SubscriberLedger> Subscribers => Runs.SelectMany(run => run.Subscribers)
         .GroupBy(run => $"{run.Subscriber.Name} ({run.Subscriber.Form})"
             + (run.Consumption == Consumption.Group ? "" : $" of node {run.Process.Node}"))

@@ -23,6 +23,12 @@ internal sealed class NodeProcess : IAsyncDisposable
     {
     }
 
+    /// <summary>Runs <see cref="JobApplication"/>.</summary>
+    public NodeProcess(NodeRun run, JobNodeOptions options)
+        : this(run, $"{nameof(JobApplication)} {JsonSerializer.Serialize(options)}", limitMemory: false)
+    {
+    }
+
     /// <summary>Runs a command in a new process.</summary>
     public NodeProcess(NodeRun run, string[] command, string folder)
     {

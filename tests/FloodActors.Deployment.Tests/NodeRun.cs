@@ -69,7 +69,7 @@ internal sealed class NodeRun
 
     public ConcurrentQueue<Order> ReceivedActorMessages { get; } = [];
 
-    public ConcurrentQueue<AgedObservation> Observations { get; } = [];
+    public ConcurrentQueue<Observation> Observations { get; } = [];
 
     public ConcurrentQueue<string> Warnings { get; } = [];
 
@@ -127,7 +127,7 @@ internal sealed class NodeRun
                 ReceivedActorMessages.Enqueue(ParseOrder(sender, number));
                 return;
             case ["observed", .. var json]:
-                Observations.Enqueue(JsonSerializer.Deserialize<AgedObservation>(string.Join(' ', json))!);
+                Observations.Enqueue(JsonSerializer.Deserialize<Observation>(string.Join(' ', json))!);
                 return;
             case ["health", .. var text]:
                 Health = string.Join(' ', text);

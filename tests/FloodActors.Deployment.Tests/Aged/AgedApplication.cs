@@ -2,18 +2,15 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Text.Json;
 using FloodActors.Hosting;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Logging;
 
 namespace FloodActors.Deployments;
 
 /// <summary>The arguments of one run of <see cref="AgedApplication"/>.</summary>
 internal sealed record AgedNodeOptions(int Groups, Dictionary<string, string> Settings);
 
-/// <summary>A service with groups, a map and a subscriber, which runs each <see cref="AgedCommand"/>.</summary>
+/// <summary>A service with groups, a map and a subscriber, which runs each <see cref="NodeCommand"/>.</summary>
 internal sealed class AgedApplication(Flood flood)
 {
     /// <summary>Marks the log lines of intended dead letters, which would swamp a report.</summary>
@@ -36,11 +33,7 @@ internal sealed class AgedApplication(Flood flood)
 
     public static async Task RunAsync(HostApplicationBuilder builder, AgedNodeOptions options)
     {
-        builder.Configuration.AddInMemoryCollection();
-        var section = builder.Configuration.GetSection("Flood");
-        foreach (var (key, value) in options.Settings) section[key] = value;
-        builder.Logging.AddFilter(typeof(HealthCheckService).Namespace, LogLevel.None);
-        builder.Services.AddFloodNode(section).AddHealthChecks();
+        builder.AddNode(options.Settings);
         builder.Services.AddSingleton(new ConcurrentDictionary<Entry, bool>());
         builder.Services.AddFloodSubscriber<DuplicateDetector, Entry>(HistoryTopic);
 
@@ -48,21 +41,9 @@ internal sealed class AgedApplication(Flood flood)
         await host.StartAsync();
         // Readiness does not wait for the groups or the map, which would hide a check that passes too early.
         await Task.WhenAll(
-            ReportReadinessAsync(host.Services.GetRequiredService<HealthCheckService>()),
+            host.ReportReadinessAsync(),
             new AgedApplication(host.Services.GetRequiredService<Flood>()).ServeAsync(options.Groups));
         await host.StopAsync();
-    }
-
-    private static async Task ReportReadinessAsync(HealthCheckService health)
-    {
-        while (true)
-        {
-            var probe = (await health.CheckHealthAsync(check => check.Name == "flood-ready")).Entries.Single().Value;
-            if (probe.Status == HealthStatus.Healthy) break;
-            Report.Health(probe.Description);
-            await Task.Delay(100);
-        }
-        Report.Ready();
     }
 
     private static async Task PublishAsync<T>(FloodTopic<T> topic, int count, Func<int, T> create)
@@ -78,7 +59,7 @@ internal sealed class AgedApplication(Flood flood)
         await using var map = await flood.MapAsync<string>("settings");
         while (await Program.ReadLineAsync() is { } line and not Program.Stop)
         {
-            var command = JsonSerializer.Deserialize<AgedCommand>(line)!;
+            var command = JsonSerializer.Deserialize<NodeCommand>(line)!;
             var beganAt = Stopwatch.GetTimestamp();
             await ExecuteAsync(command, consumers, map);
             Report.Observed(new CommandCompleted(command, beganAt, Stopwatch.GetTimestamp()));
@@ -87,7 +68,7 @@ internal sealed class AgedApplication(Flood flood)
         await Task.WhenAll(consumers.Select(consumer => consumer.DisposeAsync().AsTask()));
     }
 
-    private async Task ExecuteAsync(AgedCommand command, GroupConsumer[] consumers, FloodMap<string> map)
+    private async Task ExecuteAsync(NodeCommand command, GroupConsumer[] consumers, FloodMap<string> map)
     {
         switch (command)
         {

@@ -86,7 +86,7 @@ public sealed class AgedLedgerTests
         else Assert.Contains(expected, Assert.Single(problems), StringComparison.Ordinal);
     }
 
-    private void Complete(AgedCommand command) => Observe(new CommandCompleted(command, From: 0, To: 0));
+    private void Complete(NodeCommand command) => Observe(new CommandCompleted(command, From: 0, To: 0));
 
-    private void Observe(AgedObservation observation) => _node.Observations.Enqueue(observation);
+    private void Observe(Observation observation) => _node.Observations.Enqueue(observation);
 }

@@ -1,22 +1,19 @@
 using System.Diagnostics;
-using System.Text.Json;
 
 namespace FloodActors.Deployments;
 
 /// <summary>Fills a flood beyond its limits, rolls it out, and only then lets the waiting jobs finish.</summary>
-internal sealed class AgedRunner(AgedScenario scenario) : Runner($"{scenario}")
+internal sealed class AgedRunner(AgedScenario scenario) : CommandRunner($"{scenario}")
 {
     private const int Nodes = 3, AbsentNode = 2, BacklogKeys = 4;
 
-    private static readonly TimeSpan s_margin = TimeSpan.FromSeconds(5), s_snapshotInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan s_margin = TimeSpan.FromSeconds(5);
 
     private readonly int[] _ports = [.. Enumerable.Range(0, 2 * Nodes).Select(_ => FreePort.Next())];
 
     private AgedLedger Judge => new(Ledger.Runs, scenario.KeepFor);
 
     private bool HasExpiry => scenario.KeepFor == AgedScenario.ShortRetention;
-
-    private List<NodeProcess> Running => Processes.FindAll(process => !process.Exited.IsCompleted);
 
     protected override IEnumerable<string> FindViolations() => base.FindViolations().Concat(Judge.FindViolations());
 
@@ -47,10 +44,7 @@ internal sealed class AgedRunner(AgedScenario scenario) : Runner($"{scenario}")
         await InspectAsync(Judge.FindMissing);
     }
 
-    private static void Send(NodeProcess process, AgedCommand command) =>
-        process.Send(JsonSerializer.Serialize(command));
-
-    private IEnumerable<AgedCommand> EarlyCommands()
+    private IEnumerable<NodeCommand> EarlyCommands()
     {
         // A group keeps a job in different ways, depending on whether the job is due before or after KeepFor.
         var shortDelay = TimeSpan.FromSeconds(15);
@@ -71,7 +65,7 @@ internal sealed class AgedRunner(AgedScenario scenario) : Runner($"{scenario}")
     }
 
     /// <summary>Returns the commands that cross the limits. An absent node misses them.</summary>
-    private IEnumerable<AgedCommand> LateCommands()
+    private IEnumerable<NodeCommand> LateCommands()
     {
         yield return new WriteMap("changed", "new");
         yield return new WriteMap("added", "new");
@@ -102,35 +96,7 @@ internal sealed class AgedRunner(AgedScenario scenario) : Runner($"{scenario}")
         }
     }
 
-    /// <summary>Requests snapshots from all running nodes until no obstacle remains.</summary>
-    private Task InspectAsync(Func<IEnumerable<string>> findObstacles)
-    {
-        var sinceRequest = Stopwatch.StartNew();
-        return WaitAsync(() =>
-        {
-            if (sinceRequest.Elapsed > s_snapshotInterval)
-            {
-                Running.ForEach(process => Send(process, new TakeSnapshot()));
-                sinceRequest.Restart();
-            }
-            return findObstacles();
-        });
-    }
-
-    private Task ExecuteAsync(NodeProcess process, IEnumerable<AgedCommand> commands)
-    {
-        var sentAt = Stopwatch.GetTimestamp();
-        var sent = commands.ToList();
-        sent.ForEach(command => Send(process, command));
-        var completed = process.Run.Observations.OfType<CommandCompleted>().Where(one => one.From > sentAt);
-        return WaitAsync(() => sent.Except(completed.Select(one => one.Command)).Take(1)
-            .Select(command => $"{process.Run.Name} has not completed {command}."));
-    }
-
     private Task JoinAsync(int node) => WaitUntilReadyAsync(Start(node, Running.Select(process => process.Run.Node)));
-
-    private Task WaitUntilReadyAsync(NodeProcess process) =>
-        WaitAsync(() => process.Run.IsReady ? [] : [$"{process.Run.Name} is not ready: {process.Run.Health}"]);
 
     private NodeProcess Start(int node, IEnumerable<int> seeds)
     {

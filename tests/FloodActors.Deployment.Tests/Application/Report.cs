@@ -44,7 +44,7 @@ internal static class Report
 
     public static void Notice(string subscriber, object notice) => Write($"notice {subscriber} {notice}");
 
-    public static void Observed(AgedObservation observation) =>
+    public static void Observed(Observation observation) =>
         Write($"observed {JsonSerializer.Serialize(observation)}");
 
     public static void BurstCompleted() => Write("burst");

@@ -1,5 +1,3 @@
-using System.Text.Json.Serialization;
-
 namespace FloodActors.Deployments;
 
 internal enum JobKind
@@ -16,24 +14,16 @@ internal enum JobKind
     Rejected,
 }
 
-/// <summary>An input line of <see cref="AgedApplication"/>.</summary>
-[JsonDerivedType(typeof(PublishJobs), nameof(PublishJobs))]
-[JsonDerivedType(typeof(PublishHistory), nameof(PublishHistory))]
-[JsonDerivedType(typeof(WriteMap), nameof(WriteMap))]
-[JsonDerivedType(typeof(ReleaseJobs), nameof(ReleaseJobs))]
-[JsonDerivedType(typeof(TakeSnapshot), nameof(TakeSnapshot))]
-internal abstract record AgedCommand;
-
 /// <summary>Publishes jobs that are numbered from 0, with an ordering key that no other command uses.</summary>
 internal sealed record PublishJobs(int Group, string Key, JobKind Kind, int Count, TimeSpan Delay = default)
-    : AgedCommand;
+    : NodeCommand;
 
 /// <summary>Publishes a named batch of messages on a topic that no group consumes.</summary>
-internal sealed record PublishHistory(string Batch, int Count, int TextBytes = 0) : AgedCommand;
+internal sealed record PublishHistory(string Batch, int Count, int TextBytes = 0) : NodeCommand;
 
 /// <summary>Sets a key, or removes it if the value is null.</summary>
-internal sealed record WriteMap(string Key, string? Value) : AgedCommand;
+internal sealed record WriteMap(string Key, string? Value) : NodeCommand;
 
-internal sealed record ReleaseJobs : AgedCommand;
+internal sealed record ReleaseJobs : NodeCommand;
 
-internal sealed record TakeSnapshot : AgedCommand;
+internal sealed record TakeSnapshot : NodeCommand;
