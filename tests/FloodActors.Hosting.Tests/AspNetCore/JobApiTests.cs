@@ -86,10 +86,20 @@ public sealed class JobApiTests : IAsyncLifetime
             Assert.Equal(wasWaiting, result.GetProperty("cancelled").GetBoolean());
         }
         Assert.Equal("cDa", await Ids(""));
-        Assert.Null((await _node.PageEventAsync("status")).Text("scheduleProblem"));
 
         async Task<string> Ids(string query) => string.Concat((await _node.PagesAsync($"scheduled?{query}"))
             .SelectMany(page => page.Rows("scheduled")).Select(row => row.Text("id")));
+    }
+
+    [Fact]
+    public async Task Damaged_scheduled_message_is_reported_as_a_problem()
+    {
+        Assert.Null((await _node.PageEventAsync("status")).Text("scheduleProblem"));
+
+        await _node.Flood.Topic<byte[]>("$flood.scheduled").AppendAsync([0], "key").OrThrow();
+
+        Assert.Contains("damaged", (await _node.PageEventAsync("status")).Text("scheduleProblem"));
+        Assert.Contains("damaged", (await _node.GetAsync("scheduled")).Text("problem"));
     }
 
     [Fact]
