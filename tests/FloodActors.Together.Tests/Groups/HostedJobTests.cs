@@ -47,6 +47,8 @@ public sealed class HostedJobTests
         meters.Start();
 
         await flood.PauseGroupAsync("send");
+        await Eventually.Holds(
+            () => flood.GetLocalGroups().Any(group => group.Members is [{ Partitions: 256 }]), "the member could work");
         await PublishAsync(host);
         await host.Services.WhenFloodIdleAsync();
         meters.RecordObservableInstruments();

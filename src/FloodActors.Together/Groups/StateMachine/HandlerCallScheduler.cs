@@ -45,7 +45,8 @@ internal sealed class HandlerCallScheduler(
         && context.Now - Math.Max(_lastEndedAt, _calls.Count > 0 ? _calls[^1].StartedAt : _lastEndedAt)
             >= 2 * context.Timeouts.StallMs;
 
-    public bool HasReadyWork => !context.IsPausedByOperator && (Queues.PeekFirstAttempt() ?? Queues.PeekRetry()) is not null;
+    public bool HasReadyWork =>
+        !context.IsPausedByOperator && (Queues.PeekFirstAttempt() ?? Queues.PeekRetry()) is not null;
 
     /// <summary>The suspected poison message that runs alone, or that waits for the running calls to end.</summary>
     public WorkItem? Isolated => Oldest is { RunsAlone: true } alone ? alone.Item
