@@ -8,8 +8,12 @@ internal static class JobRules
     /// <summary>Leaves room for a busy machine, but not for the host's shutdown timeout of 30 s.</summary>
     private static readonly TimeSpan s_maxStop = TimeSpan.FromSeconds(20);
 
-    /// <summary>Marks the warnings about a peer that is down, or that has restarted with other seeds.</summary>
-    private static readonly string[] s_peerWarnings = ["is unreachable; retrying", "is not the member that"];
+    /// <summary>
+    /// Marks the warnings about a peer that is down, has restarted with other seeds, or is slow on a busy machine. The
+    /// runner's wait for readiness limits the initial sync.
+    /// </summary>
+    private static readonly string[] s_peerWarnings =
+        ["is unreachable; retrying", "is not the member that", "s for the initial sync", "initial sync has stalled"];
 
     public static IEnumerable<string> FindViolations(Ledger ledger) =>
         [.. ledger.FindPausedWork(), .. ledger.FindSlowStops(), .. ledger.FindWarnings()];
