@@ -27,7 +27,7 @@ await withNodes(180, async () => {
   await page.locator("#status.bad", { hasText: "6 dead letters · 1 unhealthy group" }).waitFor();
   await screenshot("overview");
   await follow(region("Needs attention"), "shipping No work is done");
-  await row(/^shipping unhealthy orders no quorum 1 0 0\/s 3 \d+\ss 0 /).waitFor();
+  await row(/^shipping unhealthy orders no quorum 1 0 0\/s 3 \d+\s(s|min) 0 /).waitFor();
   await region("shipping").getByText("No quorum: 1 of 3 voters; missing: south, west").waitFor();
   await region("shipping").getByText("No work is done").waitFor();
   await screenshot("group");

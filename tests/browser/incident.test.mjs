@@ -101,6 +101,12 @@ async function retryAllAsksWithTheCount() {
   assert.equal(new Set([...first, ...await previews()]).size, 100);
   await press(page, "First");
   await see("1–50 of 5,000");
+
+  // A selection does not outlast the visit.
+  await page.getByLabel("Select all on this page").check();
+  await visit(page, "Groups");
+  await page.goBack();
+  await see("Retry all");
   await inspect("dead letters");
 
   const retries = [];
@@ -169,7 +175,7 @@ async function operatorPausesFindsRetriesOneCauseAndResumes() {
   await publishOrder(7000, "Patient");
   await visit(page, "Overview");
   await region("Needs attention").getByText("Paused by an operator since").waitFor();
-  await row(/^billing paused by operator [\d,.]+\/s 1 \d+\ss 5,000 dead letters$/).waitFor();
+  await row(/^billing paused by operator [\d,.]+\/s 1 \d+\s(s|min) 5,000 dead letters$/).waitFor();
   await region("Jobs").getByText(/^Handled 0\/s 0 in/).waitFor();
   await region("Jobs").getByText(/^Failed \S+ [1-9][\d,]* in/).waitFor();
 
@@ -237,6 +243,7 @@ async function featureFlagIsRepairedAndRemoved() {
   // Neither an error nor an update takes the user's input away.
   await press(page, "Edit dark-mode");
   const editor = question().getByLabel("Value as JSON");
+  assert.equal(await editor.inputValue(), "True");
   for (const [text, error] of [["True", "Invalid JSON"], ["17", "Boolean"]]) {
     await editor.fill(text);
     await press(question(), "Save");
@@ -275,7 +282,7 @@ async function scheduledMessageIsFoundAndCancelled() {
   await search("grace");
   await row("reminder-100").getByText("Grace").click();
   await page.reload();
-  await press(details(), "Cancel reminder-100");
+  await press(details(), "Cancel message reminder-100");
   await answer(page, "Cancel reminder-100?", "Cancel the message");
   await details().getByText("Cancelled reminder-100.").waitFor();
   await details().getByText("no longer scheduled").waitFor();

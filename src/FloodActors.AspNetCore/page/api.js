@@ -24,7 +24,7 @@ async function callApi(url, body, failure = "The request failed") {
 class Poller {
   static #currentEpoch = 0;
   data = null;
-  /** The URL that `data` came from. */
+  /** The URL that `data` came from, or null after `expire`. */
   dataUrl = null;
   error = "";
   #url;
@@ -44,6 +44,12 @@ class Poller {
     const isDue = this.#epoch !== Poller.#currentEpoch || performance.now() >= this.#startedAt + waitMs;
     if (!this.#isLoading && (url !== this.#url || (isDue && !connectionProblem))) this.#load(url);
     return this.data;
+  }
+
+  /** Marks the latest response as outdated, and makes the next `read` start a request. */
+  expire() {
+    this.#url = this.dataUrl = null;
+    this.error = "";
   }
 
   /** Shortens the current interval, because the response is known to have changed. */

@@ -34,21 +34,22 @@ function queueView(queue) {
   const { rows, selection } = deadLetterList, group = groupOfQueue(queue), isFiltered = filter.find || filter.cause;
   const columns = {
     Select: mayChange && "select", Message: "lead", Reason: "whole", Attempts: "number labelled",
-    "Last failure": "time labelled", Actions: mayChange && "actions",
+    "Last failure": "time age labelled", Actions: mayChange && "actions",
   };
   const selectAll = deadLetterList.checkbox("Select all on this page", rows.map(dead => dead.id));
   return [
     h("div", { class: "tools" },
       h("h3", {}, "Dead letters of " + queue.name), group && pauseButton(group, { suffix: " group" }),
-      selection.length > 0 ? queueButtons(queue, { ids: selection }, { suffix: ` ${selection.length} selected` })
-        : page?.matches > 0 && queueButtons(queue, filter, { suffix: isFiltered ? " all matches" : " all" })),
+      h("div", { key: "bulk", id: "bulk-actions", class: "tools" },
+        selection.length > 0 ? queueButtons(queue, { ids: selection }, { suffix: ` ${selection.length} selected` })
+          : page?.matches > 0 && queueButtons(queue, filter, { suffix: isFiltered ? " all matches" : " all" }))),
     note(pauseText(group?.pause), "warn"), note(unpausedText(group), "bad"),
     page?.unsearched > 0
       && note(`The queue is too large to read at once: ${count(page.unsearched, "message")} not searched.`, "warn"),
     page && causesView(queue, page, filter),
     deadLetterList.view(table(columns, rows.map(dead => deadLetterRow(queue, dead)), { Select: selectAll }), {
       empty: isFiltered ? "No dead letter matches." : "The queue is empty.", total: page?.matches,
-      remark: selection.length > 0 && "The list stands still while rows are selected.",
+      remark: selection.length > 0 && "no updates during a selection",
     }),
   ];
 }
@@ -83,10 +84,10 @@ const deadLetterDetails = {
   pick: response => response.deadLetters[0],
   actions: dead => queueButtons(chosenQueue(), { ids: [dead.id] }),
   view: ({ id, traceId, message, reason, exception, attempts, since, lastFailure, retrying }) =>
-    messageView({ ...message, id, traceId }, {
-      Time: null, "In queue since": dateAndTime(since), "Last failure": dateAndTime(lastFailure), Reason: reason,
+    messageView({ ...message, traceId, id: null, time: null }, {
+      "In queue since": dateAndTime(since), "Last failure": dateAndTime(lastFailure), Reason: reason,
       Attempts: [number(attempts), " ", retrying && badge("warn", "retry requested")],
-    }, copyable("Stack trace", exception?.replaceAll("\r\n", "\n"))),
+    }, copyable("Stack trace", exception?.replaceAll("\r\n", "\n")), copyable("Message id", id)),
 };
 
 /** The Retry and Discard buttons for a `target`, which has `ids`, or else an optional `find` and `cause`. */

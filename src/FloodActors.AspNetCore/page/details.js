@@ -28,7 +28,7 @@ function formatPayload(message) {
 function messageView(message, moreFacts, ...moreContent) {
   const facts = {
     Topic: message.topic ?? "(no topic)", Publisher: publisherOf(message),
-    Time: message.time && dateAndTime(message.time), ...moreFacts,
+    Time: message.time && dateAndTime(message.time), Id: message.id, ...moreFacts,
   };
   return [
     h("dl", {}, Object.entries(facts).map(([name, value]) => value && [h("dt", {}, name), h("dd", {}, value)])),
@@ -36,7 +36,6 @@ function messageView(message, moreFacts, ...moreContent) {
     message.removed ? note("The key was removed.") : copyable("Payload", formatPayload(message)),
     message.size && note(`The payload is truncated. It has ${count(message.size, "byte")}.`, "warn"),
     copyable("Headers", headerLines(message, ": ").join("\n")), copyable("Trace id", message.traceId), moreContent,
-    copyable("Message id", message.id),
   ];
 }
 

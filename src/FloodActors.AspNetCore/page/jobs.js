@@ -1,13 +1,13 @@
 // The overview's chart of handled and failed jobs.
 const jobSeries = [["Handled", "good", sample => sample.handled], ["Failed", "bad", sample => sample.failed]];
 
-/** Other nodes report their counts about as often as this node samples them, so a rate spans several samples. */
-const samplesPerJobRate = 5;
+/** Other nodes report their counts in steps, so a rate is an average over the same time as a group's rate. */
+const jobRateWindowMs = 10_000;
 
 function jobChart() {
   const series = jobSeries.map(([label, tone, read]) => ({
-    label, tone, points: ratePoints(read, samplesPerJobRate),
-    total: sum(samples.slice(1), (sample, i) => Math.max(0, read(sample) - read(samples[i]))),
+    label, tone, points: ratePoints(read, jobRateWindowMs),
+    total: samples.length > 0 ? read(samples.at(-1)) - read(samples[0]) : 0,
   }));
   const peak = peakOf(series.flatMap(one => one.points)), span = duration(chartSpanMs());
   const step = 2 * 10 ** Math.floor(Math.log10(Math.max(1, peak / 2))), top = step * Math.ceil(peak / step || 1);

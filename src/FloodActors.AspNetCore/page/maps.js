@@ -53,7 +53,7 @@ function mapView(map, find) {
 
 function valueTable(values) {
   const columns = {
-    Map: !route.parameters.map && "name whole", Key: "key whole", Value: "whole", Changed: "time soft",
+    Map: !route.parameters.map && "name whole", Key: "key whole", Value: "whole", Changed: "time age soft",
     Actions: mayChange && "actions",
   };
   return table(columns, values.map(value => ({
@@ -87,12 +87,16 @@ async function editValue(topic, key) {
   const [value] = (await callApi(valueUrl(topic, key))).values;
   if (!value) throw new Error(valueDetails.missing);
   const isJson = ["text", "json"].includes(value.kind);
+  // A map of another type reads text as JSON, so such text is edited without quotes.
+  const type = value.kind === "text"
+    && (await callApi(withQuery("api/maps", { find: topic }))).maps.find(map => map.name === topic)?.type;
+  const text = type && type !== "String" ? formatPayload(value) : JSON.stringify(value.payload, null, 2);
   const content = [
     h("p", {}, `The change applies to ${topic} on every node.`),
     !isJson && h("p", { class: "warn" }, "The current value is binary. Saving replaces it with JSON."),
     h("label", { class: "field" }, "Value as JSON", h("textarea", {
       name: "json", required: true, spellcheck: "false", autocapitalize: "none",
-      properties: { value: isJson ? JSON.stringify(value.payload, null, 2) : "" },
+      properties: { value: isJson ? text : "" },
     })),
   ];
   confirmChange({ title: "Edit " + key, content, label: "Save" }, async ({ json }) => {

@@ -65,7 +65,8 @@ function liveView() {
 
 function historyView() {
   const { topic } = route.parameters, find = searchText();
-  const isHeld = feed.isPaused || byId("details").open || !historyList.isFirstPage;
+  // Only the newest messages are kept up to date, because each search reads much of the store.
+  const isHeld = Boolean(find) || feed.isPaused || byId("details").open || !historyList.isFirstPage;
   const page = historyList.read({ topic }, { find }, isHeld);
   const isMap = topic && page?.messages.length === 0
     && topicMapPoller.read(withQuery("api/maps", { find: topic }))?.maps.some(map => map.name === topic);
@@ -113,7 +114,7 @@ function messageRow(line, time) {
 /** A message never changes, so it is requested only if its row is missing or truncated. No node retains a notice. */
 const messageDetails = {
   title: "Message", intervalMs: Infinity,
-  missing: "This node did not find the message. It may have been deleted or replaced.",
+  missing: "This node did not find the message. It was deleted or replaced, or only a search reaches it.",
   url: ({ open: id, in: topic, key, position }, known) => id !== "notice" && (!known || known.size)
     && (key ? valueUrl(topic, key) : withQuery("api/history", { id, topic, position })),
   pick: (response, { open: id }) => (response.messages ?? response.values).find(message => message.id === id),

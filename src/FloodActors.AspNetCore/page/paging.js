@@ -32,10 +32,10 @@ class PagedList {
    * appear under another one's heading. The rows stand still during a click, while any is selected, and if `isHeld`.
    */
   read(scope, filters, isHeld = false) {
-    const scopeUrl = withQuery(this.#path, scope), search = withQuery(this.#path, { ...scope, ...filters });
-    if (scopeUrl !== this.#scope) this.page = this.#shownUrl = null;
+    const scopeId = JSON.stringify([route.visit, scope]), search = withQuery(scopeId, filters);
+    if (scopeId !== this.#scope) this.page = this.#shownUrl = null;
     if (search !== this.#search) this.#goTo([{ rowsBefore: 0 }]);
-    this.#scope = scopeUrl;
+    this.#scope = scopeId;
     this.#search = search;
     this.#url = withQuery(this.#path, { ...scope, ...filters, limit: pageSize, cursor: this.#trail.at(-1).cursor });
     if (this.#isCurrent && (isHeld || this.selection.length > 0 || document.querySelector("tr:active")))
@@ -88,6 +88,7 @@ class PagedList {
   #goTo(trail) {
     this.#trail = trail;
     this.#selected.clear();
+    this.poller.expire();
     document.querySelector("main").scrollTop = 0;
     scheduleRender();
   }

@@ -18,8 +18,10 @@ function addSample(sample) {
 const rateBetween = (from, to, read) => Math.max(0, read(to) - read(from)) * 1000 / Math.max(1, to.at - from.at);
 const currentRate = read => samples.length > 1 ? rateBetween(samples.at(-2), samples.at(-1), read) : 0;
 
-const ratePoints = (read, intervals = 1) => samples.slice(1)
-  .map((sample, i) => ({ at: sample.at, rate: rateBetween(samples[Math.max(0, i + 1 - intervals)], sample, read) }));
+/** Each point's rate is the average over `windowMs`, or over the time since the previous sample if that is longer. */
+const ratePoints = (read, windowMs = 0) => samples.slice(1).map((to, i) => ({
+  at: to.at, rate: rateBetween(samples.find((from, j) => j === i || to.at - from.at <= windowMs), to, read),
+}));
 const peakOf = points => Math.max(0, ...points.map(point => point.rate));
 
 /** A chart spans the available history, from half a minute up to `chartSeconds`. */

@@ -6,7 +6,7 @@ const dueText = time => new Date(time) > Date.now() ? "in " + duration(new Date(
 function showScheduled() {
   const find = searchText(), page = scheduledList.read({}, { find });
   const columns = {
-    Message: "whole", Topic: "name", Id: "id", "Due at": "date optional soft", Due: "time",
+    Message: "whole", Topic: "name", Id: "id", "Due at": "date optional soft", Due: "time age",
     Actions: mayChange && "actions single",
   };
   const rows = scheduledList.rows.map(one => ({
@@ -38,5 +38,6 @@ function cancelButton({ topic, id, dueAt }, size) {
   };
   const cancel = async () => (await callApi("api/scheduled/cancel", { topic, id })).cancelled ? `Cancelled ${id}.`
     : toned("warn", `${id} was no longer waiting: it had already been published or cancelled.`);
-  return action("Cancel", () => confirmChange(question, cancel), { class: size, "aria-label": "Cancel " + id });
+  return action(size ? "Cancel" : "Cancel message", () => confirmChange(question, cancel),
+    { class: size, "aria-label": "Cancel message " + id });
 }

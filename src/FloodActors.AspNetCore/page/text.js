@@ -4,7 +4,7 @@ const number = new Intl.NumberFormat("en").format;
 const count = (n, what) => `${number(n)} ${what}${n === 1 ? "" : "s"}`;
 const perSecond = rate => (rate >= 10 || rate === 0 ? number(Math.round(rate)) : rate.toFixed(1)) + "/s";
 const megabytes = bytes => bytes < 1e9 ? (bytes / 1e6).toFixed(1) + "\u00a0MB" : (bytes / 1e9).toFixed(1) + "\u00a0GB";
-const sum = (items, read) => items.reduce((total, item, i) => total + read(item, i), 0);
+const sum = (items, read) => items.reduce((total, item) => total + read(item), 0);
 const compareNames = new Intl.Collator("en", { numeric: true }).compare;
 const anyContains = (texts, part) => texts.some(text => text?.toLowerCase().includes(part.trim().toLowerCase()));
 
