@@ -40,7 +40,7 @@ function groupList(find) {
 /** The overview's table `isBrief`. */
 function groupTable(groups, isBrief = false) {
   const columns = {
-    Group: "wrap lead", Topic: !isBrief && "name labelled", State: "state",
+    Group: "wrap lead", Topic: !isBrief && "name", State: "state",
     Members: !isBrief && "number spare", "In flight": !isBrief && "number spare", Rate: "number labelled",
     Lag: "number labelled", "Oldest waiting": "number labelled", "Dead letters": "number labelled",
     Actions: !isBrief && mayChange && "actions single",
