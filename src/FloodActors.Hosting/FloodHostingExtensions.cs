@@ -129,6 +129,7 @@ public static class FloodHostingExtensions
         ArgumentNullException.ThrowIfNull(services);
         ActorSystemService.Decorate(services, stopsLast: false);
         services.AddOptions().TryAddSingleton<IOptionsFactory<FloodSettings>, EffectiveSettingsFactory>();
+        AnswersJsonSetup.AddTo(services);
         services.AddSingleton(new RequiredFlood(name)).AddPublisher(name == Flood.DefaultName ? null : name);
         return name == Flood.DefaultName
             ? services.AddSingleton(FloodOf) : services.AddKeyedSingleton(name, (provider, _) => FloodOf(provider));

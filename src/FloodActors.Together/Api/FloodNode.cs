@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Runtime.InteropServices;
 using System.Text.Json;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using FloodActors.Together.ScatterGather;
 
@@ -10,7 +9,6 @@ namespace FloodActors;
 /// <summary>A reachable node of the flood; see <see cref="FloodTogether.NodesAsync(Flood)"/>.</summary>
 /// <param name="Address">The address of the node's flood, as other nodes dial it.</param>
 /// <param name="Name">The node's <c>node-name</c>, or its address if it does not advertise itself.</param>
-[JsonConverter(typeof(FloodNodeJsonConverter))]
 public sealed record FloodNode(string Address, string Name)
 {
     /// <summary>Whether this is the local node.</summary>

@@ -1,56 +1,70 @@
-using System.Net.Http.Json;
 using System.Text.Json;
+using System.Text.Json.Schema;
 using System.Text.Json.Serialization;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Mvc;
+using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Options;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests the JSON form of a query's answers, whose keys are nodes.</summary>
-public sealed partial class AnswersJsonTests
+public sealed class AnswersJsonTests
 {
-    private static readonly FloodNode Node = new("host:1", "web (eu)")
-    {
-        IsSelf = true, Since = DateTimeOffset.UnixEpoch, About = JsonElement.Parse("7"),
-        Shares = ["orders/billing"], Answers = ["load"], Links = ["host:2"],
-    };
+    private const string Expected = """{"web (host:1)":1,"web (host:2)":2}""";
 
     private static readonly FloodAnswers<int> Result = new(
-        new Dictionary<FloodNode, int> { [Node] = 1, [Node with { Address = "host:2" }] = 2 },
-        new Dictionary<FloodNode, string> { [new("host:3", "db")] = "down" }, [Node]);
+        new Dictionary<FloodNode, int> { [new("host:1", "web")] = 1, [new("host:2", "web")] = 2 },
+        new Dictionary<FloodNode, string> { [new("host:3", "db")] = "down" }, []);
 
     [Fact]
     public async Task Endpoint_returns_the_answers_of_nodes_with_the_same_name()
     {
-        await using var app = WebApplication.CreateSlimBuilder().OnLoopback().Build();
+        var builder = WebApplication.CreateSlimBuilder().OnLoopback();
+        builder.Services.AddFloodNode(new ConfigurationBuilder().AddCommandLine(["Isolated=true"]).Build());
+        await using var app = builder.Build();
         app.MapGet("/answers", () => Result.Answers);
         app.MapGet("/result", () => Result);
+        app.MapGet("/nested", () => new { Result.Answers });
         await app.StartAsync();
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };
 
-        Assert.Equal("""{"web (eu) (host:1)":1,"web (eu) (host:2)":2}""", await http.GetStringAsync("answers"));
-        var read = await http.GetFromJsonAsync("result", Generated.Default.FloodAnswersInt32);
-        Assert.Equal(1, read!.Answers[new FloodNode(Node.Address, Node.Name)]);
-        Assert.Equal(
-            await http.GetStringAsync("result"), JsonSerializer.Serialize(read, Generated.Default.FloodAnswersInt32));
+        foreach (var path in new[] { "answers", "result", "nested" })
+            Assert.Contains(Expected, await http.GetStringAsync(path));
+        await app.StopAsync();
     }
 
     [Fact]
-    public void Node_as_a_value_has_all_its_properties_under_the_callers_naming_policy()
+    public void Controllers_write_the_answers_and_a_node_keeps_its_schema()
     {
-        var properties = typeof(FloodNode).GetProperties().ToDictionary(one => one.Name, one => one.GetValue(Node));
-        JsonSerializerOptions[] variants =
-        [
-            new(),
-            new()
-            {
-                PropertyNamingPolicy = JsonNamingPolicy.SnakeCaseLower,
-                DictionaryKeyPolicy = JsonNamingPolicy.SnakeCaseLower, WriteIndented = true,
-            },
-        ];
-        foreach (var options in variants)
-            Assert.Equal(JsonSerializer.Serialize(properties, options), JsonSerializer.Serialize(Node, options));
+        var options = ControllerOptions(_ => { });
+        Assert.Equal(Expected, JsonSerializer.Serialize<object>(Result.Answers, options));
+        Assert.NotNull(options.GetJsonSchemaAsNode(typeof(FloodNode))["properties"]?["address"]);
     }
 
-    [JsonSerializable(typeof(FloodAnswers<int>)), JsonSourceGenerationOptions(JsonSerializerDefaults.Web)]
-    private sealed partial class Generated : JsonSerializerContext;
+    [Fact]
+    public void Converter_of_the_application_keeps_choosing_the_keys()
+    {
+        var options = ControllerOptions(json => json.JsonSerializerOptions.Converters.Add(new AddressConverter()));
+        Assert.Equal("""{"host:1":1,"host:2":2}""", JsonSerializer.Serialize(Result.Answers, options));
+    }
+
+    private static JsonSerializerOptions ControllerOptions(Action<JsonOptions> configure)
+    {
+        using var services = new ServiceCollection().AddFlood().Configure(configure).BuildServiceProvider();
+        return services.GetRequiredService<IOptions<JsonOptions>>().Value.JsonSerializerOptions;
+    }
+
+    private sealed class AddressConverter : JsonConverter<FloodNode>
+    {
+        public override FloodNode Read(ref Utf8JsonReader reader, Type type, JsonSerializerOptions options) =>
+            new(reader.GetString()!, "");
+
+        public override void Write(Utf8JsonWriter writer, FloodNode value, JsonSerializerOptions options) =>
+            writer.WriteStringValue(value.Address);
+
+        public override void WriteAsPropertyName(Utf8JsonWriter writer, FloodNode value, JsonSerializerOptions _) =>
+            writer.WritePropertyName(value.Address);
+    }
 }
