@@ -62,7 +62,8 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         // This POST changes nothing. If the application or a proxy denies it, the dashboard hides its actions.
         MapRoute(
             "/api/page/access",
-            (_, context) => HttpResponses.Json(context, json => json.WriteBoolean("mayChange", true)), HttpMethods.Post);
+            (_, context) => HttpResponses.Json(context, json => json.WriteBoolean("mayChange", true)),
+            HttpMethods.Post);
         MapRoute("/api/messages", (here, context) => here._api.Append(context), HttpMethods.Post);
         MapRoute("/api/maps/edit", (here, context) => here._api.EditMap(context), HttpMethods.Post);
         foreach (var (name, read) in PagedLists.ByName)

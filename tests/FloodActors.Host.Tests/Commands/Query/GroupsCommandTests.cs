@@ -37,7 +37,8 @@ public sealed class GroupsCommandTests
             """);
         Assert.True(JsonElement.DeepEquals(expected.RootElement, JsonOf(Groups)[0]), JsonOf(Groups).GetRawText());
         Assert.Equal(
-            "joining active rebalancing no-quorum paused standby leaving stopped no-members paused-by-operator".Split(' '),
+            "joining active rebalancing no-quorum paused standby leaving stopped no-members paused-by-operator"
+                .Split(' '),
             JsonOf([.. Enum.GetValues<GroupState>().Select(state => Groups[0] with { State = state })])
                 .EnumerateArray().Select(group => group.GetProperty("state").GetString()));
     }
