@@ -292,6 +292,20 @@ async function scheduledMessageIsFoundAndCancelled() {
   await see("1–50 of 119");
 }
 
+async function overdueMessageNeedsAttention() {
+  await visit(page, "Overview");
+  assert.equal(await region("Needs attention").getByText("Scheduled").count(), 0);
+  const status = await page.evaluate(() => state), scheduleProblem = "A message is overdue.";
+  assert.equal(status.scheduleProblem, null);
+  const body = `event: status\ndata: ${JSON.stringify({ ...status, scheduleProblem })}\n\n`;
+  await page.route("**/api/page", route => route.fulfill({ contentType: "text/event-stream", body }));
+  await page.reload();
+  await follow(region("Needs attention"), scheduleProblem);
+  await page.locator("#scheduled").getByText(scheduleProblem).waitFor();
+  await page.unrouteAll();
+  await page.reload();
+}
+
 async function failuresAreShown() {
   await visit(page, "Dead letters");
   await page.route(/api\/dead-letters/, route => route.fulfill({ status: 503, json: { reason: "The disk is full." } }));
@@ -343,6 +357,7 @@ await withNodes(280, async () => {
   await operatorPausesFindsRetriesOneCauseAndResumes();
   await pauseCancelsASingletonTask();
   await scheduledMessageIsFoundAndCancelled();
+  await overdueMessageNeedsAttention();
   assert.deepEqual(problems, []);
 
   // These steps provoke error responses, which the browser logs.

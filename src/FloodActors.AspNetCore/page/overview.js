@@ -14,6 +14,7 @@ function readProblems() {
     readGroups().map(group => group.problems.map(fault => problem(groupUrl(group), group.name, fault))),
     readGroups().filter(group => group.pause).map(group => problem(groupUrl(group), group.name,
       [pauseText(group.pause), " ", unpausedText(group)], unpausedText(group) ? "bad" : "warn")),
+    state.scheduleProblem && problem(urlOf("scheduled"), "Scheduled", state.scheduleProblem),
     state.undecodable.map(one =>
       problem(undecodableUrl(one.map), one.map, `This node cannot decode ${count(one.count, "value")}.`)),
     readSubscriptions().filter(blockageOf)
@@ -85,6 +86,7 @@ function showSummary() {
     blocked && link(urlOf("groups"), count(blocked, "blocked subscription")),
     paused && link(urlOf("groups"), count(paused, "paused group")),
     undecodable && link(urlOf("maps"), count(undecodable, "undecodable value")),
+    state.scheduleProblem && link(urlOf("scheduled"), "schedule delayed"),
     state.stats.store?.failure && link(urlOf("nodes"), "store failing"),
   ].filter(Boolean);
   const tones = readProblems().map(problem => problem.tone);

@@ -16,7 +16,7 @@ function showScheduled() {
       clipped(one.id), dateAndTime(one.dueAt), dueText(one.dueAt), cancelButton(one, "small"),
     ],
   }));
-  render(byId("scheduled-list"), scheduledList.view(table(columns, rows), {
+  render(byId("scheduled-list"), note(state.scheduleProblem, "bad"), scheduledList.view(table(columns, rows), {
     empty: find ? "No scheduled message matches." : "No messages are scheduled.", total: find ? null : page?.total,
   }));
 }
