@@ -136,7 +136,12 @@ internal sealed class JobRunner(JobScenario scenario) : CommandRunner($"{scenari
                 break;
         }
 
-        Task PassOutageAsync() => Task.WhenAll(InterveneAsync(one, witness), Task.Delay(s_outage));
+        async Task PassOutageAsync()
+        {
+            var outage = Stopwatch.StartNew();
+            await InterveneAsync(one, witness);
+            await WaitAsync(() => outage.Elapsed > s_outage, "the outage has passed");
+        }
     }
 
     /// <summary>Cancels and replaces reminders that another node scheduled before the event, and may pause.</summary>
