@@ -54,7 +54,7 @@ function queueView(queue) {
   ];
 }
 
-function causesView(queue, { causes, otherCauses }, { find, cause: chosen }) {
+function causesView(queue, { causes = [], otherCauses = 0 }, { find, cause: chosen }) {
   return (causes.length > 0 || chosen) && h("section", { key: "causes", id: "causes", "aria-label": "Causes" },
     h("h4", { class: "soft" }, count(causes.length + otherCauses, "cause"),
       otherCauses > 0 && `, of which the ${causes.length} largest are shown`,
@@ -67,12 +67,13 @@ function causesView(queue, { causes, otherCauses }, { find, cause: chosen }) {
 }
 
 function deadLetterRow(queue, dead) {
+  const failedAt = dead.lastFailure ?? dead.since;
   return {
     ...opensDetails({ open: dead.id }, dead),
     cells: [
       deadLetterList.checkbox("Select " + payloadText(dead.message).slice(0, 60), [dead.id]),
       [preview(dead.message), dead.retrying && badge("warn", "retry requested")], clipped(dead.reason),
-      number(dead.attempts), h("span", { title: dateAndTime(dead.lastFailure) }, age(dead.lastFailure) + " ago"),
+      number(dead.attempts), h("span", { title: dateAndTime(failedAt) }, age(failedAt) + " ago"),
       queueButtons(queue, { ids: [dead.id] }, { size: "small" }),
     ],
   };
@@ -83,7 +84,7 @@ const deadLetterDetails = {
   url: ({ open: id }) => withQuery("api/dead-letters", { ...chosenQueue().selector, id }),
   pick: response => response.deadLetters[0],
   actions: dead => queueButtons(chosenQueue(), { ids: [dead.id] }),
-  view: ({ id, traceId, message, reason, exception, attempts, since, lastFailure, retrying }) =>
+  view: ({ id, traceId, message, reason, exception, attempts, since, lastFailure = since, retrying }) =>
     messageView({ ...message, traceId, id: null, time: null }, {
       "In queue since": dateAndTime(since), "Last failure": dateAndTime(lastFailure), Reason: reason,
       Attempts: [number(attempts), " ", retrying && badge("warn", "retry requested")],
@@ -104,7 +105,7 @@ async function requestChange(queue, verb, target) {
   const size = ids ? ids.length : find || cause ? counts.matches : counts.total;
   if (size === 0) return "The queue no longer has such messages.";
   const content = [
-    cause && h("p", {}, "Cause: ", h("b", {}, counts.causes.find(one => one.cause === cause)?.label ?? cause)),
+    cause && h("p", {}, "Cause: ", h("b", {}, counts.causes?.find(one => one.cause === cause)?.label ?? cause)),
     find && h("p", {}, "Search: ", h("b", {}, find)),
     h("p", {}, verb === "Discard" ? "A discarded message is never delivered again."
       : `The handler runs again for each message${groupOfQueue(queue)?.pause ? " when the group is resumed" : ""}.`),
@@ -115,7 +116,9 @@ async function requestChange(queue, verb, target) {
 }
 
 async function changeDeadLetters(queue, verb, target) {
-  const messages = target.ids || target.find || target.cause ? target : { all: true };
+  const { ids, find, cause } = target;
+  // Earlier releases know only `id`.
+  const messages = ids?.length === 1 ? { id: ids[0] } : ids || find || cause ? target : { all: true };
   const result = await callApi("api/dead-letters/" + verb.toLowerCase(), { ...queue.selector, ...messages });
   deadLetterList.select(deadLetterList.selection, false);
   return result.count === 0 ? "The queue no longer has such messages."

@@ -16,6 +16,10 @@ internal sealed record DeadLetterListing(
 {
     private const int MaxCauses = 100;
 
+    /// <summary>Divides the page among one or more listings, which are otherwise equal.</summary>
+    public IEnumerable<DeadLetterListing> Split(int rows) =>
+        Page.Chunk(rows).DefaultIfEmpty([]).Select(part => this with { Page = part });
+
     /// <summary>Writes the fields into the open JSON object.</summary>
     /// <param name="json">The writer.</param>
     /// <param name="maxPayloadBytes">The limit beyond which a payload is truncated.</param>

@@ -28,7 +28,8 @@ internal sealed record DeadLetterSearch
     /// <exception cref="ArgumentException">The cursor is invalid.</exception>
     public async Task<DeadLetterListing> ListAsync(DeadLetterQueue queue, CancellationToken cancellation = default)
     {
-        var all = await queue.SummarizeAsync(null).WaitAsync(cancellation).ConfigureAwait(false);
+        var detail = Find is null ? DeadLetterDetail.Reason : DeadLetterDetail.ReasonAndException;
+        var all = await queue.SummarizeAsync(null, detail).WaitAsync(cancellation).ConfigureAwait(false);
         var (earlier, ahead) = SplitAtCursor(all.Where(dead => Ids?.Contains(dead.Id) ?? true));
         // The search starts at the cursor, so that further pages reach what the first one left unsearched.
         var searched = WithinBudget(ahead.Concat(earlier));
@@ -36,11 +37,13 @@ internal sealed record DeadLetterSearch
             .GroupBy(dead => DeadLetterGrouping.LabelOf(dead.StoredReason))
             .OrderByDescending(cause => cause.Count()).ThenBy(cause => cause.Key, StringComparer.Ordinal).ToList();
         var matches = causes.Where(cause => Cause is null || DeadLetterGrouping.IdOf(cause.Key) == Cause)
-            .SelectMany(cause => cause).ToHashSet<DeadLetterSummary>(ReferenceEqualityComparer.Instance);
-        var candidates = ahead.FindAll(matches.Contains);
+            .SelectMany(cause => cause).ToList();
+        var keys = matches.Select(DeadLetterCursor.KeyOf).ToHashSet();
+        var candidates = ahead.FindAll(dead => keys.Contains(DeadLetterCursor.KeyOf(dead)));
         var page = await queue.ReadAsync(candidates, Limit, cancellation).ConfigureAwait(false);
-        var last = Limit > 0 && page.Count == Limit && page[^1].Summary != candidates[^1] ? page[^1].Summary
-            : searched.Count < ahead.Count ? searched[^1] : null;
+        var hasMore = Limit > 0 && page.Count == Limit
+            && DeadLetterCursor.KeyOf(page[^1].Summary) != DeadLetterCursor.KeyOf(candidates[^1]);
+        var last = hasMore ? page[^1].Summary : searched.Count < ahead.Count ? searched[^1] : null;
         return new DeadLetterListing(
             all.Count, matches, causes.ConvertAll(cause => (cause.Key, cause.Count())), page,
             last is null ? null : DeadLetterCursor.Format(last), earlier.Count + ahead.Count - searched.Count);
@@ -61,7 +64,7 @@ internal sealed record DeadLetterSearch
         var ordered = all.OrderBy(DeadLetterCursor.KeyOf).ToList();
         if (IsNewestFirst) ordered.Reverse();
         if (Cursor is null) return ([], ordered);
-        var (cursor, direction) = (DeadLetterCursor.Parse(Cursor), IsNewestFirst ? -1 : 1);
+        var (cursor, direction) = (DeadLetterCursor.Locate(Cursor, ordered), IsNewestFirst ? -1 : 1);
         var passed = ordered.Count(dead => direction * DeadLetterCursor.KeyOf(dead).CompareTo(cursor) <= 0);
         return (ordered[..passed], ordered[passed..]);
     }

@@ -147,7 +147,10 @@ internal sealed class StoreWriteBuffer(
             // past it must be written atomically.
             Subscribers = isFull || HasNewNames(offsets) || subscribers.DeadLetters.Unsaved.Count > 0 ? offsets : [],
             DeadLetters =
-                [.. subscribers.DeadLetters.Unsaved.Select(deadLetter => deadLetter with { Ticks = at.WallTicks })],
+            [
+                .. subscribers.DeadLetters.Unsaved.Select(
+                    deadLetter => deadLetter.Ticks > 0 ? deadLetter : deadLetter with { Ticks = at.WallTicks }),
+            ],
             DeadLetterCommands = [.. subscribers.DeadLetters.Commands],
         };
     }

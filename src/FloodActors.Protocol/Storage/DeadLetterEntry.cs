@@ -117,6 +117,9 @@ internal sealed record DeadLetterQuery(string? Name, string? Topic, params DeadL
     /// <summary>Requests only <see cref="DeadLetterPage.Summaries"/> of the subscription, in a single page.</summary>
     public bool IsMetadataOnly { get; init; }
 
+    /// <summary>How much of each summary a query with <see cref="IsMetadataOnly"/> reads.</summary>
+    public DeadLetterDetail Detail { get; init; }
+
     /// <summary>
     /// Restricts a query with <see cref="IsMetadataOnly"/> to the dead letter with this message id; null for all.
     /// </summary>

@@ -14,7 +14,7 @@ internal static class DeadLetterReason
     /// <summary>The exception's message is cut to this length, to leave room for the stack trace.</summary>
     private const int MaxMessageLength = 300;
 
-    private const string Separator = "\n\u001e";
+    public const string Separator = "\n\u001e";
 
     /// <summary>Returns the stored form of a reason and of the exception that caused it, if there is one.</summary>
     public static string Encode(string reason, Exception? error)

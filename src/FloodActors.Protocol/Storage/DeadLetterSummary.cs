@@ -2,7 +2,9 @@ namespace FloodActors.Storage;
 
 /// <summary>What is known about a dead letter without reading its message, which may be large or damaged.</summary>
 /// <param name="Id">The message's id.</param>
-/// <param name="StoredReason">The last failure, as <see cref="DeadLetterReason"/> encodes it.</param>
+/// <param name="StoredReason">
+/// The last failure, as <see cref="DeadLetterReason"/> encodes it. It may be cut to a <see cref="DeadLetterDetail"/>.
+/// </param>
 /// <param name="Attempts">The number of attempts, including those of retries.</param>
 /// <param name="Since">When the message was first dead-lettered.</param>
 /// <param name="LastFailure">When the message last failed.</param>
@@ -13,14 +15,17 @@ internal sealed record DeadLetterSummary(
     /// <summary>Orders the queue from oldest to newest. A retry that fails does not change it.</summary>
     public long Rank { get; init; }
 
+    /// <summary>Orders dead letters of equal rank. Earlier releases give one time to a whole store batch.</summary>
+    public UInt128 TieBreaker { get; init; }
+
     /// <summary>Identifies the dead letter in this node's store.</summary>
     public DeadLetterKey Which { get; init; }
 
     /// <summary>The number of the row from which the message can be read; null if it has no current row.</summary>
     public long? Number { get; init; }
 
-    /// <summary>Returns the message from memory, for a dead letter without a readable row.</summary>
-    public Func<FloodMessage?>? InMemory { get; init; }
+    /// <summary>Returns the message and its whole reason, for a dead letter without a readable row.</summary>
+    public Func<(FloodMessage? Message, string StoredReason)>? InMemory { get; init; }
 
     /// <summary>Whether this node knows of a requested retry that has not finished.</summary>
     public bool IsRetrying { get; init; }

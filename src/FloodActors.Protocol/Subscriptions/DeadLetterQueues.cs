@@ -154,6 +154,7 @@ internal sealed class DeadLetterQueues(
         {
             Message = cause == DeadLetterCause.None ? null : message, Reason = reason, Attempts = attempts,
             OnStored = update.OnStored, NewAttempts = update.NewAttempts, LastFailureTicks = update.LastFailureTicks,
+            Ticks = update.Ticks,
         });
         if (!pausesWhenFull || wasFull || CountOf(subscriber) < MaxPerSubscription) return;
         var full = new SubscriberStuck(subscriber.Name, subscriber.Topic)

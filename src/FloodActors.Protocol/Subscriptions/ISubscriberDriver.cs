@@ -124,6 +124,9 @@ internal readonly record struct DeadLetterUpdate(
     /// <inheritdoc cref="DeadLetterEntry.NewAttempts"/>
     public int NewAttempts { get; init; }
 
+    /// <summary>When the message was dead-lettered, in UTC ticks; 0 for the time of the store's next write.</summary>
+    public long Ticks { get; init; }
+
     /// <summary>When the message failed, in UTC ticks; 0 if it has just failed.</summary>
     public long LastFailureTicks { get; init; }
 

@@ -40,6 +40,8 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
     public const string CountChange =
         "INSERT INTO facts VALUES ('wishes', 1) ON CONFLICT (name) DO UPDATE SET value = value + 1";
 
+    private const string Separator = $"'{DeadLetterReason.Separator}'";
+
     private readonly MessageGroupWriter _group = new();
     private bool _hasTable; // a rollback can undo the table's creation
     private bool _hasLastTicks;
@@ -190,8 +192,14 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
     {
         var summaries = new List<DeadLetterSummary>();
         if (!connection.HasTable("set_aside")) return summaries;
+        var reason = query.Detail switch
+        {
+            < DeadLetterDetail.Reason => "''",
+            DeadLetterDetail.Reason => $"substr(reason, 1, instr(reason || {Separator}, {Separator}) - 1)",
+            _ => "reason",
+        };
         using var row = connection.PrepareOnce(
-            $"SELECT id, reason, attempts, ticks, {LastTicks(connection)}, length(record), number, position, key, "
+            $"SELECT id, {reason}, attempts, ticks, {LastTicks(connection)}, length(record), number, position, key, "
             + "cause FROM set_aside WHERE name = ?1 AND topic = ?2"
             + (query.Message is null ? "" : " AND substr(id, 1, 16) = ?3"));
         row.Set(1, query.Name!).Set(2, query.Topic ?? "");
@@ -199,10 +207,16 @@ internal sealed class DeadLetterTable(SqliteStoreConnection connection)
         while (row.Step())
         {
             // A damaged row is still counted. It is reported when its message is read.
-            var id = row.Bytes(0).Length >= MessageId.Size ? MessageId.Read(row.Bytes(0)) : default;
+            var id = row.Bytes(0) is { Length: >= MessageId.Size } bytes ? MessageId.Read(bytes) : default;
+            var which = new DeadLetterKey(row.Number(7), row.Text(8));
+            if (query.Detail == DeadLetterDetail.Identity)
+            {
+                summaries.Add(new(id, "", 0, default, default, 0) { Which = which });
+                continue;
+            }
             summaries.Add(new(id, row.Text(1), (int)row.Number(2), TimeIn(3), TimeIn(4), row.Number(5))
             {
-                Rank = row.Number(6), Number = row.Number(6), Which = new(row.Number(7), row.Text(8)),
+                Rank = row.Number(6), Number = row.Number(6), Which = which,
                 IsRetrying = (DeadLetterCause)row.Number(9) == DeadLetterCause.Asked,
             });
         }

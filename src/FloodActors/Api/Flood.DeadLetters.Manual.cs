@@ -24,8 +24,8 @@ public sealed partial class Flood
     public Task AddSetAsideAsync(string name, SetAsideMessage failed, string? topic = null) =>
         AddDeadLetterAsync(name, failed, topic, isLogged: false);
 
-    /// <summary>Like <see cref="AddSetAsideAsync"/>, but does not warn of a failure that is already logged.</summary>
-    internal Task AddDeadLetterAsync(string name, SetAsideMessage failed, string? topic, bool isLogged)
+    /// <summary>Like <see cref="AddSetAsideAsync"/>, but can omit the warning and set the time.</summary>
+    internal Task AddDeadLetterAsync(string name, SetAsideMessage failed, string? topic, bool isLogged, long ticks = 0)
     {
         CheckName(name);
         ArgumentNullException.ThrowIfNull(failed);
@@ -35,7 +35,7 @@ public sealed partial class Flood
             var update = new DeadLetterUpdate(
                 failed.Message, DeadLetterCause.Failed, failed.StoredReason, failed.Attempts)
             {
-                LastFailureTicks = failed.LastFailureTicks,
+                Ticks = ticks, LastFailureTicks = failed.LastFailureTicks,
             };
             node.State.Subscribers.Durable.DeadLetters.Apply((name, topic), update, isLogged: isLogged);
             return true;

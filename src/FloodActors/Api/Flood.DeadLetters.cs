@@ -87,12 +87,14 @@ public sealed partial class Flood
 
     /// <summary>Describes a queue in this node's store, with the changes that are not written yet.</summary>
     internal async Task<IReadOnlyList<DeadLetterSummary>> SummarizeDeadLettersAsync(
-        string name, string? topic, MessageId? message)
+        string name, string? topic, MessageId? message, DeadLetterDetail detail = DeadLetterDetail.Identity)
     {
         var rows = DeadLetterRowsOf(name, topic);
         var (unsaved, commands) = await UnsavedDeadLettersAsync(name, topic).ConfigureAwait(false);
-        var all = (await rows.SummarizeAsync(message).ConfigureAwait(false)).ToDictionary(one => one.Which);
-        var (now, lastRank) = (DateTimeOffset.UtcNow, all.Values.Max(one => one.Number) ?? 0);
+        var saved = await rows.SummarizeAsync(message, detail).ConfigureAwait(false);
+        if (unsaved.Length == 0 && commands.Length == 0) return saved;
+        var all = saved.ToDictionary(one => one.Which);
+        var lastRank = saved.Max(one => one.Number) ?? 0;
         foreach (var entry in unsaved)
         {
             all.Remove(entry.Which, out var stored);
@@ -100,10 +102,12 @@ public sealed partial class Flood
             // The store adds the new attempts, and may have done so since the unsaved entries were taken.
             var attempts = entry.NewAttempts > 0 && stored?.Id == dead.Id
                 ? Math.Max(stored.Attempts, entry.Attempts) : entry.Attempts;
-            var failedAt = entry.LastFailureTicks > 0 ? new DateTimeOffset(entry.LastFailureTicks, TimeSpan.Zero) : now;
-            all[entry.Which] = new(dead.Id, entry.Reason, attempts, stored?.Since ?? now, failedAt, dead.AccountedSize)
+            var failure = SetAsideMessage.Of(entry);
+            all[entry.Which] = new(
+                dead.Id, entry.Reason, attempts, stored?.Since ?? failure.Since, failure.LastFailure,
+                dead.AccountedSize)
             {
-                Rank = stored?.Rank ?? ++lastRank, Which = entry.Which, InMemory = () => dead,
+                Rank = stored?.Rank ?? ++lastRank, Which = entry.Which, InMemory = () => (dead, entry.Reason),
             };
         }
         return

@@ -114,8 +114,9 @@ public sealed class FloodSetAsideFile : IDisposable
     {
         protected override DeadLetterRows Rows => new(file._store, new DeadLetterQuery(name, topic), onDamaged);
 
-        public override Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(MessageId? message) =>
-            Rows.SummarizeAsync(message);
+        public override Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(
+            MessageId? message, DeadLetterDetail detail) =>
+            Rows.SummarizeAsync(message, detail);
 
         protected override Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change) =>
             Task.FromResult(file.Execute(new DeadLetterCommand(name, topic, change, ids)));

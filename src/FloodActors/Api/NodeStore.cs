@@ -59,8 +59,9 @@ public sealed class NodeStore
     {
         protected override DeadLetterRows Rows => flood.DeadLetterRowsOf(name, topic);
 
-        public override Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(MessageId? message) =>
-            flood.SummarizeDeadLettersAsync(name, topic, message);
+        public override Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(
+            MessageId? message, DeadLetterDetail detail) =>
+            flood.SummarizeDeadLettersAsync(name, topic, message, detail);
 
         protected override Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change) =>
             flood.ChangeDeadLettersAsync(new(name, topic, change, ids));

@@ -19,7 +19,8 @@ internal abstract class DeadLetterQueue : IDeadLetterQueue
     public async Task<IReadOnlyList<DeadLetteredMessage>> ListAsync(int limit, CancellationToken cancellation = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegative(limit);
-        var all = await CancellableWait.Run(() => SummarizeAsync(null), cancellation).ConfigureAwait(false);
+        var all = await CancellableWait.Run(() => SummarizeAsync(null, DeadLetterDetail.Metadata), cancellation)
+            .ConfigureAwait(false);
         var oldest = await ReadAsync([.. all.OrderBy(DeadLetterCursor.KeyOf)], limit, cancellation)
             .ConfigureAwait(false);
         return oldest.ConvertAll(dead =>
@@ -36,25 +37,25 @@ internal abstract class DeadLetterQueue : IDeadLetterQueue
         (await CancellableWait.Run(() => IdsAsync(null), cancellation).ConfigureAwait(false)).Count;
 
     public Task<int> RetryAsync(MessageId? message = null, CancellationToken cancellation = default) =>
-        CancellableWait.Run(() => ChangeAsync(message is { } id ? [id] : null, discards: false), cancellation);
+        ChangeAsync(message is { } id ? [id] : null, discards: false, cancellation);
 
     public Task<int> DiscardAsync(MessageId? message = null, CancellationToken cancellation = default) =>
-        CancellableWait.Run(() => ChangeAsync(message is { } id ? [id] : null, discards: true), cancellation);
+        ChangeAsync(message is { } id ? [id] : null, discards: true, cancellation);
 
     /// <summary>Retries or discards the given dead letters, or all for null. Returns how many there were.</summary>
-    public async Task<int> ChangeAsync(HashSet<MessageId>? ids, bool discards)
+    public async Task<int> ChangeAsync(HashSet<MessageId>? ids, bool discards, CancellationToken cancellation = default)
     {
-        var found = (await IdsAsync(ids?.Count == 1 ? ids.First() : null).ConfigureAwait(false))
-            .FindAll(id => ids?.Contains(id) ?? true);
+        var found = (await CancellableWait.Run(() => IdsAsync(ids?.Count == 1 ? ids.First() : null), cancellation)
+            .ConfigureAwait(false)).FindAll(id => ids?.Contains(id) ?? true);
         if (found.Count == 0) return 0;
+        var change = discards ? DeadLetterCause.None : DeadLetterCause.Asked;
         // A damaged row may have lost its id, so a change of all rows does not list them.
-        await ApplyAsync(
-            ids is null ? null : found.ToHashSet(), discards ? DeadLetterCause.None : DeadLetterCause.Asked)
+        await CancellableWait.Run(() => ApplyAsync(ids is null ? null : found.ToHashSet(), change), cancellation)
             .ConfigureAwait(false);
         return found.Count;
     }
 
-    /// <summary>Reads messages in the given order, up to a limit. Omits those that are damaged or gone.</summary>
+    /// <summary>Reads messages and whole reasons in order, up to a limit. Omits damaged and deleted ones.</summary>
     public async Task<List<(DeadLetterSummary Summary, FloodMessage Message)>> ReadAsync(
         List<DeadLetterSummary> summaries, int limit, CancellationToken cancellation)
     {
@@ -69,20 +70,21 @@ internal abstract class DeadLetterQueue : IDeadLetterQueue
             foreach (var one in batch)
             {
                 // The store may have reused the number of a deleted row.
-                var message = one.Number is { } number && stored.TryGetValue(number, out var row) && row.Id == one.Id
-                    ? row : one.InMemory?.Invoke();
-                if (message is not null) read.Add((one, message));
+                var (message, reason) =
+                    one.Number is { } number && stored.TryGetValue(number, out var row) && row.Message!.Id == one.Id
+                        ? (row.Message, row.Reason) : one.InMemory?.Invoke() ?? (null, "");
+                if (message is not null) read.Add((one with { StoredReason = reason }, message));
             }
         }
         return read;
     }
 
     /// <summary>Describes all dead letters, or those with one message id, in any order.</summary>
-    public abstract Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(MessageId? message);
+    public abstract Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(MessageId? message, DeadLetterDetail detail);
 
     /// <summary>Returns the id of each dead letter, or of each one with the given id.</summary>
     protected virtual async Task<List<MessageId>> IdsAsync(MessageId? message) =>
-        [.. (await SummarizeAsync(message).ConfigureAwait(false)).Select(one => one.Id)];
+        [.. (await SummarizeAsync(message, DeadLetterDetail.Identity).ConfigureAwait(false)).Select(one => one.Id)];
 
     /// <summary>Applies a <see cref="DeadLetterCommand.Cause"/> to the given dead letters, or all for null.</summary>
     protected abstract Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change);

@@ -82,6 +82,23 @@ public sealed class DeadLetterSearchTests : IAsyncLifetime
         Assert.Equal([1, 2, 5], IdsOf(await Get("")));
     }
 
+    [Theory, InlineData("group"), InlineData(Elsewhere)]
+    public async Task Burst_with_one_ordering_key_is_listed_in_order_and_paged_across_nodes(string kind)
+    {
+        var ids = Enumerable.Range(0, 300).ToList();
+        await StartAsync(kind, options: new() { OrderingKey = _ => "customer" });
+        var published = await Task.WhenAll(ids.Select(async id => await Jobs.PublishAsync(new Job(id))));
+        await WhenTotalIs(ids.Count);
+
+        var listed = await _asked.Flood.GroupDeadLetters("jobs", "billing").ListAsync();
+        Assert.Equal(published, listed.Select(dead => dead.Message.Id));
+        Assert.All(listed, dead => Assert.Contains(nameof(Handle), dead.ExceptionDetails));
+        var first = await Get("");
+        var second = await Get($"cursor={first.GetProperty("next")}", _worker);
+        var third = await Get($"cursor={second.GetProperty("next")}");
+        Assert.Equal(ids, new[] { first, second, third }.SelectMany(IdsOf));
+    }
+
     [Theory, MemberData(nameof(Kinds))]
     public async Task Retry_that_fails_again_shows_the_last_failure_and_keeps_its_place(string kind)
     {
@@ -177,7 +194,7 @@ public sealed class DeadLetterSearchTests : IAsyncLifetime
     private static IEnumerable<int> IdsOf(JsonElement page) => RowsOf(page).Select(
         row => row.GetProperty("message").GetProperty("payload").Deserialize<Job>(JsonSerializerOptions.Web)!.Id);
 
-    private async Task StartAsync(string kind, int jobs = 0)
+    private async Task StartAsync(string kind, int jobs = 0, ConsumerOptions<Job>? options = null)
     {
         if (kind == Elsewhere)
         {
@@ -186,7 +203,7 @@ public sealed class DeadLetterSearchTests : IAsyncLifetime
         }
         _kind = kind == Elsewhere ? "group" : kind;
         _consumer = _kind == "group"
-            ? await Jobs.ConsumeAsync("billing", Handle)
+            ? await Jobs.ConsumeAsync("billing", Handle, options)
             : await Jobs.SubscribeAsync(Handle, new SubscriptionOptions { DurableName = "billing" });
         for (var id = 1; id <= jobs; id++)
         {

@@ -65,14 +65,15 @@ internal sealed record DeadLetterSelection(
     public async Task<List<JsonElement>> ListAsync(Action<string> onOmitted)
     {
         var isGroup = await IsReplicatedGroupAsync();
-        if (!DashboardClient.IsUrl(Node, out _))
-            return await WithQueueAsync(isGroup, onOmitted, queue => ReadPagesAsync(page => ReadAsync(queue, page)));
+        if (!DashboardClient.IsUrl(Node, out _)) return await WithQueueAsync(isGroup, onOmitted, ReadPagesAsync);
         if (Search is not { Find: null, Cause: null, IsNewestFirst: false, Limit: int.MaxValue })
-            return await ReadPagesAsync(page => QueryAsync(isGroup, page));
+            return await QueryPagesAsync(isGroup);
         var oldest = await QueryAsync(isGroup, Search);
         var omitted = oldest.GetProperty("total").GetInt32() - oldest.GetProperty("deadLetters").GetArrayLength();
-        if (omitted > 0 && Search.Ids is null)
-            onOmitted($"{omitted} newer dead letters are omitted: list them with --newest or --limit.");
+        // Earlier releases send no cursor, and list only the oldest dead letters.
+        var how = oldest.TryGetProperty("next", out _)
+            ? "with --newest or --limit" : "on the node's machine, without a URL";
+        if (omitted > 0 && Search.Ids is null) onOmitted($"{omitted} newer dead letters are omitted: list them {how}.");
         return [oldest];
     }
 
@@ -98,19 +99,24 @@ internal sealed record DeadLetterSelection(
         return (count, unsearched);
     }
 
-    private static async Task<JsonElement> ReadAsync(DeadLetterQueue queue, DeadLetterSearch page)
+    /// <summary>Searches the queue once. The result is split into pages to limit the size of a JSON document.</summary>
+    private async Task<List<JsonElement>> ReadPagesAsync(DeadLetterQueue queue)
     {
-        var listing = await (page with { Limit = Math.Min(page.Limit, LocalPageSize) }).ListAsync(queue);
-        var bytes = NodeStateJsonWriter.ObjectOf(json => listing.WriteTo(json, int.MaxValue, isForCli: true));
-        return JsonElement.Parse(bytes.Span, new JsonDocumentOptions { MaxDepth = int.MaxValue });
+        var listing = await Search.ListAsync(queue);
+        return
+        [
+            .. listing.Split(LocalPageSize)
+                .Select(page => NodeStateJsonWriter.ObjectOf(json => page.WriteTo(json, int.MaxValue, isForCli: true)))
+                .Select(bytes => JsonElement.Parse(bytes.Span, new JsonDocumentOptions { MaxDepth = int.MaxValue })),
+        ];
     }
 
-    private async Task<List<JsonElement>> ReadPagesAsync(Func<DeadLetterSearch, Task<JsonElement>> read)
+    private async Task<List<JsonElement>> QueryPagesAsync(bool isGroup)
     {
         var (pages, rest) = (new List<JsonElement>(), Search);
         do
         {
-            var page = await read(rest);
+            var page = await QueryAsync(isGroup, rest);
             if (!page.TryGetProperty("next", out var next))
                 throw HostException.Failed("the node runs an earlier release, which can only list its oldest dead "
                     + "letters. Upgrade it, or run this command on its machine without a URL.");

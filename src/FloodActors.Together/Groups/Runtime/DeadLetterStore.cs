@@ -281,7 +281,9 @@ internal sealed partial class DeadLetterStore(
 
     private async Task WriteCopyAsync(SetAsideMessage copy, bool isLogged = false)
     {
-        await flood.AddDeadLetterAsync(definition.Name, copy, definition.Topic, isLogged).ConfigureAwait(false);
+        // The time orders the queue on every node, so each copy keeps its own instead of that of its store batch.
+        await flood.AddDeadLetterAsync(definition.Name, copy, definition.Topic, isLogged, copy.Since.UtcTicks)
+            .ConfigureAwait(false);
         _copyPositions[copy.Message.Id] = copy.Message.Position;
     }
 

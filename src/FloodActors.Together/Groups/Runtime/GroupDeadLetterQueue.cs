@@ -13,7 +13,8 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
 
     protected override DeadLetterRows Rows => flood.DeadLetterRowsOf(group, topic);
 
-    public override async Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(MessageId? message)
+    public override async Task<IReadOnlyList<DeadLetterSummary>> SummarizeAsync(
+        MessageId? message, DeadLetterDetail detail)
     {
         // Prefer the local member's list. It also has the dead letters that are not replicated, and learns sooner which
         // ones are finished.
@@ -23,7 +24,7 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
         var values = (await _administration.LoadAsync().ConfigureAwait(false)).DeadLetters
             .Where(value => message is null || value.Id == message).ToDictionary(value => value.Id, SummaryOf);
         if (!hasMember) return [.. values.Values];
-        var copies = (await flood.SummarizeDeadLettersAsync(group, topic, message).ConfigureAwait(false))
+        var copies = (await flood.SummarizeDeadLettersAsync(group, topic, message, detail).ConfigureAwait(false))
             .ToLookup(copy => copy.Id);
         return
         [
@@ -31,7 +32,8 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
                 .OfType<DeadLetterSummary>()
                 .Select(dead => dead with
                 {
-                    Rank = dead.Since.UtcTicks, IsRetrying = dead.IsRetrying || isRetrying[dead.Id],
+                    Rank = dead.Since.UtcTicks, TieBreaker = (ulong)dead.Rank,
+                    IsRetrying = dead.IsRetrying || isRetrying[dead.Id],
                 }),
         ];
     }
@@ -81,7 +83,8 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
     private DeadLetterSummary SummaryOf(DeadLetterDto value) =>
         new(value.Id, value.Reason, value.Attempts, value.Since, value.LastFailure ?? value.Since, value.Message.Length)
         {
-            Rank = value.Since.UtcTicks, InMemory = () => Import(value),
+            Rank = value.Since.UtcTicks, TieBreaker = new(value.SequenceId.High, value.SequenceId.Low),
+            InMemory = () => (Import(value), value.Reason),
         };
 
     private FloodMessage? Import(DeadLetterDto value)
