@@ -50,7 +50,7 @@ public static class FloodEndpoints
             if (page.IsValueCreated) _ = page.Value.DisposeAsync().AsTask();
         });
         var group = endpoints.MapGroup(path);
-        NodeHttpEndpoints.Map(group, () => page.Value, LocalOnlyAccessPolicy.Guard);
+        NodeHttpEndpoints.Map(group, () => page.Value, LocalOnlyAccessPolicy.Guard, sharesApiPath: path is "" or "/");
         return group;
     }
 

@@ -37,7 +37,7 @@ public static class FloodTestingExtensions
         while (true)
         {
             var horizon = limit == Timeout.InfiniteTimeSpan
-                ? DefaultTimeout : (limit * AwaitedShareOfTimeout) - Stopwatch.GetElapsedTime(started);
+                ? TimeSpan.MaxValue : (limit * AwaitedShareOfTimeout) - Stopwatch.GetElapsedTime(started);
             if (horizon < TimeSpan.Zero) horizon = TimeSpan.Zero;
             var subscriptions = hosted.HandlerSubscriptions;
             var (end, busy) = await hosted.Invoke(node =>

@@ -38,8 +38,10 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
     /// <param name="routes">The route builder.</param>
     /// <param name="page">Returns the endpoints' state; called for each request.</param>
     /// <param name="guard">Runs before each handler, and may write a response instead of calling the handler.</param>
+    /// <param name="sharesApiPath">Whether <c>/api</c> is the application's own, and not below a prefix.</param>
     public static void Map(
-        IEndpointRouteBuilder routes, Func<NodeHttpEndpoints> page, Func<HttpContext, Func<Task>, Task> guard)
+        IEndpointRouteBuilder routes, Func<NodeHttpEndpoints> page, Func<HttpContext, Func<Task>, Task> guard,
+        bool sharesApiPath = false)
     {
         var allowed = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         MapRead("/", (here, context) => here.ShowAsync(context));
@@ -59,12 +61,14 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
             "/api/dead-letters/discard", (here, context) => here._api.DeadLetters.Discard(context), HttpMethods.Post);
         MapRoute("/api/events", (here, context) => here._api.Events(context), HttpMethods.Get);
         MapRoute("/api/page", (here, context) => here._api.Page(context), HttpMethods.Get);
+        MapRoute("/api/messages", (here, context) => here._api.Append(context), HttpMethods.Post);
+        // Earlier releases left the following paths to the application, so its routes take precedence.
+        if (sharesApiPath) routes = routes.MapGroup("").WithOrder(int.MaxValue - 1);
         // This POST changes nothing. If the application or a proxy denies it, the dashboard hides its actions.
         MapRoute(
             "/api/page/access",
             (_, context) => HttpResponses.Json(context, json => json.WriteBoolean("mayChange", true)),
             HttpMethods.Post);
-        MapRoute("/api/messages", (here, context) => here._api.Append(context), HttpMethods.Post);
         MapRoute("/api/maps/edit", (here, context) => here._api.EditMap(context), HttpMethods.Post);
         foreach (var (name, read) in PagedLists.ByName)
             MapRead($"/api/{name}", (here, context) => here._api.List(context, read));
