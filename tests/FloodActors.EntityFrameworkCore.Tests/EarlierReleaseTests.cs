@@ -52,11 +52,12 @@ public sealed class EarlierReleaseTests(ITestOutputHelper output) : OutboxTest
             await notes.PublishAsync("last", new() { Durability = onPeer });
             await Assert.ThrowsAsync<FloodDurabilityException>(() => notes.ScheduleAsync(
                 "waiting", future, new() { Durability = onPeer with { Within = TimeSpan.FromSeconds(2) } }));
+            await shop.DisposeAsync();
+            await shop.Log.ExpectAsync("No linked store has the scheduled messages (101)");
         }
         using var file = FloodLogFile.Open(store);
         string[] stored = await file.ReadAsync("notes", FloodCodec.Text).Select(note => note.Value).ToArrayAsync();
         Assert.Equal(["due", "last"], stored);
-        await shop.DisposeAsync();
         // After a rollback, the earlier release also reads this table of the newer node's store.
         foreach (var database in new[] { "old", $"{shop.Port}" })
         {

@@ -27,6 +27,14 @@ public sealed class SchedulingTests : OutboxTest
     }
 
     [Fact]
+    public async Task Many_messages_that_are_due_together_keep_the_order_of_their_calls()
+    {
+        var (shop, publisher) = await StartAsync();
+        await Task.WhenAll(Numbers(2500).Select(note => publisher.ScheduleAsync("notes", note, Due)));
+        Assert.Equal(Numbers(2500), await AdvanceAsync(shop, Due));
+    }
+
+    [Fact]
     public async Task Id_replaces_and_cancels_only_its_own_message()
     {
         var (shop, publisher) = await StartAsync();

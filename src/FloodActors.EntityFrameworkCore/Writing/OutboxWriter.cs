@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using FloodActors.Keys;
 using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;

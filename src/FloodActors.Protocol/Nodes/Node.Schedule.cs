@@ -1,3 +1,5 @@
+using FloodActors.Keys;
+
 namespace FloodActors.Nodes;
 
 /// <content>Changes to the scheduled messages.</content>
@@ -43,5 +45,14 @@ internal sealed partial class Node
                 schedule.OnPublished(message, new Rejected(refusal), requiredPeers, at.Now);
         }
         RunPendingWork();
+    }
+
+    private void WarnIfOnlyEarlierStoresRemain()
+    {
+        if (State.Keys.Schedule.Messages.Count is > 0 and var count && ScheduleDurability.Peers == 0
+            && Expected.PeerStores.State == PeerStoreState.Linked)
+            _context.Driver.LogWarning(
+                $"No linked store has the scheduled messages ({count}), because those nodes run an earlier release. "
+                + "Keep this node's store, or the messages may be lost");
     }
 }

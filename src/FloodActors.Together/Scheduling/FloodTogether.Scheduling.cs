@@ -1,3 +1,5 @@
+using FloodActors.Keys;
+
 namespace FloodActors;
 
 /// <content>Scheduled messages.</content>
@@ -5,7 +7,7 @@ public static partial class FloodTogether
 {
     /// <summary>
     /// Stores a message, which one node publishes at its due time. Until then, no subscriber sees it. Calls with the
-    /// same id, due time and value create one message, even if that message has already been published.
+    /// same id, due time and value create one message, as long as the nodes remember that they have published it.
     /// </summary>
     /// <param name="topic">The topic. Its flood needs a store.</param>
     /// <param name="value">The value, which is encoded now.</param>
@@ -39,7 +41,7 @@ public static partial class FloodTogether
     /// <param name="id">The id that <c>ScheduleAsync</c> returned. An unknown id is not an error.</param>
     /// <param name="cancellation">Cancels the wait. The message may still be cancelled.</param>
     /// <returns>True if this node had a waiting message with the id.</returns>
-    /// <exception cref="InvalidOperationException">This node has neither a store nor the message.</exception>
+    /// <exception cref="InvalidOperationException">This node has no store, and has received no schedule.</exception>
     public static async Task<bool> CancelScheduledAsync(
         this Flood flood, string topic, string id, CancellationToken cancellation = default)
     {

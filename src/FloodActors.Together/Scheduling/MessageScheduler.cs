@@ -1,5 +1,6 @@
 using System.Threading.Channels;
 using Akka.Event;
+using FloodActors.Keys;
 using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Scheduling;
@@ -8,6 +9,9 @@ namespace FloodActors.Together.Scheduling;
 internal sealed class MessageScheduler : IMessageScheduler
 {
     public const string Name = "flood-scheduler";
+
+    /// <summary>Leaves most of the append queue to the application.</summary>
+    private const int MaxConcurrentAppends = 1000;
 
     /// <summary>The longest sleep, which bounds the delay after a step of the wall clock.</summary>
     private static readonly TimeSpan MaxSleep = TimeSpan.FromMilliseconds(500);
@@ -88,18 +92,37 @@ internal sealed class MessageScheduler : IMessageScheduler
         }
     }
 
+    /// <summary>Publishes the whole batch before it removes any message, so that the removals delay none.</summary>
     private async Task PublishAsync(List<ScheduledMessage> batch, Saved until, CancellationToken cancellation)
     {
-        var messages = batch.Select(message => (message.Kind, message.Header.ToArray(), message.Body.ToArray()));
-        var results = await _flood.AppendDeferredAsync(messages, until).WaitAsync(cancellation).ConfigureAwait(false);
-        var outcomes = batch.Zip(results);
+        var results = new List<AppendResult>();
+        try
+        {
+            foreach (var chunk in batch.Chunk(MaxConcurrentAppends))
+            {
+                var messages = chunk.Select(one => (one.Kind, one.Header.ToArray(), one.Body.ToArray()));
+                var appended =
+                    await _flood.AppendDeferredAsync(messages, until).WaitAsync(cancellation).ConfigureAwait(false);
+                results.AddRange(appended);
+                // After a limit or an unconfirmed copy, take a new batch with the current links.
+                if (appended.Length < chunk.Length || (appended[^1] as Appended)?.PeerDisks < until.Peers) break;
+            }
+        }
+        finally
+        {
+            foreach (var outcomes in batch.Zip(results).Chunk(MaxConcurrentAppends)) Finish(outcomes, until);
+        }
+        // A full queue or a rate limit has stopped the whole batch.
+        if (results.Count == 0) await Task.Delay(MaxSleep, cancellation).ConfigureAwait(false);
+    }
+
+    private void Finish((ScheduledMessage, AppendResult)[] outcomes, Saved until)
+    {
         if (outcomes.FirstOrDefault(pair => pair is ({ Error: null }, Rejected)) is ({ } first, Rejected rejected))
             BackgroundWork.LogOf(_flood).Error(
                 "The scheduled message '{Id}' of the topic '{Topic}' is rejected, and is retried until it is accepted "
                     + "or cancelled: {Reason}",
                 first.Id, first.Topic, rejected.Rejection.Message);
         _flood.Tell((node, at) => node.FinishScheduled(outcomes, until.Peers, at));
-        // A full queue or a rate limit has stopped the whole batch.
-        if (results.Length == 0) await Task.Delay(MaxSleep, cancellation).ConfigureAwait(false);
     }
 }

@@ -1,4 +1,5 @@
 using FloodActors.Ingest;
+using FloodActors.Keys;
 using FloodActors.Payloads;
 
 namespace FloodActors;

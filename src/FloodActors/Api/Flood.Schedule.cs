@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using System.Diagnostics.CodeAnalysis;
 using System.Security.Cryptography;
 using System.Text;
+using FloodActors.Keys;
 using FloodActors.Payloads;
 
 namespace FloodActors;
@@ -51,14 +52,16 @@ public sealed partial class Flood
     {
         var header = ScheduleChange.CreateHeader(
             TopicCodecAndKey.Checked(nameof(topic), topic, TopicCodecAndKey.MaxTopic), id, removes: record is null);
-        var (change, isWaiting, refusal) = await Call<(ScheduleChange, bool, FloodRejection?)>((node, answer, at) =>
-        {
-            var keys = node.State.Keys;
-            var issued = keys.IssueChange(header, record, at);
-            answer.Complete((issued, keys.EntryOf(header)?.IsRemoved == false, keys.Check(issued)));
-        }).ConfigureAwait(false);
-        // A node without a store, such as the CLI's, can cancel a message that it has received.
-        if (record is null && !isWaiting) ThrowIfCannotSchedule(topic);
+        var (change, isWaiting, isUsed, refusal) =
+            await Call<(ScheduleChange, bool, bool, FloodRejection?)>((node, answer, at) =>
+            {
+                var keys = node.State.Keys;
+                var issued = keys.IssueChange(header, record, at);
+                answer.Complete(
+                    (issued, keys.EntryOf(header)?.IsRemoved == false, keys.Schedule.IsUsed, keys.Check(issued)));
+            }).ConfigureAwait(false);
+        // A node without a store, such as the CLI's, can cancel messages once it has received a schedule.
+        if (record is null && !isUsed) ThrowIfCannotSchedule(topic);
         return (refusal ?? CheckSize(change)) is { } rejection
             ? throw new FloodRejectedException(Reject(rejection)) : (change, isWaiting);
     }
@@ -73,7 +76,7 @@ public sealed partial class Flood
         var section = Name == DefaultName ? "flood" : $"flood.instances.{Name}";
         if (Settings.StorePath.Length == 0)
             throw new InvalidOperationException(
-                "A scheduled message needs a store, but this flood has no store. Give every node its own file:\n"
+                "A scheduled message needs a store, but this node has none. Give every node its own file:\n"
                 + $"{section}.store.path = \"data/flood.db\"");
         if (Settings.MessageId != MessageIdMode.Content)
             throw new InvalidOperationException(

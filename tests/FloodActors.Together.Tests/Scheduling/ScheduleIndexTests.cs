@@ -76,7 +76,8 @@ public sealed class ScheduleIndexTests
         Apply(Issue("0", body));
         Apply(Cancellation("1"));
         Apply(Issue("excess", body));
-        Assert.Equal(Math.Min(ScheduleIndex.MaxBatchCount, (1 << 20) / size), Schedule.NextBatch(Now).Count);
+        Assert.Equal(
+            Math.Min(ScheduleIndex.MaxBatchCount, ScheduleIndex.MaxBatchBytes / size), Schedule.NextBatch(Now).Count);
         Assert.Equal((0, 0, 0), (_keys.UserCount, _keys.Bytes, _keys.ReservedBytes));
         Assert.Empty(_keys);
     }

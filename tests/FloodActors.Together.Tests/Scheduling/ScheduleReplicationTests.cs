@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using FloodActors.Keys;
 using FloodActors.Together.Scheduling;
 
 namespace FloodActors.Together.Tests;
@@ -80,6 +81,7 @@ public sealed class ScheduleReplicationTests : InFolder
         var id = await first.Orders.ScheduleAsync(new Order(1, "ann"), Never);
         await WaitForCountAsync(client, 1);
         Assert.True(await client.Flood.CancelScheduledAsync("orders", id));
+        Assert.False(await client.Flood.CancelScheduledAsync("orders", id));
         await WaitForCountAsync(first, 0);
     }
 

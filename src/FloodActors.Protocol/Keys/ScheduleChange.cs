@@ -1,10 +1,9 @@
 using System.Buffers.Binary;
 using System.Security.Cryptography;
 using System.Text;
-using FloodActors.Keys;
 using FloodActors.Wire;
 
-namespace FloodActors;
+namespace FloodActors.Keys;
 
 /// <summary>
 /// Sets or removes the keyed value of a <see cref="ScheduledMessage"/>. Its author and version are fixed, so any node

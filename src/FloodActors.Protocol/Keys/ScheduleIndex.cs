@@ -1,6 +1,4 @@
-using FloodActors.Keys;
-
-namespace FloodActors;
+namespace FloodActors.Keys;
 
 /// <summary>
 /// Orders the scheduled messages by their due times, and decides which to publish next and when one is finished. See
@@ -17,12 +15,12 @@ internal sealed class ScheduleIndex
     /// <summary>How many tombstones stay in the key table. Older ones become <see cref="EvictedTombstones"/>.</summary>
     public const int MaxTombstones = 10_000;
 
-    internal const int MaxBatchCount = 1000;
+    internal const int MaxBatchCount = MaxTombstones;
 
     /// <summary>The delay after a rejected or unconfirmed publish. It exceeds the default peer timeout.</summary>
     internal const long RetryMs = 10_000;
 
-    private const int MaxBatchBytes = 1 << 20;
+    internal const int MaxBatchBytes = 4 << 20;
 
     private static readonly TimeSpan OverdueThreshold = TimeSpan.FromMinutes(1);
 
