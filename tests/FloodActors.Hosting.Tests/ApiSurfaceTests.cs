@@ -17,7 +17,7 @@ public sealed class ApiSurfaceTests
     ];
 
     [Theory]
-    [InlineData(typeof(Flood), 29, "NodesAsync"), InlineData(typeof(FloodTopic<>), 13, "SetEphemeralAsync")]
+    [InlineData(typeof(Flood), 32, "NodesAsync"), InlineData(typeof(FloodTopic<>), 13, "SetEphemeralAsync")]
     public void Entry_point_types_stay_within_their_limit_of_members_visible_in_IntelliSense(
         Type type, int limit, string anExtensionMethod)
     {

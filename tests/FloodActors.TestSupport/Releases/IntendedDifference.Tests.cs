@@ -54,13 +54,16 @@ public sealed partial record IntendedDifference
             "A discriminator that differed only in case was refused, although main.8 had read the message."),
         new([Main8, Main9], "OverloadTests.One_slow_or_frozen_peer_leaves.*nodes: 2", "Assert.InRange",
             "A publisher kept the floor while its only peer was starved and lost messages."),
+        new([Main8, Main9], "HostedJobTests.Postponed_job_runs_when", "the error names the postponed job",
+            "WhenFloodIdleAsync threw because a job was postponed by 90 days."),
 
         // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
         new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",
             "Assert.", "The release's fake driver lacks INodeDriver.AnswerOf and ProbeOwnAddress(host)."),
 
         // These tests record an inventory, to which later builds add.
-        new([Main5], "ApiSurfaceTests.Entry_point_types_stay", "Flood shows", "Flood has gained members."),
+        new([Main5, Main6, Main7, Main8, Main9], "ApiSurfaceTests.Entry_point_types_stay", "Flood shows",
+            "Flood has gained members."),
         new([Main5], "LayeringTests.(Each_protocol_folder|InternalsVisibleTo)", null,
             "Overlays have moved to the protocol, and more packages use its internals."),
         new([Main6, Main7, Main8, Main9], "LayeringTests.InternalsVisibleTo", "Collections differ",
