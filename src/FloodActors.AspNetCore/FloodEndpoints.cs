@@ -50,7 +50,8 @@ public static class FloodEndpoints
             if (page.IsValueCreated) _ = page.Value.DisposeAsync().AsTask();
         });
         var group = endpoints.MapGroup(path);
-        NodeHttpEndpoints.Map(group, () => page.Value, LocalOnlyAccessPolicy.Guard, sharesApiPath: path is "" or "/");
+        var isAtRoot = endpoints is not RouteGroupBuilder && path is "" or "/";
+        NodeHttpEndpoints.Map(group, () => page.Value, LocalOnlyAccessPolicy.Guard, sharesApiPath: isAtRoot);
         return group;
     }
 

@@ -44,6 +44,7 @@ internal sealed class ScheduleIndex
     public void OnChanged(KeyEntry entry)
     {
         if (_messages.Remove(entry, out var replaced)) QueueOf(replaced).Remove(replaced);
+        replaced?.IsSuperseded = true;
         _unreadable.Remove(entry);
         var message = entry.IsRemoved ? null : ScheduledMessage.TryRead(entry.Message);
         var mustNotify = !IsUsed || message?.DueTicks < NextDueTicks;

@@ -8,14 +8,14 @@ namespace FloodActors.Hosting.Tests;
 public sealed class RoutePrecedenceTests
 {
     [Theory]
-    [InlineData("/", "/api/history"), InlineData("/flood/", "/{**rest}")]
-    public async Task Application_and_dashboard_both_answer(string dashboard, string route)
+    [InlineData("/", "/api/history"), InlineData("/flood/", "/{**rest}"), InlineData("/ops/", "/{**rest}", true)]
+    public async Task Application_and_dashboard_both_answer(string dashboard, string route, bool isGroup = false)
     {
         var builder = WebApplication.CreateSlimBuilder().OnLoopback();
         builder.Services.AddFloodNode(new ConfigurationBuilder().AddCommandLine(["Isolated=true"]).Build());
         await using var app = builder.Build();
         app.MapGet(route, () => "application");
-        app.MapFlood(dashboard).AllowAnonymous();
+        (isGroup ? app.MapGroup(dashboard).MapFlood("/") : app.MapFlood(dashboard)).AllowAnonymous();
         await app.StartAsync();
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };
 

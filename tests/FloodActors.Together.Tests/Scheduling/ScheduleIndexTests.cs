@@ -52,7 +52,9 @@ public sealed class ScheduleIndexTests
     {
         Apply(Issue("a"));
         var message = Assert.Single(Schedule.NextBatch(Now));
+        Assert.False(message.IsSuperseded);
         Apply(Cancellation("a"));
+        Assert.True(message.IsSuperseded);
         Schedule.OnPublished(message, OnDisk, requiredPeers: 1, now: 0);
         Assert.Empty(Schedule.NextBatch(Now with { Now = ScheduleIndex.RetryMs }));
     }

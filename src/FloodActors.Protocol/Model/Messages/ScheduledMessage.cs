@@ -49,6 +49,9 @@ internal sealed class ScheduledMessage
     /// <summary>The monotonic time of the next attempt; null until an attempt on this node has failed.</summary>
     public long? RetryAt { get; set; }
 
+    /// <summary>True once the message has been replaced or removed. Any thread may read it.</summary>
+    public bool IsSuperseded { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     private int HeaderOffset => IdOffset + Record.Encoded.Span[IdLengthOffset];
 
     private int BodyOffset =>
