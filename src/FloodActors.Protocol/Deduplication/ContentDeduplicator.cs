@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors.Deduplication;
 
 /// <summary>
@@ -73,7 +71,6 @@ internal class ContentDeduplicator : SeenSet
     public long EvictedByAge { get; private set; }
 
     /// <inheritdoc/>
-    [MethodImpl(Compilation.Untiered)]
     public override DeduplicationResult TryAdd(in MessageId id, long position, long now, int bringer, out long known)
     {
         _ids.Advance(now);
@@ -130,7 +127,6 @@ internal class ContentDeduplicator : SeenSet
     }
 
     /// <inheritdoc/>
-    [MethodImpl(Compilation.Untiered)]
     public override void OnRemovedFromLog(in MessageId id)
     {
         if (_inLog.TryPeek(out var first) && _ids.KeyOf(first) == id)

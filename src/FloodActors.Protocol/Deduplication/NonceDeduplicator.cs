@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Deduplication;
@@ -35,7 +34,6 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
     }
 
     /// <inheritdoc/>
-    [MethodImpl(Compilation.Untiered)]
     public override void OnAppended(FloodMessage message)
     {
         if (message.Header is not { } header
@@ -58,7 +56,6 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
     }
 
     /// <summary>Removes an id from the table if that is safe. Otherwise the id ages like any other.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private void Release(ReleasableId id, long nowTicks)
     {
         Ids.PrefetchAfter(id.Slot);

@@ -31,7 +31,6 @@ internal sealed class NonceIntervals(long minCount, ulong salt)
         || (_previous.TryGetValue(KeyOf(origin), out set) && set.Value.Contains(nonce));
 
     /// <summary>Adds a nonce. Returns false if there is no room for it.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool TryAdd(ulong origin, ulong nonce)
     {
         if (++_nonceCount > minCount) BeginGeneration();

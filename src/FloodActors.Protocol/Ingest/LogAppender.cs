@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FloodActors.Deduplication;
 using FloodActors.Log;
@@ -60,7 +59,6 @@ internal sealed class LogAppender(
     }
 
     /// <summary>Appends the accepted messages to the log.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Commit(MonotonicAndWallTime at)
     {
         if (_new.Count == 0) return;
@@ -90,7 +88,6 @@ internal sealed class LogAppender(
     public static bool IsInitialSyncResponse(in ReceivedRecord entry, Peer from) =>
         entry.Type == RecordType.Answer && !from.InitialSync.IsDone;
 
-    [MethodImpl(Compilation.Untiered)]
     private void AddRun(in AcceptedMessageRange run, ReadOnlySpan<int> indexes, MonotonicAndWallTime at)
     {
         byte[] slab = [];
@@ -139,7 +136,6 @@ internal sealed class LogAppender(
         run.Carrier.CountReceived(indexes.Length);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Add(
         in MessageId id, PayloadKind kind, ReadOnlyMemory<byte> body, Origin author, bool bringsOrigin, Peer? carrier,
         in LogEntryMetadata metadata, int hops, MonotonicAndWallTime at, byte[]? header, long number,
@@ -176,7 +172,6 @@ internal sealed class LogAppender(
     /// Copies to a message's log entry what was learnt while it was pending: which peers have it, and how many
     /// duplicates arrived.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void ApplyPendingState(PendingMessage message, long position)
     {
         foreach (var slot in message.Announced.Holders) log.MarkKnown(position, slot);

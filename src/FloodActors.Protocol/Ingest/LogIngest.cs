@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Deduplication;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -34,7 +33,6 @@ internal sealed class LogIngest(
     /// <summary>
     /// Appends a local message. Returns false if <c>content</c> ids are used and the value has been seen before.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Append(
         PayloadKind kind, ReadOnlyMemory<byte> body, in MessageId contentId, MonotonicAndWallTime at, out MessageId id,
         byte[]? header)
@@ -59,7 +57,6 @@ internal sealed class LogIngest(
     /// Accepts or refuses a received message. Returns false if only this copy was refused, so that a copy from another
     /// peer can still be accepted.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Ingest(in IngestItem item, long now)
     {
         ref var entry = ref item.Entry;

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using FloodActors.Peers;
 
 namespace FloodActors.Ingest;
@@ -28,7 +27,6 @@ internal sealed partial class PendingMessageTracker
     /// <summary>Requests messages that have been missing for too long.</summary>
     /// <param name="peers">The peers whose inbound queues are waiting for a missing message.</param>
     /// <param name="now">Milliseconds of the monotonic clock.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void RequestOverdue(List<Peer> peers, long now)
     {
         if (now < RequestDeadline.At) return;
@@ -50,7 +48,6 @@ internal sealed partial class PendingMessageTracker
     /// passes a waiting id only as far as <see cref="LookAheadIds"/> allows.
     /// </summary>
     /// <returns>False if the scan ended before the end of the queue.</returns>
-    [MethodImpl(Compilation.Untiered)]
     private bool RequestOverdue(Peer peer, List<Peer> peers, long now)
     {
         var inbox = peer.Inbox;

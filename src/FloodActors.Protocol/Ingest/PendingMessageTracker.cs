@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FloodActors.Deduplication;
 using FloodActors.Links;
@@ -146,7 +145,6 @@ internal sealed partial class PendingMessageTracker(
     /// <param name="now">Milliseconds of the monotonic clock.</param>
     /// <param name="isOffer">Whether to request the message immediately.</param>
     /// <param name="size">The upper bound of the message's size, if it may already be in flight.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void OnAnnounced(in MessageId id, Peer peer, long now, bool isOffer, int size = 0)
     {
         ref var announced = ref FindOrAdd(id).Announced;
@@ -204,7 +202,6 @@ internal sealed partial class PendingMessageTracker(
     public static long OutOfOrderWeight(long size) => size + OutOfOrderOverhead;
 
     /// <summary>Removes and returns the entry of a message that has been ingested.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public PendingMessage? OnIngested(in MessageId id, long now)
     {
         if (_messages.Count == 0 || !_messages.Remove(id, out var message)) return null;
@@ -236,7 +233,6 @@ internal sealed partial class PendingMessageTracker(
     /// Stops waiting for a message that the peer announced, if the message was refused or its announcers have dropped
     /// it. Returns true if the peer's inbox can move past the id.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool TrySkip(in MessageId id, Peer peer, long now)
     {
         if (!TryFindAnnounced(id, out var message)) return false;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Links;
 using FloodActors.Peers;
 using FloodActors.Scheduling;
@@ -36,7 +35,6 @@ internal sealed class RequestSchedule
     /// <param name="bytesAhead">The bytes requested from the peer, plus those that wait ahead of this message.</param>
     /// <param name="isLargeArriving">Whether a link is receiving a message that spans several frames.</param>
     /// <param name="now">The current time.</param>
-    [MethodImpl(Compilation.Untiered)]
     public (long At, RequestReason Reason) DueAt(
         ref AnnouncedMessageFetchState announced, Peer peer, long bytesAhead, bool isLargeArriving, long now)
     {

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors.Links;
 
 /// <summary>
@@ -118,7 +116,6 @@ internal sealed class CongestionWindow
     /// <param name="bytes">The total bytes released, including this frame.</param>
     /// <param name="wasFull">True if the window has blocked the sender since the frame was sent.</param>
     /// <param name="now">Monotonic time in milliseconds.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void OnFrameFreed(in SentFrame frame, int bytes, bool wasFull, long now)
     {
         var rttMs = Math.Max(1, now - frame.SentAt);

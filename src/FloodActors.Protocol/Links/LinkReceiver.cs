@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Links;
@@ -78,7 +77,6 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     /// <summary>True if the frame is a duplicate.</summary>
     public bool IsRepeated(Frame frame) => frame.Seq < _expected;
 
-    [MethodImpl(Compilation.Untiered)]
     public void OnFrame(Frame frame)
     {
         if (frame.Seq != _expected)
@@ -153,7 +151,6 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     }
 
     /// <summary>Called when the node has appended a batch to its log.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnProcessed(ReceivedBatch batch)
     {
         // A batch that was held back for causal order already counted towards the next acknowledgement when it was
@@ -220,7 +217,6 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     /// Sends an acknowledgement if the sender requested one (<c>push</c>), or if enough has been processed: a few
     /// full frames, or many small ones.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void AckIfNeeded(bool push)
     {
         if (_frameDeferred && _unprocessedRecords < MaxUnprocessedRecords)
@@ -240,7 +236,6 @@ internal sealed class LinkReceiver(LinkState link, LinkSetup setup, ILinkOutput 
     /// Reserves reassembly memory for a message that starts in this frame and continues in the next. Returns false if
     /// the frame must be discarded.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool ReserveFor(Frame frame)
     {
         if (frame.Opens == 0) return true;

@@ -101,7 +101,6 @@ internal sealed class LinkSender
     public long FramesResent => _recovery.Resent;
 
     /// <inheritdoc cref="LinkState.OnRecords"/>
-    [MethodImpl(Compilation.Untiered)]
     public void OnRecords(ReadOnlySpan<LinkRecord> records, long upTo, bool confirm)
     {
         _ackWanted |= confirm;
@@ -161,7 +160,6 @@ internal sealed class LinkSender
     }
 
     /// <summary>Checks the retransmission timeout. Returns a reason to end the link, or null.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public string? Tick() => _recovery.Tick(_link.Now, isAckRequested: _pushed > _window.Arrived);
 
     /// <inheritdoc cref="LossRecovery.Probe"/>
@@ -170,7 +168,6 @@ internal sealed class LinkSender
     /// <inheritdoc cref="LossRecovery.OnPeerFullFrame"/>
     public void OnPeerFullFrame(int bytes, bool isRepeated) => _recovery.OnPeerFullFrame(bytes, isRepeated, _link.Now);
 
-    [MethodImpl(Compilation.Untiered)]
     public void OnAck(in AckNumbers acks, AckReason reason)
     {
         // Reject an impossible acknowledgement. The peer cannot have processed more frames than it has released from
@@ -210,7 +207,6 @@ internal sealed class LinkSender
         _window.Next > SmallFramesPerAck
         && _link.Now - _window[_window.Next - SmallFramesPerAck].SentAt < BurstIntervalMs;
 
-    [MethodImpl(Compilation.Untiered)]
     private void Flush()
     {
         while (_pending.Count > 0 && _window.Frames < SendWindow.MaxFrames && !_recovery.IsResending)
@@ -230,7 +226,6 @@ internal sealed class LinkSender
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void SendNextFrame()
     {
         var (frame, position) = _link.UseRecords ? RecordsFrame() : EncodedFrame();
@@ -271,7 +266,6 @@ internal sealed class LinkSender
             new Frame(_link.PeerSession, _window.Next, acks, Push(size), 0, size) { Records = records }, position);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private (Frame Frame, long Position) EncodedFrame()
     {
         _writer.WritesProgress = _link.Capabilities.Has(LinkFeatures.Progress);
@@ -300,7 +294,6 @@ internal sealed class LinkSender
     /// <item>a caller is waiting for the acknowledgement.</item>
     /// </list>
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool Push(int size)
     {
         _unpushedBytes = Math.Min(_unpushedBytes, _window.Bytes) + size;
@@ -321,7 +314,6 @@ internal sealed class LinkSender
     /// could be sent at once, so that new messages accumulate into a batch.
     /// </para>
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void SignalDemand()
     {
         if (!_link.IsUp) return;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Links;
@@ -180,7 +179,6 @@ internal sealed class LinkState : IDisposable
     }
 
     /// <summary>Handles a message from the other end.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void On(LinkMessage message, long now)
     {
         if (_phase == LinkLifecyclePhase.Ended) return;
@@ -273,7 +271,6 @@ internal sealed class LinkState : IDisposable
         && _sending.HasAllArrived && !_receiving.IsUnfinished;
 
     /// <summary>Runs the periodic work: keepalive, retransmission and the peer timeout.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Tick(long now)
     {
         if (_phase == LinkLifecyclePhase.Ended) return;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Links;
@@ -96,7 +95,6 @@ internal sealed class LossRecovery(SendWindow window, FloodSettings settings, Ac
     /// that is alive but accepts nothing would cause many copies of the window to fill the transport's buffers. Nothing
     /// is retransmitted while frames get through, because on a slow link that would only delay the frames in flight.
     /// </remarks>
-    [MethodImpl(Compilation.Untiered)]
     public string? Tick(long now, bool isAckRequested = true)
     {
         if (window.HasAllArrived) return null;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Links;
@@ -121,7 +120,6 @@ internal sealed class SendWindow(Action<Frame> release)
         release(frame);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public void MarkArrived(long upTo)
     {
         for (; Arrived < upTo; Arrived++)
@@ -135,7 +133,6 @@ internal sealed class SendWindow(Action<Frame> release)
     /// <summary>Records that the window is blocking the sender.</summary>
     public void MarkFull(long now) => FullAt = now;
 
-    [MethodImpl(Compilation.Untiered)]
     public void Free(long upTo, long now)
     {
         if (upTo <= Freed) return;

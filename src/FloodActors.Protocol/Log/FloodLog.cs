@@ -1,5 +1,4 @@
 using System.Numerics;
-using System.Runtime.CompilerServices;
 
 namespace FloodActors.Log;
 
@@ -192,7 +191,6 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
     }
 
     /// <summary>Replaces the message objects before a position with bytes.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void PackBefore(long end)
     {
         for (_packedEnd = Math.Max(_packedEnd, First); _packedEnd < end; _packedEnd++)
@@ -303,7 +301,6 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
         return from < Math.Min(before, Next) ? this[from] : null;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private FloodMessage Unpack(long position)
     {
         if (!Holds(position)) throw new InvalidOperationException($"Position {position} is not in the in-memory log.");

@@ -27,7 +27,6 @@ internal sealed class PackedMessageQueue
 
     /// <summary>Adds a copy of a message, without its id and position.</summary>
     /// <remarks>Call <see cref="CpuCache.CompleteCopies"/> after the last message.</remarks>
-    [MethodImpl(Compilation.Untiered)]
     public Location Enqueue(FloodMessage message)
     {
         var payload = message.Encoded.Span;
@@ -54,7 +53,6 @@ internal sealed class PackedMessageQueue
     }
 
     /// <summary>Recreates a message. Consecutive messages with equal headers share one copy of the header.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public FloodMessage Read(Location location, in MessageId id, long position)
     {
         var chunk = _chunks[(int)(location.Chunk - _firstChunk)];

@@ -22,7 +22,6 @@ internal static unsafe class CpuCache
     }
 
     /// <summary>Prefetches the start of a payload, which leaves the cache while it waits in a backlog.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public static void PrefetchPayload(FloodMessage? message)
     {
         if (message is null) return;
@@ -35,7 +34,6 @@ internal static unsafe class CpuCache
     /// Copies bytes that are unlikely to be read, without loading their destination into the cache. Call
     /// <see cref="CompleteCopies"/> before another thread can read them.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public static void CopyNonTemporal(ReadOnlySpan<byte> source, Span<byte> destination)
     {
         var copied = 0;

@@ -44,7 +44,6 @@ internal sealed class AppendProcessor(
     /// <summary>
     /// Processes queued appends until backpressure stops them. Returns true if any log append was processed.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Process()
     {
         if (_startupEndsAt is null) Start();
@@ -130,7 +129,6 @@ internal sealed class AppendProcessor(
         return true;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Process(in AppendRequest request)
     {
         var state = node.State;

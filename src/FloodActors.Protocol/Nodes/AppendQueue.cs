@@ -80,7 +80,6 @@ internal sealed class AppendQueue(int maxCount, long maxBytes, bool isForKeyedVa
     /// case for the first request since the node last read the queue.
     /// </summary>
     /// <returns>Null on success; otherwise the rejection.</returns>
-    [MethodImpl(Compilation.Untiered)]
     public FloodRejection? TryAdd(in AppendRequest request, out bool mustWake)
     {
         if (Values is not null && request.HasKey) return Values.TryAdd(request, out mustWake);

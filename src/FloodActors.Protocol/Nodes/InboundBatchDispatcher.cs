@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Wire;
@@ -13,7 +12,6 @@ internal sealed class InboundBatchDispatcher(NodeServices node, FlowController f
 {
     private readonly List<(Link Link, ReceivedBatch Batch)> _unconfirmed = [];
 
-    [MethodImpl(Compilation.Untiered)]
     public void OnBatch(Link link, ReceivedBatch batch)
     {
         var (state, isProcessed) = (node.State, true);
@@ -45,7 +43,6 @@ internal sealed class InboundBatchDispatcher(NodeServices node, FlowController f
     /// Tells each link which of its batches have now been processed, after they were held back for causal order or for
     /// a slow store.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void ConfirmCompleted()
     {
         var passed = node.State.Orderer.CompletedBatches;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Core;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -66,7 +65,6 @@ internal sealed partial class Node
     }
 
     /// <summary>Handles the peer's acknowledgement of all batches up to a number.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnAcked(Link link, long batch, MonotonicAndWallTime at)
     {
         if (!Begin(at) || link.Peer is not { } peer || !link.IsUp) return;

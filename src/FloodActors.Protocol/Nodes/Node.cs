@@ -136,7 +136,6 @@ internal sealed partial class Node
     /// <summary>
     /// Runs periodic work. The driver calls this about four times a second, and at each requested wake-up.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Tick(MonotonicAndWallTime at)
     {
         if (IsIdleAt(at.Now))
@@ -201,7 +200,6 @@ internal sealed partial class Node
     /// Runs the follow-up work at the end of a call into the node: sends batches to the links and subscribers that are
     /// ready for one, trims the log, processes unblocked appends, and schedules store writes and timers.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void RunPendingWork(OutboundDispatchCause trigger = OutboundDispatchCause.Any, Link? by = null)
     {
         if (IsPending(PendingWork.AckHeldBatches)) Inbound.ConfirmCompleted();

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Replication;
@@ -82,7 +81,6 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
     /// </summary>
     /// <param name="trigger">The cause of the pass, used to keep its cost independent of the number of links.</param>
     /// <param name="by">The link that caused the pass, if any.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void DispatchAll(OutboundDispatchCause trigger = OutboundDispatchCause.Any, Link? by = null)
     {
         var state = node.State;
@@ -118,7 +116,6 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
         _linksWithDemand.Add(link);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public void Dispatch(Link link)
     {
         if (link.Demand is not { } demand || link.Peer is not { } peer) return;
@@ -139,7 +136,6 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
         node.State.Log.BytesBetween(Math.Max(cursor.Acked, node.State.Log.First), cursor.Sent)
             >= MessageIdAnnouncer.MinRetainedBytes;
 
-    [MethodImpl(Compilation.Untiered)]
     private void DispatchToLinks()
     {
         node.State.Shared.PendingWork &= ~(PendingWork.DispatchUnordered | PendingWork.Dispatch);
@@ -214,7 +210,6 @@ internal sealed class OutboundBatchDispatcher(NodeServices node, AppendProcessor
     }
 
     /// <summary>Sends a subscriber its next batch, if there is one. Returns false if the subscriber is busy.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool Dispatch(Subscriber subscriber)
     {
         var (version, subscribers) = (VersionFor(subscriber), node.State.Subscribers);

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Wire;
 
@@ -110,7 +109,6 @@ internal sealed class InFlightBatches(int slot)
     /// <param name="keys">
     /// The change number up to which all keys are sent or need no sending; null if unchanged.
     /// </param>
-    [MethodImpl(Compilation.Untiered)]
     public void CloseBatch(long log, long? keys)
     {
         var hasLog = log > _sent.Log;
@@ -134,7 +132,6 @@ internal sealed class InFlightBatches(int slot)
     /// <summary>
     /// Acknowledges all batches up to a number. Returns the peer's resulting log position, or 0 if unknown.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public long OnAck(long number)
     {
         while (_newest.Number > 0)

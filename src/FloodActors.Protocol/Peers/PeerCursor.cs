@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors.Peers;
 
 /// <summary>
@@ -188,7 +186,6 @@ internal sealed class PeerCursor
         return lost;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void CheckInvariants()
     {
         var sent = Sent;

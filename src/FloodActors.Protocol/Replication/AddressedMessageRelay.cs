@@ -1,5 +1,4 @@
 using System.IO.Hashing;
-using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -65,7 +64,6 @@ internal sealed class AddressedMessageRelay(
     /// <param name="values">Sends the values that must precede a message.</param>
     /// <param name="shared">The node's clock and counters.</param>
     /// <param name="reservedBytes">The part of the batch to leave for other records.</param>
-    [MethodImpl(Compilation.Untiered)]
     public static void Send(
         OutboundBatchBuilder builder, KeyReplicator values, SharedNodeContext shared, long reservedBytes)
     {

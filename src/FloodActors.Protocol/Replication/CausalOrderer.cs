@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Deduplication;
 using FloodActors.Ingest;
 using FloodActors.Log;
@@ -62,7 +61,6 @@ internal sealed class CausalOrderer(
     /// Processes a batch from a peer. Returns false if the batch is held back; it appears in
     /// <see cref="CompletedBatches"/> once it has been processed.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Process(Peer from, ReceivedBatch batch, MonotonicAndWallTime at)
     {
         // Never pause an external stream, whose values must always be added to the log immediately.
@@ -143,7 +141,6 @@ internal sealed class CausalOrderer(
     /// Processes a batch's remaining records. Returns false if it has to stop at the id of a message that has not
     /// arrived, or at a message that waits for history from another link.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool ProcessEntries(Peer from, ReceivedBatch batch, MonotonicAndWallTime at)
     {
         var entries = batch.Entries;
@@ -185,7 +182,6 @@ internal sealed class CausalOrderer(
             seen.Prefetch(entry.IdAt(n, out _));
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private bool ProcessIds(Peer from, ReceivedBatch batch, in ReceivedRecord entry, MonotonicAndWallTime at)
     {
         for (; batch.NextId < entry.IdCount; batch.NextId++)
@@ -253,7 +249,6 @@ internal sealed class CausalOrderer(
     /// <summary>
     /// Puts the unprocessed records of a batch into the peer's hold-back queue, where they wait for earlier messages.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void Hold(Peer from, ReceivedBatch batch)
     {
         if (!batch.HasOrderedRecords)
@@ -292,7 +287,6 @@ internal sealed class CausalOrderer(
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void DrainInboxes(MonotonicAndWallTime at)
     {
         // Each round consumes a record from some peer's hold-back queue, so the loop terminates.
@@ -308,7 +302,6 @@ internal sealed class CausalOrderer(
         pending.RequestOverdue(_blockedPeers, at.Now);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private bool DrainInbox(Peer peer, MonotonicAndWallTime at)
     {
         var moved = false;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using FloodActors.Ingest;
 using FloodActors.Peers;
 using FloodActors.Routing;
@@ -17,7 +16,6 @@ internal sealed class ControlRecordHandler(
     InitialSyncTracker catchUp, AddressedMessageRelay addressed, CatchUpNegotiator negotiator, GapDetector gaps,
     Subscribers subscribers)
 {
-    [MethodImpl(Compilation.Untiered)]
     public void Handle(Peer from, in ReceivedRecord record, long now)
     {
         var bytes = record.Body.Span;

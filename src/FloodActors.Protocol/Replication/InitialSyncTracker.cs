@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using FloodActors.Ingest;
 using FloodActors.Keys;
 using FloodActors.Log;
@@ -65,7 +64,6 @@ internal sealed class InitialSyncTracker(
     /// </summary>
     /// <param name="expectsPeers">True if other nodes are expected, so that an isolated node has not caught up.</param>
     /// <param name="needsCaughtUpPeer">True if the linked nodes may not be all that there are.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void Check(bool expectsPeers, bool needsCaughtUpPeer = false)
     {
         shared.PendingWork &= ~PendingWork.CheckCaughtUp;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Retention;
@@ -27,7 +26,6 @@ internal sealed class LogSender(
     /// Adds log entries to the peer's batch as far as flow control allows, skipping messages that the peer does not
     /// need.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Send(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Ingest;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -27,7 +26,6 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
     /// Adds any pending warning about missing messages, and any pending version vector, to a batch that already holds
     /// its log entries.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Send(OutboundBatchBuilder builder)
     {
         var (peer, gaps) = (builder.Peer, builder.Peer.Gaps);
@@ -57,7 +55,6 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
     }
 
     /// <summary>Puts a preamble before the batch's messages if its content has changed.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private void SendPreamble(OutboundBatchBuilder builder)
     {
         var (peer, gaps) = (builder.Peer, builder.Peer.Gaps);
@@ -76,7 +73,6 @@ internal sealed class MessageGapAnnouncer(FloodLog log, GapDetector detector)
     }
 
     /// <summary>Begins each link to a restarted peer with the subscriber positions of its previous run.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private static void SendPreviousPositions(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Routing;
@@ -78,7 +77,6 @@ internal sealed class MessageIdAnnouncer(
     /// Flags each peer whose queued message ids are due or nearly due to be sent, and sets the timer for the remaining
     /// peers.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Tick()
     {
         var now = shared.Now;
@@ -114,7 +112,6 @@ internal sealed class MessageIdAnnouncer(
     /// Adds as many of the peer's queued message ids to the batch as flow control allows. Returns true if none remain
     /// queued.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Announce(OutboundBatchBuilder builder)
     {
         var (pending, inFlight) = (builder.Peer.Cursor.PendingAnnouncements, builder.Peer.Cursor.InFlight);
@@ -127,7 +124,6 @@ internal sealed class MessageIdAnnouncer(
     /// Sends pending announcements if they are due. They are also sent early if they keep so many messages in the log
     /// that the peer would soon be treated as a slow consumer.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void AnnounceIfDue(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;
@@ -192,7 +188,6 @@ internal sealed class MessageIdAnnouncer(
         if (known > 0) pending.RemoveRange(0, known);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void AnnounceOldest(OutboundBatchBuilder builder, int count)
     {
         var cursor = builder.Peer.Cursor;
@@ -203,7 +198,6 @@ internal sealed class MessageIdAnnouncer(
         cursor.PendingAnnouncements.RemoveRange(0, count);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Announce(OutboundBatchBuilder builder, int from, int to, RecordType type)
     {
         var (peer, all) = (builder.Peer, builder.Peer.Cursor.PendingAnnouncements);

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Ingest;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -23,7 +22,6 @@ internal sealed class PeerSendScheduler(
     /// <see cref="Peer.DemandBytes"/> bytes, but at least one message if any is available. Returns false if there is
     /// nothing to send.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Pull(Peer peer, List<LinkRecord> into)
     {
         if (peer.DemandBytes <= 0 || !peer.Connected || IsUpToDate(peer)) return false;
@@ -63,7 +61,6 @@ internal sealed class PeerSendScheduler(
     /// The fast path: true if the peer needs no records and no cursor update. Links are checked on every call into the
     /// node, and this is the usual case.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool IsUpToDate(Peer peer)
     {
         var cursor = peer.Cursor;
@@ -89,7 +86,6 @@ internal sealed class PeerSendScheduler(
     /// Either side may use the space that the other leaves, as the log does while a message waits for its publisher's
     /// values. If a large value exceeds the keys' share, later batches compensate.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void SendLogAndKeys(OutboundBatchBuilder builder)
     {
         var (peer, outbox) = (builder.Peer, builder.Peer.Outbox);
@@ -118,7 +114,6 @@ internal sealed class PeerSendScheduler(
     /// <summary>
     /// Adds each queued control record once the log entries and keyed values that must precede it have been sent.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private void SendControlRecords(OutboundBatchBuilder builder)
     {
         var peer = builder.Peer;

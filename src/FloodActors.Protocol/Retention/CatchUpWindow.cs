@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Peers;
 using FloodActors.Storage;
@@ -82,7 +81,6 @@ internal sealed class CatchUpWindow(
     /// <summary>
     /// Applies the limits, and returns the position before which the window needs no message in memory.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public long Advance()
     {
         _start = Math.Max(Math.Max(_start, First), log.Next - _maxCount);

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 
 namespace FloodActors.Retention;
@@ -44,7 +43,6 @@ internal sealed partial class LogRetention
         seen.Clear();
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void UpdateLimits()
     {
         if (_budget is null || (log.TotalBytes < _nextReport.Bytes && shared.Now < _nextReport.At)) return;
@@ -91,7 +89,6 @@ internal sealed partial class LogRetention
     private long Lower(long limit, long to) =>
         Math.Min(limit, Math.Max(to, Math.Max(settings.MaxMessageSize, Defaults.MaxMessageSize)));
 
-    [MethodImpl(Compilation.Untiered)]
     private void WarnIfLimited(MemoryBudget budget, bool isHeapFull)
     {
         var isLimited = (_windowBytes < settings.MaxLag && log.RetainedBytes + ReportIntervalBytes > _windowBytes)

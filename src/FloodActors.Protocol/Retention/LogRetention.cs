@@ -36,7 +36,6 @@ internal sealed partial class LogRetention(
     /// Drops messages that are beyond capacity and no longer needed, and more if readers lag too far. Call this after
     /// appending, after receiving, and whenever a reader advances.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Trim()
     {
         UpdateLimits();
@@ -52,7 +51,6 @@ internal sealed partial class LogRetention(
     }
 
     /// <summary>Packs the messages beyond <c>capacity</c> that every active reader has passed.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private void PackWindow()
     {
         _lastPackedAt = log.DataStart;
@@ -68,7 +66,6 @@ internal sealed partial class LogRetention(
     }
 
     /// <summary>Evicts the messages before a position, as far as the readers allow.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private void EvictBefore(long end)
     {
         var target = AllReadersPassed(end) ? end : Math.Min(end, SkipAndFindNeeded());
@@ -99,7 +96,6 @@ internal sealed partial class LogRetention(
     /// Makes every peer and subscriber that is more than <c>max-lag</c> behind skip ahead. Returns the oldest log
     /// position that must stay in memory.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private long SkipAndFindNeeded()
     {
         var retentionBytes = shared.MaxLag;
@@ -282,7 +278,6 @@ internal sealed partial class LogRetention(
     private long NeededByStore => _hasStore ? storedLog.NeededFrom : long.MaxValue;
 
     /// <summary>Scans all readers for the oldest position that is needed in memory.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private long FindNeeded()
     {
         _needed = Math.Min(Math.Min(subscribers.Slowest, ReservedFrom), NeededByStore);

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors.Retention;
 
 /// <summary>
@@ -31,7 +29,6 @@ internal sealed class MemoryBudget(long totalBytes)
     }
 
     /// <summary>Records a node's current usage, and returns the most that the node may use.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public MemoryUsage Report(object node, MemoryUsage usage)
     {
         lock (_gate)
@@ -61,7 +58,6 @@ internal sealed class MemoryBudget(long totalBytes)
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public void Remove(object node)
     {
         lock (_gate)

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -70,7 +69,6 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
     public void Restore() => _end = log.Next;
 
     /// <summary>Records that a peer has acknowledged a range of the log.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnAck(Peer peer, long from, long to)
     {
         if (_passed.Count > 0 && from < to) RemoveReceived(peer, from, to);
@@ -104,7 +102,6 @@ internal sealed class UnreplicatedAppendCounter(FloodLog log, StoredLog storedLo
     /// <summary>Records that all messages before a position leave memory.</summary>
     /// <param name="end">The position.</param>
     /// <param name="sentUpTo">Messages before this position are in flight to a peer and are assumed to arrive.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void OnEvicted(long end, long sentUpTo)
     {
         if (end <= _end && _passed.Count == 0) return;

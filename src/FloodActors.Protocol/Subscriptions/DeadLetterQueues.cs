@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Storage;
 
@@ -208,7 +207,6 @@ internal sealed class DeadLetterQueues(
     }
 
     /// <summary>Redelivers suspected poison messages that are due, and polls the store for retry requests.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Tick()
     {
         foreach (var (subscriber, (at, wait)) in _redeliveries.Count > 0 ? _redeliveries.ToArray() : [])

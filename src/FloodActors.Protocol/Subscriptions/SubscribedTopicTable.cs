@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 
 namespace FloodActors.Subscriptions;
@@ -51,7 +50,6 @@ internal sealed class SubscribedTopicTable(FloodLog log)
     }
 
     /// <summary>The subscribed topics and patterns that cover a message. The next call reuses the list.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public List<SubscribedTopic> Matching(FloodMessage message)
     {
         if (_matchedHeader is not null && message.Header == _matchedHeader) return _matches;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Log;
 using FloodActors.Storage;
 
@@ -76,7 +75,6 @@ internal sealed partial class Subscribers
     /// Messages are in log order, each event precedes the messages that came after it, and each eviction notice follows
     /// its message. Returns false if there is nothing to deliver.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Pull(Subscriber subscriber, List<SubscriberDeliveryItem> into)
     {
         if (subscriber.RequestedCount <= 0 || subscriber.Redelivery?.IsReading == true) return false;
@@ -148,7 +146,6 @@ internal sealed partial class Subscribers
         (subscriber.Skipped, subscriber.IsBatchUnrepeatable) = (0, true);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private bool Next(Subscriber subscriber, out SubscriberDeliveryItem notice)
     {
         if (subscriber.Redelivery is { } redelivery)

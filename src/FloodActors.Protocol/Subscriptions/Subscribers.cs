@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Keys;
 using FloodActors.Log;
 using FloodActors.Storage;
@@ -169,7 +168,6 @@ internal sealed partial class Subscribers
     }
 
     /// <summary>Marks the subscribers of a new message's topic as having a backlog, so that they are served.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnMessage(FloodMessage message)
     {
         CountMessage?.Invoke(message);

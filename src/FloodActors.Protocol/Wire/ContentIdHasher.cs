@@ -39,7 +39,7 @@ internal static class ContentIdHasher
         return header.IsEmpty ? id : WithTopic(hash, id, header);
     }
 
-    [SkipLocalsInit, MethodImpl(Compilation.Untiered)]
+    [SkipLocalsInit]
     private static MessageId WithTopic(ContentIdHash hash, in MessageId id, ReadOnlySpan<byte> header)
     {
         var topic = MessageHeader.TopicOf(header);

@@ -1,5 +1,4 @@
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 
 namespace FloodActors.Wire;
 
@@ -32,7 +31,6 @@ internal sealed class FrameBufferPool(int maxBytes)
     public int PooledBytes => Volatile.Read(ref _pooledBytes);
 
     /// <summary>Returns a buffer of at least the given size.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public byte[] Rent(int size)
     {
         var length = (size + SizeStepBytes - 1) / SizeStepBytes * SizeStepBytes;

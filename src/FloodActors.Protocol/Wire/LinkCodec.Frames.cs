@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors.Wire;
 
 /// <content>The messages of an open link: frames, acknowledgements and pings.</content>
@@ -20,7 +18,6 @@ internal static partial class LinkCodec
     /// The length of a message that starts in this frame and continues in later frames, or 0.
     /// </param>
     /// <param name="envelope">The space to reserve around the frame for the transport.</param>
-    [MethodImpl(Compilation.Untiered)]
     public static Frame EncodeFrame(
         ReadOnlySpan<byte> records, ulong session, long seq, in AckNumbers acks, bool push, int opens,
         TransportEnvelopeOverhead envelope = default)
@@ -70,7 +67,6 @@ internal static partial class LinkCodec
         return copy;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public static LinkMessage DecodeFrame(ArraySegment<byte> segment)
     {
         ReadOnlySpan<byte> bytes = segment;
@@ -89,7 +85,6 @@ internal static partial class LinkCodec
         };
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public static byte[] Encode(Ack ack)
     {
         Span<byte> buffer = stackalloc byte[PrefixBytes + 1 + (3 * Varint.MaxLength)];
@@ -99,7 +94,6 @@ internal static partial class LinkCodec
         return buffer[..at].ToArray();
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public static LinkMessage DecodeAck(ReadOnlySpan<byte> bytes)
     {
         if (!TryStart(bytes, out var session, out var at, out var problem)) return problem;
@@ -134,7 +128,6 @@ internal static partial class LinkCodec
             : Damaged(bytes, nameof(Ping));
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private static int WriteFrameHeader(
         Span<byte> header, ulong session, long seq, in AckNumbers acks, bool push, int opens)
     {
@@ -145,7 +138,6 @@ internal static partial class LinkCodec
         return opens > 0 ? at + Varint.Write(header[at..], (ulong)opens) : at;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private static int WriteAcks(Span<byte> destination, in AckNumbers acks)
     {
         var at = Varint.Write(destination, (ulong)acks.Received);
@@ -153,7 +145,6 @@ internal static partial class LinkCodec
         return at + Varint.Write(destination[at..], (ulong)(acks.Freed - acks.Processed));
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private static bool ReadAcks(ReadOnlySpan<byte> bytes, ref int at, out AckNumbers acks)
     {
         acks = default;

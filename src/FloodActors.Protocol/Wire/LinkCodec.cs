@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 
 namespace FloodActors.Wire;
 
@@ -27,7 +26,6 @@ internal static partial class LinkCodec
 
     /// <summary>Returns the type tag of a message, which is sent alongside its bytes.</summary>
     /// <exception cref="ArgumentException">The message type is never sent.</exception>
-    [MethodImpl(Compilation.Untiered)]
     public static char TypeOf(LinkMessage message) => message switch
     {
         Frame => 'F',
@@ -41,7 +39,6 @@ internal static partial class LinkCodec
     };
 
     /// <summary>Encodes a message. For a frame, the result may be the frame's own buffer.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public static byte[] Encode(LinkMessage message) => message switch
     {
         Frame frame => frame.ToBytes(),
@@ -55,7 +52,6 @@ internal static partial class LinkCodec
     };
 
     /// <summary>Decodes a message. A decoded frame references the input buffer.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public static LinkMessage Decode(char type, ArraySegment<byte> bytes) => type switch
     {
         'F' => DecodeFrame(bytes),
@@ -78,7 +74,6 @@ internal static partial class LinkCodec
         return PrefixBytes;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private static bool TryStart(ReadOnlySpan<byte> bytes, out ulong session, out int at, out LinkMessage problem)
     {
         (session, at, problem) = (SessionOf(bytes), PrefixBytes, null!);

@@ -88,7 +88,6 @@ internal class ReceivedBatch
     /// a lot of memory with mostly unneeded frames.
     /// </para>
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Compact()
     {
         var (kept, bytes) = (0, 0L);

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace FloodActors.Wire;
@@ -38,7 +37,6 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
     public int Unfinished => _length;
 
     /// <summary>Reads a frame's records. Returns the problem, or null.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public RecordDecodeError? Read(ReadOnlyMemory<byte> frame, ReceivedBatch into)
     {
         if (_length > 0)
@@ -155,7 +153,6 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
     private static bool IsKeyed(ReadOnlySpan<byte> header) =>
         !header.IsEmpty && !MessageHeader.KeyOf(header).IsEmpty;
 
-    [MethodImpl(Compilation.Untiered)]
     private void Identify(ref ReceivedRecord entry, ReadOnlySpan<byte> body)
     {
         if (!entry.IsMessage) return;
@@ -183,7 +180,6 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
     }
 
     /// <summary>Validates a complete control record whose length alone does not prove that it is well formed.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private static RecordDecodeError? Validate(in ReceivedRecord entry)
     {
         var isValid = entry.Type switch
@@ -198,7 +194,6 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
         return isValid ? null : new RecordDecodeError(LinkEnd.ProtocolError, $"a {entry.Type} record is damaged");
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private bool ReadHeader(
         ReadOnlyMemory<byte> frame, ReadOnlySpan<byte> bytes, ref int offset, ref ReceivedRecord entry,
         out ulong length)

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace FloodActors.Wire;
@@ -94,7 +93,6 @@ internal sealed class RecordWriter(bool sequenceIds)
     /// Writes a record, or as much of it as fits. If this returns false, call it again with the same record in the next
     /// frame.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Write(in LinkRecord record)
     {
         if (_extensionBytes == 0 && MessageHeader.OverflowOf(record.Message?.Header) is { IsEmpty: false } extension)
@@ -128,7 +126,6 @@ internal sealed class RecordWriter(bool sequenceIds)
     /// scratch buffer, the frame takes ownership of it instead of copying. Without envelope space, the frame is always
     /// copied, because Akka sends the whole array.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public Frame ToFrame(ulong session, long seq, in AckNumbers acks, bool push)
     {
         var records = new ArraySegment<byte>(_buffer, _start, Length);
@@ -153,7 +150,6 @@ internal sealed class RecordWriter(bool sequenceIds)
             || (available >= 0 && (_origins.TryFind(message.Author, out _) || available >= message.Author.WireSize));
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private int WriteHeader(Span<byte> destination, in LinkRecord record, int length)
     {
         var at = 0;

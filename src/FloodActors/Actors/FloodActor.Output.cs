@@ -1,5 +1,4 @@
 using System.Net;
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Actors;
@@ -66,7 +65,6 @@ public sealed partial class FloodActor
 
     void INodeDriver.Received(long from) => _diagnostics.Delivered(from);
 
-    [MethodImpl(Compilation.Untiered)]
     void INodeDriver.CountMessage(FloodMessage message) => _diagnostics.Topics.Count(message);
 
     void INodeDriver.ReceivedKey(FloodMessage message) => _diagnostics.Delivered(message);
@@ -77,7 +75,6 @@ public sealed partial class FloodActor
     void INodeDriver.DelayCalls(PublisherKind publishers, long durationMs) =>
         _shared.Throttle.GateOf(publishers).DelayCallsFor(durationMs);
 
-    [MethodImpl(Compilation.Untiered)]
     void INodeDriver.WakeAt(long time) => _timer.Set(time - Now.Now);
 
     void INodeDriver.Write(WriteBatch writeBatch) => _storeWorker!.Write(writeBatch);

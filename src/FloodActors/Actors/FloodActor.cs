@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Actors;
@@ -131,7 +130,6 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Handle(object message)
     {
         switch (message)
@@ -182,7 +180,6 @@ public sealed partial class FloodActor : UntypedActor, IWithTimers, INodeDriver
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Handle(FloodCommand command)
     {
         // A command can overtake the notification of an earlier append, if another thread sends that notification.

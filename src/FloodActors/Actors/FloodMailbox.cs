@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -62,7 +61,6 @@ public sealed class FloodMailbox(Settings settings, Config config)
         }
 
         /// <inheritdoc/>
-        [MethodImpl(Compilation.Untiered)]
         public bool TryDequeue(out Envelope envelope)
         {
             if (_queue.IsEmpty) return _requests.TryDequeue(out envelope);

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Event;
@@ -73,7 +72,6 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         _link.Dispose();
     }
 
-    [MethodImpl(Compilation.Untiered)]
     protected override void OnReceive(object message)
     {
         switch (message)
@@ -98,7 +96,6 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void OnLink(LinkMessage message)
     {
         // Check the sender, because any remote system can send to this actor. Until the peer's handshake reply
@@ -136,7 +133,6 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         _setup.Settings.LocalFrames && !Context.System.Settings.SerializeAllMessages
         && remote is { Path.Address.HasLocalScope: true };
 
-    [MethodImpl(Compilation.Untiered)]
     void ILinkOutput.Send(LinkMessage message)
     {
         if (_fastPathSender?.TrySend(message) == true) return;
@@ -180,7 +176,6 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
 
     void ILinkOutput.Deliver(ReceivedBatch batch) => Context.Parent.Tell(batch);
 
-    [MethodImpl(Compilation.Untiered)]
     void ILinkOutput.RequestRecords(int demandBytes, long acked)
     {
         _demand.Records.Clear();
@@ -188,12 +183,10 @@ internal sealed class PeerActor : UntypedActor, ILinkOutput
         Context.Parent.Tell(_demand);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     void ILinkOutput.Acked(long acked) => Context.Parent.Tell(new PeerAckedLogPosition(acked));
 
     void ILinkOutput.ReportUnreachable() => Context.Parent.Tell(DialUnanswered.Instance);
 
-    [MethodImpl(Compilation.Untiered)]
     void ILinkOutput.WakeAt(long time) => _timer.Set(time - Now);
 
     ulong ILinkOutput.Random() => RandomId.Next();

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using FloodActors.Actors;
 using FloodActors.Diagnostics;
@@ -142,7 +141,6 @@ public sealed partial class Flood
     /// <param name="options">The headers, the durability level, and whether to make the content id unique.</param>
     /// <param name="mustCopy">Whether the body is in a buffer that the caller will reuse.</param>
     /// <exception cref="ArgumentException">A header has an empty name, or text that is not printable.</exception>
-    [MethodImpl(Compilation.Untiered)]
     internal PreparedAppend Prepare(
         EncodedPayload encoded, TopicCodecAndKey? subject, in AppendOptions options, bool mustCopy)
     {

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Event;
 using FloodActors.Nodes;
 using FloodActors.Peers;
@@ -190,7 +189,6 @@ internal sealed class AccidentalNetworkMergeDetector(Node node, ILoggingAdapter 
         return false;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Remember(string name)
     {
         if (name == node.Name || _known.Count >= MaxKnownNames) return;

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
-using System.Runtime.CompilerServices;
 using Akka.Event;
 using FloodActors.Actors;
 using FloodActors.Nodes;
@@ -320,7 +319,6 @@ internal sealed class NodeDiagnostics(
     }
 
     /// <summary>Records how many bytes are in flight on the link to a peer.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void WindowUsed(int bytes, string peer)
     {
         if (FloodDiagnostics.WindowUsed is not { Enabled: true } histogram) return;

@@ -138,7 +138,6 @@ internal sealed class JsonValueReader<T>
         ? new(derived, _keepsCaseRule, isHandBuilt: false, _keepsDeclaredCase) { AllowsRenaming = AllowsRenaming }
         : this;
 
-    [MethodImpl(Compilation.Untiered)]
     private T ReadMembers(ReadOnlySpan<byte> json, out JsonMemberScan scan)
     {
         scan = default;

@@ -37,7 +37,7 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
             || type.Options is not { ReferenceHandler: null, RespectNullableAnnotations: false }
             || new OrderedJsonReader(type.Options).ReaderOf(typeof(T)) is not ValueReader<T> root) return null;
         var limits = new JsonReaderOptions { MaxDepth = type.Options.MaxDepth };
-        return [MethodImpl(Compilation.Untiered)] (json) =>
+        return json =>
         {
             try
             {
@@ -141,7 +141,6 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
 
         public abstract void ReadInto(object owner, ref Utf8JsonReader reader);
 
-        [MethodImpl(Compilation.Untiered)]
         protected void MoveToValue(ref Utf8JsonReader reader) =>
             Expect(reader.Read() && reader.ValueTextEquals(_name) && reader.Read());
     }
@@ -157,7 +156,6 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
             return value.Read(ref reader);
         }
 
-        [MethodImpl(Compilation.Untiered)]
         public override void ReadInto(object owner, ref Utf8JsonReader reader) => _set!(owner, Read(ref reader));
 
         /// <summary>
@@ -188,7 +186,6 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
     {
         private readonly JsonConverter<T> _converter = (JsonConverter<T>)type.Converter;
 
-        [MethodImpl(Compilation.Untiered)]
         public override T? Read(ref Utf8JsonReader reader) => _converter.Read(ref reader, type.Type, type.Options);
     }
 
@@ -196,7 +193,6 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
     {
         private readonly bool _isArray = typeof(T).IsArray;
 
-        [MethodImpl(Compilation.Untiered)]
         public override T? Read(ref Utf8JsonReader reader)
         {
             if (reader.TokenType == JsonTokenType.Null) return default;
@@ -210,7 +206,6 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
 
     private sealed class ObjectReader<T>(Constructor construct, List<Member> settable) : ValueReader<T>
     {
-        [MethodImpl(Compilation.Untiered)]
         public override T? Read(ref Utf8JsonReader reader)
         {
             if (reader.TokenType == JsonTokenType.Null && !typeof(T).IsValueType) return default;

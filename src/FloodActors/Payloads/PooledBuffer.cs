@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Runtime.CompilerServices;
 
 namespace FloodActors.Payloads;
 
@@ -42,7 +41,6 @@ internal struct PooledBuffer(int capacity) : IDisposable
         (_bytes, Length) = (null, 0);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Grow(int more)
     {
         var larger = ArrayPool<byte>.Shared.Rent(

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using System.Text;
 using Akka.Actor;
 using Google.Protobuf;
@@ -120,7 +119,6 @@ internal static class AkkaPdu
     /// messages without a limit.
     /// </param>
     /// <returns>False if the PDU is malformed or ambiguous, which Akka.Remote's PDUs never are.</returns>
-    [MethodImpl(Compilation.Untiered)]
     public static bool TryReadMessage(ReadOnlySpan<byte> pdu, out ReadOnlySpan<byte> sender, out bool isSystemMessage)
     {
         sender = default;
@@ -143,7 +141,6 @@ internal static class AkkaPdu
     /// Follows a path of field numbers through nested protobuf messages, and returns the bytes of the last field. The
     /// result is empty if a field is missing.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private static bool TryWalk(ReadOnlySpan<byte> message, ReadOnlySpan<int> fields, out ReadOnlySpan<byte> found)
     {
         found = message;

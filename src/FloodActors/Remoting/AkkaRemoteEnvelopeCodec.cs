@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using System.Text;
 using FloodActors.Wire;
 using Google.Protobuf;
@@ -62,7 +61,6 @@ internal sealed class AkkaRemoteEnvelopeCodec
     /// <summary>
     /// Wraps a message in the envelope. A frame with enough reserved space is wrapped in place, without copying.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public ByteString Wrap(LinkMessage message)
     {
         var inside = message is Frame { Bytes: { } own } frame && HasSpaceForEnvelope(frame)
@@ -104,7 +102,6 @@ internal sealed class AkkaRemoteEnvelopeCodec
     /// <summary>
     /// Extracts a link message from an envelope. Returns false for any other message or any unusual envelope.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public static bool TryOpen(ReadOnlySpan<byte> pdu, out DecodedLinkMessage decoded)
     {
         decoded = default;

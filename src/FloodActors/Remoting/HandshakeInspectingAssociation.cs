@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport;
@@ -158,7 +157,6 @@ internal sealed class HandshakeInspectingAssociation : AssociationHandle
     }
 
     /// <summary>Writes a link's message or the reply to a probe. Akka calls <see cref="Write"/>.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool WriteDirectly(ByteString payload)
     {
         CheckForStall();

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Text;
 using Akka.Event;
 using Akka.Remote.Transport;
@@ -24,7 +23,6 @@ internal sealed class InboundPduInspector(
     private byte[] _senderPrefix = []; // the remote address, as the start of an actor path; empty before the handshake
     private AddressOwnershipTracker.AddressOwner? _holder;
 
-    [MethodImpl(Compilation.Untiered)]
     public void Notify(IHandleEvent ev)
     {
         var isForAll = ev is Disassociated;
@@ -101,7 +99,6 @@ internal sealed class InboundPduInspector(
         return false;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private bool AcceptMessage(ReadOnlySpan<byte> pdu)
     {
         if (_holder is { } holder) watch.Claims!.RecordActivity(holder);

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using FloodActors.Wire;
 
 namespace FloodActors.Remoting;
@@ -31,7 +30,6 @@ internal readonly ref struct ProtobufField
     public ReadOnlySpan<byte> Bytes { get; private init; }
 
     /// <returns>False when the message is damaged, or has the field more than once.</returns>
-    [MethodImpl(Compilation.Untiered)]
     public static bool TryFind(ReadOnlySpan<byte> message, int field, out ProtobufField found)
     {
         found = default;
@@ -46,7 +44,6 @@ internal readonly ref struct ProtobufField
         return true;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private static bool TryReadValue(
         ReadOnlySpan<byte> message, scoped ref int offset, WireType type, out ProtobufField value)
     {

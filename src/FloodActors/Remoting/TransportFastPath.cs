@@ -1,5 +1,4 @@
 using System.Collections.Concurrent;
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Akka.Actor;
 using Akka.Remote;
@@ -130,7 +129,6 @@ internal sealed class FastPathReader(TransportFastPath fastPath, bool ownsBuffer
     private int _next;
 
     /// <summary>Delivers a message to its link. Returns false for any other PDU, which Akka must handle.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool TryDeliver(ReadOnlyMemory<byte> pdu)
     {
         if (!AkkaRemoteEnvelopeCodec.TryOpen(pdu.Span, out var decoded)
@@ -145,7 +143,6 @@ internal sealed class FastPathReader(TransportFastPath fastPath, bool ownsBuffer
     }
 
     /// <summary>Resolves a path through a small cache, which suffices because a connection carries few links.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private IActorRef? Find(
         (byte[] Path, IActorRef? Actor)[] known, ReadOnlySpan<byte> path, Func<string, IActorRef?> find)
     {

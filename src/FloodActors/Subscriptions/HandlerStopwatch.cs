@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Runtime.CompilerServices;
 
 namespace FloodActors.Subscriptions;
 
@@ -23,7 +22,6 @@ internal sealed class HandlerStopwatch
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public void Start()
     {
         lock (_batches)

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 
 namespace FloodActors.Subscriptions;
@@ -36,7 +35,6 @@ internal sealed class SubscriberCallbackRunner(SubscriberDeliverySink sink, Mess
         Schedule();
     }
 
-    [MethodImpl(Compilation.Untiered)]
     void IRunnable.Run()
     {
         var began = CallbackScheduler.Now;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Actors;
@@ -183,7 +182,6 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
     /// Null if delivery has finished. Otherwise, a handler call that is still running; when it completes, call this
     /// method again.
     /// </returns>
-    [MethodImpl(Compilation.Untiered)]
     public Task? Deliver()
     {
         var (batch, notices) = (Batch, Batch.Notices);
@@ -271,7 +269,6 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
         if (!notice.WasDeadLettered && message.Position >= 0) Batch.Handled = message.Position + 1;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Deliver(in SubscriberDeliveryItem notice)
     {
         try

@@ -62,7 +62,6 @@ public sealed partial class FloodTopic<T>
         return appended.Id;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private PreparedAppend Prepare(
         T value, TopicCodecAndKey subject, in AppendOptions options, bool addsDiscriminator = false)
     {

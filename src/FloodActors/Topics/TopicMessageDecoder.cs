@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using FloodActors.Subscriptions;
@@ -77,7 +76,6 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         return value;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private T DecodeUntimed(FloodMessage message)
     {
         var (writer, decision) = (codec, default(TypeDecision));
@@ -180,7 +178,6 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     }
 
     /// <summary>True if the message was encoded with this codec.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool HasCodec(FloodMessage message) =>
         // Compare the bytes first, because FloodMessage.Codec allocates a string.
         Ascii.Equals(NonceEnvelope.Utf8CodecOf(message.Header, message.Kind, message.Encoded.Span), codec.Name)

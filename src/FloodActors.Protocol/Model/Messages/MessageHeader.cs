@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.Diagnostics;
-using System.Runtime.CompilerServices;
 using System.Text;
 
 namespace FloodActors;
@@ -176,7 +175,6 @@ internal static partial class MessageHeader
     /// <summary>
     /// Validates the topic, codec, key and version in a header from a peer. Returns the error, or null.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public static string? Validate(ReadOnlySpan<byte> header)
     {
         if (header.Length > MaxLength && !HasValidExtension(header)) return "a message's header is too long";

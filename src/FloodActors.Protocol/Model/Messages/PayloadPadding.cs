@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Runtime.Intrinsics;
 
@@ -27,7 +26,6 @@ internal static class PayloadPadding
         kind == PayloadKind.Text || (kind == PayloadKind.Json && hasTopic);
 
     /// <summary>Writes the payload, followed by a number as <see cref="Count"/> spaces and tabs.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public static void Write(ReadOnlySpan<byte> body, long number, Span<byte> destination)
     {
         body.CopyTo(destination);
@@ -43,7 +41,6 @@ internal static class PayloadPadding
     }
 
     /// <summary>Returns the number at the end of a payload, or null if that end is not valid padding.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public static ulong? NumberOf(ReadOnlySpan<byte> body)
     {
         if (body.Length < Count) return null;

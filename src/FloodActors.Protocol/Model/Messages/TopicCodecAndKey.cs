@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Unicode;
 
@@ -126,7 +125,6 @@ internal sealed class TopicCodecAndKey
     }
 
     /// <summary>Validates a name. Returns the error, or null if it is valid.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public static string? Validate(string fieldName, ReadOnlySpan<byte> utf8, int maxBytes)
     {
         if (utf8.IsEmpty) return $"the {fieldName} is empty";

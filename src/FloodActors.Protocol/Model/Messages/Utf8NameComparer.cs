@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors;
 
 /// <summary>Compares names as UTF-8 bytes, so that a lookup does not allocate a string.</summary>
@@ -15,7 +13,6 @@ internal sealed class Utf8NameComparer
     public bool Equals(ReadOnlySpan<byte> alternate, byte[] other) => alternate.SequenceEqual(other);
 
     // System.HashCode is seeded randomly per process, so peers cannot choose names that collide.
-    [MethodImpl(Compilation.Untiered)]
     public int GetHashCode(ReadOnlySpan<byte> alternate)
     {
         var hash = new HashCode();

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Core;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -24,7 +23,6 @@ internal sealed class BacklogSampler(FloodSettings settings, FloodState state, P
     public static bool IsMeasured(Peer peer) => !peer.IsStream && peer.Cursor.Acked >= peer.JoinPosition;
 
     /// <summary>Returns null if the reader is exempt, so that no overload makes publishers wait for it.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public ReaderSample? Sample(ILogReader reader, ReaderProgress progress, double weight)
     {
         // A peer that still sends is not frozen, although it may hold this link back for messages on other links.
@@ -41,7 +39,6 @@ internal sealed class BacklogSampler(FloodSettings settings, FloodState state, P
     private ReaderSample? Sample(Subscriber subscriber, ReaderProgress progress) => progress.Needed < state.Log.First
         ? null : SampleAt(progress.Needed, progress) with { HandlerMs = subscriber.HandlerMs ?? state.Shared.Now };
 
-    [MethodImpl(Compilation.Untiered)]
     private ReaderSample Sample(Peer peer, ReaderProgress progress, double weight)
     {
         if (peer.Cursor.Acked < Math.Max(state.Log.First, peer.Cursor.OfferEnd))

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Core;
 using FloodActors.Log;
 using FloodActors.Peers;
@@ -106,7 +105,6 @@ internal sealed class FlowController
     private long Now => _node.At.Now;
 
     /// <summary>Notes a peer's requests and reports. Call this before the batch is processed.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnReceiving(Peer from, ReceivedBatch batch)
     {
         for (var i = 0; batch.HasControlRecords && i < batch.Count; i++)
@@ -124,7 +122,6 @@ internal sealed class FlowController
     }
 
     /// <summary>Counts the messages with which a peer's batch has extended the log from a position.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnReceived(Peer from, long position)
     {
         position = Math.Max(position, _state.Log.First);
@@ -136,7 +133,6 @@ internal sealed class FlowController
     }
 
     /// <summary>Counts local appends, and pauses their callers if they exceed the floor while a reader lags.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnAppended(int count, long bytes)
     {
         if (count == 0) return;
@@ -165,7 +161,6 @@ internal sealed class FlowController
 
     /// <summary>Starts and ends pauses after the log or a reader has advanced, or time has passed.</summary>
     /// <returns>True if there are new control records for peers.</returns>
-    [MethodImpl(Compilation.Untiered)]
     public bool Update()
     {
         // Readers that keep up are examined only as the log grows, so a message's cost is independent of their number.
@@ -190,7 +185,6 @@ internal sealed class FlowController
     }
 
     /// <summary>Examines every connected peer and every subscriber with a backlog.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private void Scan()
     {
         (_readers, _previousReaders) = (_previousReaders, _readers);
@@ -238,7 +232,6 @@ internal sealed class FlowController
         else _node.Driver.DelayCalls(PublisherKind.Bulk, until - Now);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private ReaderProgress Examine(ILogReader reader, long position, (long, long) handled)
     {
         var log = _state.Log;

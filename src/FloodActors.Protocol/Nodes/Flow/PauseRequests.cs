@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Core;
 using FloodActors.Peers;
 using FloodActors.Wire;
@@ -42,7 +41,6 @@ internal sealed class PauseRequests(FloodState state)
     public void OnRequest(Peer from, int hops, long leaseMs) => _received[from] = new(hops, state.Shared.Now + leaseMs);
 
     /// <summary>Asks a peer to pause if necessary, after its batch has extended the log from a position.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnReceived(Peer from, long position)
     {
         var log = state.Log;
@@ -65,7 +63,6 @@ internal sealed class PauseRequests(FloodState state)
     /// <summary>Forgets the requests that have ended, and withdraws this node's if their cause is gone.</summary>
     /// <param name="isReaderBehind">Whether one of this node's own readers needs pacing.</param>
     /// <returns>True if a withdrawal was queued.</returns>
-    [MethodImpl(Compilation.Untiered)]
     public bool Update(bool isReaderBehind)
     {
         _reach = isReaderBehind ? byte.MaxValue : 0;

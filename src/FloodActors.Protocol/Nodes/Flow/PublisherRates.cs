@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using FloodActors.Log;
 
@@ -69,7 +68,6 @@ internal sealed class PublisherRates
     public bool IsAmongHighest(int route) => _costs.GetValueOrDefault(route) >= _highest / 2;
 
     /// <summary>Counts the log's messages from a position on.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Add(FloodLog log, long position, long now)
     {
         for (position = Math.Max(position, log.First); position < log.Next;)
@@ -80,7 +78,6 @@ internal sealed class PublisherRates
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public void Add(int route, long cost, long now)
     {
         if ((now - _halvedAt) / HalfLifeMs is > 0 and var halvings)
@@ -99,7 +96,6 @@ internal sealed class PublisherRates
     }
 
     /// <summary>Recomputes the estimates.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Update(bool isOverloaded = false)
     {
         var (total, highest) = (0L, 1L);

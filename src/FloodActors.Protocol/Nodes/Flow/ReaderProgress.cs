@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors.Nodes;
 
 /// <summary>
@@ -79,7 +77,6 @@ internal sealed class ReaderProgress(long initialLag)
     /// <param name="sources">The number of nodes that may each have such a lag for the reader.</param>
     /// <param name="limits">The thresholds.</param>
     /// <param name="now">The current time.</param>
-    [MethodImpl(Compilation.Untiered)]
     public void Update(
         long lag, (long, long) handled, long frames, long skipped, int sources, FlowThresholds limits, long now)
     {

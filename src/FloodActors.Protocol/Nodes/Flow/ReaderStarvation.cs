@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors.Nodes;
 
 /// <summary>How far a reader has come.</summary>
@@ -61,7 +59,6 @@ internal sealed class ReaderStarvation
     /// <param name="sample">The reader's progress.</param>
     /// <param name="weight">The reader's estimated backlog on all nodes, as a multiple of the sample's.</param>
     /// <param name="limits">The thresholds.</param>
-    [MethodImpl(Compilation.Untiered)]
     public StarvationState Classify(ReaderSample sample, double weight, FlowThresholds limits)
     {
         // A link's window does not limit how much a peer lacks, because a few ids can stand for many bytes.
@@ -78,7 +75,6 @@ internal sealed class ReaderStarvation
         return State = isDelayed ? StarvationState.Delayed : StarvationState.Starved;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Measure(ReaderSample start, ReaderSample end, double weight, FlowThresholds limits)
     {
         // Publishers at the floor must add only a small part of max-lag while the rate is measured.

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using FloodActors.Core;
 using FloodActors.Peers;
 using FloodActors.Wire;
@@ -34,7 +33,6 @@ internal sealed class StarvationReports(FloodState state)
         state.Shared.Now + StarvedNodes.MemoryMs);
 
     /// <summary>Makes a peer a recipient of the report, after its batch has extended the log from a position.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void OnReceived(Peer from, long position)
     {
         var log = state.Log;
@@ -47,7 +45,6 @@ internal sealed class StarvationReports(FloodState state)
     /// <param name="foundHere">The nodes that this node has found starved, and whether each is at risk.</param>
     /// <param name="evidence">Receives the reported nodes that count toward an overload.</param>
     /// <param name="hasOnePeer">Whether the node has no other peer to compare a report with.</param>
-    [MethodImpl(Compilation.Untiered)]
     public Peer? Merge(Dictionary<ulong, bool> foundHere, StarvedNodes evidence, bool hasOnePeer)
     {
         _reach.Clear();
@@ -76,7 +73,6 @@ internal sealed class StarvationReports(FloodState state)
     }
 
     /// <summary>Sends, renews or withdraws this node's report. Returns true if a record was queued.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public bool Send()
     {
         var hasQueued = false;

@@ -1,5 +1,3 @@
-using System.Runtime.CompilerServices;
-
 namespace FloodActors.Nodes;
 
 /// <summary>
@@ -25,7 +23,6 @@ internal sealed class StarvedNodes
     /// <param name="essential">The nodes of which one is enough, because the local publishers depend on it.</param>
     /// <param name="memoryMs">How long the nodes that are starved now will count.</param>
     /// <param name="now">Milliseconds of the monotonic clock.</param>
-    [MethodImpl(Compilation.Untiered)]
     public StarvationState Evaluate(int quorum, ReadOnlySpan<ulong> essential, long memoryMs, long now)
     {
         foreach (var node in _current) _countsUntil[node] = now + memoryMs;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using FloodActors.Peers;
 using FloodActors.Wire;
 
@@ -182,7 +181,6 @@ internal sealed class ExpectedMembers(NodeServices node, List<DialledAddress> ta
     /// Re-evaluates the initial sync, which is incomplete while the node expects others and has no link. With
     /// <c>alone-after</c>, the node waits only that long, and a node that was ready stays ready without its peers.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     public void CheckCaughtUp()
     {
         var isWaiting = ExpectsPeers == true

@@ -1,5 +1,4 @@
 using System.Net;
-using System.Runtime.CompilerServices;
 using FloodActors.Overlays;
 using FloodActors.Peers;
 
@@ -98,7 +97,6 @@ internal sealed class SeedOverlay
     }
 
     /// <summary>Dials the missing neighbours, and releases the addresses that are no longer neighbours.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Tick()
     {
         var now = _node.At.Now;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Dispatch;
 
 namespace FloodActors.Actors;
@@ -46,7 +45,6 @@ internal static class DedicatedThreads
         while (TryRunNext()) context.Restore();
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private static bool TryRunNext()
     {
         IRunnable? run;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Dispatch;
@@ -116,7 +115,6 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
         return batch;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public override void Execute(IRunnable run)
     {
         if (s_useDedicatedThread)
@@ -183,7 +181,6 @@ internal sealed class LifoSlotActorExecutor(string id, bool mayBlock) : Executor
 
         public bool IsOpen => _isOpen;
 
-        [MethodImpl(Compilation.Untiered)]
         public void Run(IRunnable first)
         {
             var done = false;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 
 namespace FloodActors.Actors;
@@ -12,7 +11,6 @@ internal sealed class PreciseTimer(IActorRef actor) : IDisposable
     private Timer? _timer;
 
     /// <summary>Sets the delay, replacing any previous deadline.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Set(long milliseconds)
     {
         _timer ??= new Timer(_ => actor.Tell(TimerDeadlineReached.Instance));

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 
@@ -86,7 +85,6 @@ internal sealed class TimerHeap(Func<TimeSpan> clock, TimeSpan resolution, ILogg
         }
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Enqueue(Entry entry)
     {
         // An actor with a receive timeout cancels one timer for each message, long before that timer is due.
@@ -100,7 +98,6 @@ internal sealed class TimerHeap(Func<TimeSpan> clock, TimeSpan resolution, ILogg
         _entries.Enqueue(entry, ((long)Math.Ceiling(entry.Due), _added++));
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private Entry? Take(long tick)
     {
         lock (_entries) return _entries.TryPeek(out _, out var due) && due.Tick <= tick ? _entries.Dequeue() : null;

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Runtime.CompilerServices;
 using System.Text;
 using FloodActors.Wire;
 
@@ -70,7 +69,6 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
 
     /// <summary>Returns the next complete frame in its own memory, or null. Empty frames are skipped.</summary>
     /// <exception cref="InvalidDataException">The remote side announced an oversized frame.</exception>
-    [MethodImpl(Compilation.Untiered)]
     public ReadOnlyMemory<byte>? Next()
     {
         if (_frame is not null) return NextLong();
@@ -104,7 +102,6 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
         (_buffer, _begin, _end) = (buffer, 0, _end - _begin);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private int ReadLength(ReadOnlySpan<byte> head)
     {
         // The header of a TLS alert or handshake can read as a valid length, but not as that of Akka's handshake.
@@ -129,7 +126,6 @@ internal sealed class FrameReader(int maxFrameBytes, bool isBigEndian)
         _ => null,
     };
 
-    [MethodImpl(Compilation.Untiered)]
     private void BeginLong(int length, int available)
     {
         (_length, _filled) = (length, available);

@@ -41,7 +41,6 @@ internal sealed class FrameReceiver(Stream stream, FrameReader frames, Action<Re
     }
 
     /// <summary>Handles a completed read.</summary>
-    [MethodImpl(Compilation.Untiered)]
     public void Execute()
     {
         // Run the receiving actors here only on a poller or pool thread. With inline socket completions, the caller is
@@ -50,7 +49,6 @@ internal sealed class FrameReceiver(Stream stream, FrameReader frames, Action<Re
         else ((IRunnable)this).Run();
     }
 
-    [MethodImpl(Compilation.Untiered)]
     void IRunnable.Run()
     {
         try
@@ -72,7 +70,6 @@ internal sealed class FrameReceiver(Stream stream, FrameReader frames, Action<Re
     }
 
     /// <summary>Starts the next read. After this call, another thread may be processing the result.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private void Read()
     {
         var read = stream.ReadAsync(frames.ReadBuffer).ConfigureAwait(false).GetAwaiter();

@@ -88,7 +88,6 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
 
     /// <summary>Sends a frame, whose memory the caller may reuse afterwards. Thread-safe and non-blocking.</summary>
     /// <returns>False if the connection is closed or the send queue is full.</returns>
-    [MethodImpl(Compilation.Untiered)]
     public bool TrySend(ReadOnlyMemory<byte> frame)
     {
         if (frame.Length > LargeFrameBytes && TryWriteInPlace(frame)) return true;
@@ -158,7 +157,6 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
     /// Writes a frame from the caller's memory, and copies only the bytes that the socket does not accept at once.
     /// Returns false if the frame must be queued.
     /// </summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool TryWriteInPlace(ReadOnlyMemory<byte> frame)
     {
         if (_stream is not EpollNetworkStream stream || !MemoryMarshal.TryGetArray(frame, out var bytes)) return false;
@@ -197,7 +195,6 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
         else BinaryPrimitives.WriteInt32LittleEndian(destination, frameLength);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Put(ReadOnlySpan<byte> frame, int size)
     {
         if (_last.Length > 0 && _last.Length + size > MaxBatchBytes)
@@ -226,7 +223,6 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
         failed(new TimeoutException($"it has read nothing for {settings.MaxUnreadTime.TotalSeconds:0.#} s"));
     }
 
-    [MethodImpl(Compilation.Untiered)]
     private void Write()
     {
         try
@@ -273,7 +269,6 @@ internal sealed class FrameSender(SocketSettings settings, Action emptied, Actio
     }
 
     /// <summary>Selects the next batch after a write. Returns false if there is none.</summary>
-    [MethodImpl(Compilation.Untiered)]
     private bool TryDequeueBatch()
     {
         lock (_gate)

@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 
 namespace FloodActors.Remoting.Sockets.Linux;
 
@@ -46,7 +45,6 @@ internal sealed class EpollNetworkStream : NetworkStream
         socket.Blocking = true;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public override ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var reading = _reading.Begin(buffer);
@@ -55,7 +53,6 @@ internal sealed class EpollNetworkStream : NetworkStream
             : reading;
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public override ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
     {
         var writing = _writing.Begin(buffer);
@@ -146,7 +143,6 @@ internal sealed class EpollNetworkStream : NetworkStream
             return Begin(wouldBlock: _isEmpty && !IsRemoteClosed);
         }
 
-        [MethodImpl(Compilation.Untiered)]
         protected override bool Try(out int result)
         {
             result = socket.Receive(_buffer.Span, SocketFlags.None, out var error);
@@ -170,7 +166,6 @@ internal sealed class EpollNetworkStream : NetworkStream
             return Begin(wouldBlock: false);
         }
 
-        [MethodImpl(Compilation.Untiered)]
         protected override bool Try(out int result)
         {
             result = 0;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
 
 namespace FloodActors.Remoting.Sockets.Linux;
@@ -44,7 +43,6 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
             ThreadPool.UnsafeQueueUserWorkItem(this, preferLocal: false);
     }
 
-    [MethodImpl(Compilation.Untiered)]
     public void Execute()
     {
         int result;
@@ -64,7 +62,6 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
 
     public ValueTaskSourceStatus GetStatus(short token) => _pending.GetStatus(token);
 
-    [MethodImpl(Compilation.Untiered)]
     public void OnCompleted(
         Action<object?> continuation, object? state, short token, ValueTaskSourceOnCompletedFlags flags) =>
         _pending.OnCompleted(continuation, state, token, flags);
@@ -73,7 +70,6 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
     /// <param name="wouldBlock">
     /// True if the last attempt showed that the socket will block until the next event.
     /// </param>
-    [MethodImpl(Compilation.Untiered)]
     protected ValueTask<int> Begin(bool wouldBlock)
     {
         _pending.Reset();
@@ -87,7 +83,6 @@ internal abstract class EpollSocketOperation : IValueTaskSource<int>, IThreadPoo
     protected abstract bool Try(out int result);
 
     /// <returns>False if the operation is now pending. Another thread may already have resumed it.</returns>
-    [MethodImpl(Compilation.Untiered)]
     private bool TryOrWait(out int result)
     {
         do
