@@ -100,9 +100,6 @@ internal class ContentDeduplicator : SeenSet
     }
 
     /// <inheritdoc/>
-    public override void Prefetch(in MessageId id) => _ids.PrefetchBucket(id);
-
-    /// <inheritdoc/>
     public override bool Contains(in MessageId id, long now, out long known)
     {
         _ids.Advance(now);
@@ -158,11 +155,7 @@ internal class ContentDeduplicator : SeenSet
     private void Leave(int slot)
     {
         _ids.Unpin(slot);
-        if (_ids.UnpinnedCount > _maxCount)
-        {
-            _ids.PrefetchAfter(_ids.Oldest);
-            Evict(_ids.Oldest);
-        }
+        if (_ids.UnpinnedCount > _maxCount) Evict(_ids.Oldest);
     }
 
     private void Evict(int slot)

@@ -33,7 +33,6 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
     private const int Free = -1;
     private const int FirstCapacity = 4;
     private const int SmallCapacity = 64;
-    private const int PrefetchBatch = 12;
     private const int IndexGrowthFactor = 4;
 
     // The table may outgrow its index by an eighth, which raises the load from 6 to at most 6.75 cells of ten. A full
@@ -112,26 +111,6 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         slot < _used && IsPinned(slot + 1) && KeyOf(slot + 1) == key ? slot + 1 : Find(key);
 
     /// <summary>
-    /// Loads the key's hash bucket into the CPU cache, so that a later <see cref="Find(in MessageId)"/> does not wait
-    /// for memory.
-    /// </summary>
-    public void PrefetchBucket(in MessageId key) => _index.Prefetch(_hash.Of(key));
-
-    /// <summary>
-    /// Loads the entries that will be evicted next into the CPU cache, a batch at a time.
-    /// <para>
-    /// Entries usually age in the order of their array slots, so the slots after the evicted entry are prefetched.
-    /// </para>
-    /// </summary>
-    public void PrefetchAfter(int slot)
-    {
-        if (slot % PrefetchBatch != 0 || slot + (3 * PrefetchBatch) > _used) return;
-        for (var i = slot + PrefetchBatch; i < slot + (2 * PrefetchBatch); i++) _index.Prefetch(At(i).Hash);
-        for (var i = slot + (2 * PrefetchBatch); i < slot + (3 * PrefetchBatch); i++)
-            CpuCache.Prefetch(ref At(i));
-    }
-
-    /// <summary>
     /// Adds an entry for a new key and returns its slot. The entry starts pinned, so it cannot expire.
     /// </summary>
     /// <param name="key">The key.</param>
@@ -168,7 +147,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         ref var entry = ref At(slot);
         _index.Remove(entry.Hash, slot);
         // Append the slot to the end of the free list. Reusing slots in FIFO order keeps entries of similar age
-        // adjacent in the array, which PrefetchAfter relies on.
+        // adjacent in the array, which FindAddedAfter relies on.
         (entry.Next, entry.Previous) = (None, Free);
         if (_firstFree == None) _firstFree = slot;
         else At(_lastFree).Next = slot;
@@ -246,12 +225,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         var size = capacity < PageSize ? capacity : (int)Math.Clamp(maxCapacity, capacity, HashToSlotIndex.MaxCapacity);
         while (size / IndexGrowthFactor >= capacity) size /= IndexGrowthFactor;
         LargeAllocation.Run(() => _index = new HashToSlotIndex(size));
-        for (var slot = 1; slot <= _used; slot++)
-        {
-            // Every insertion is a cache miss. Prefetching halves the pause for rehashing.
-            _index.Prefetch(At(Math.Min(slot + PrefetchBatch, _used)).Hash);
-            _index.Add(At(slot).Hash, slot);
-        }
+        for (var slot = 1; slot <= _used; slot++) _index.Add(At(slot).Hash, slot);
     }
 
     [StructLayout(LayoutKind.Explicit)]

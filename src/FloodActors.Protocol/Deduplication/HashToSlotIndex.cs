@@ -113,11 +113,6 @@ internal sealed class HashToSlotIndex
         throw new InvalidOperationException("The slot is not in the index under this hash.");
     }
 
-    /// <summary>
-    /// Loads a hash's bucket into the CPU cache, so that a later search or removal does not wait for memory.
-    /// </summary>
-    public void Prefetch(uint hash) => CpuCache.Prefetch(ref Bytes(Home(hash)));
-
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private uint Home(uint hash) => (uint)((ulong)hash * _buckets >> 32);
 

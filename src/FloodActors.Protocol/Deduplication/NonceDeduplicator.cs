@@ -58,7 +58,6 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
     /// <summary>Removes an id from the table if that is safe. Otherwise the id ages like any other.</summary>
     private void Release(ReleasableId id, long nowTicks)
     {
-        Ids.PrefetchAfter(id.Slot);
         // If the id has already been evicted, its slot is free or holds another id.
         if (!Ids.IsAgeing(id.Slot) || (uint)Ids.KeyOf(id.Slot).Low != id.LowBits || id.AppendedTicks > nowTicks) return;
         _releasedUpToTicks = Math.Max(_releasedUpToTicks, id.AppendedTicks);

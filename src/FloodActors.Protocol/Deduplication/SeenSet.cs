@@ -103,14 +103,6 @@ internal abstract class SeenSet
     }
 
     /// <summary>
-    /// Prefetches the entry of an id that will be looked up soon. A table of a million ids does not fit in the CPU
-    /// caches, so memory latency dominates unless the misses of several messages overlap.
-    /// </summary>
-    public virtual void Prefetch(in MessageId id)
-    {
-    }
-
-    /// <summary>
     /// Resets the count of publishing nodes (origins) that a removed peer introduced, so that another peer can reuse
     /// its index.
     /// </summary>

@@ -199,11 +199,9 @@ internal sealed class FloodLog(TopicBuffers? topicBuffers = null)
             if (_messages[index]!.Encoded.Length > PackedMessageQueue.MaxPayloadBytes) continue;
             if (_locations.Length == 0)
                 LargeAllocation.Run(() => _locations = new PackedMessageQueue.Location[_messages.Length]);
-            CpuCache.PrefetchPayload(_messages[(index + 1) & _mask]);
             _locations[index] = _packed.Enqueue(_messages[index]!);
             _messages[index] = null;
         }
-        CpuCache.CompleteCopies();
     }
 
     /// <inheritdoc cref="PackedMessageQueue.SpareBytes"/>

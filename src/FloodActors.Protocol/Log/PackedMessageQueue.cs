@@ -26,7 +26,6 @@ internal sealed class PackedMessageQueue
     public long SpareBytes { get; private set; }
 
     /// <summary>Adds a copy of a message, without its id and position.</summary>
-    /// <remarks>Call <see cref="CpuCache.CompleteCopies"/> after the last message.</remarks>
     public Location Enqueue(FloodMessage message)
     {
         var payload = message.Encoded.Span;
@@ -45,7 +44,7 @@ internal sealed class PackedMessageQueue
             message.ReceivedTicks, message.Number, message.PublishedAtMs, nonce ?? 0, payload.Length,
             (ushort)header.Length, (ushort)(chunk.Sources.Count - 1), IsPadded: nonce is not null));
         header.CopyTo(bytes[Unsafe.SizeOf<Fields>()..]);
-        CpuCache.CopyNonTemporal(payload, bytes[^payload.Length..]);
+        payload.CopyTo(bytes[^payload.Length..]);
         chunk.Count++;
         chunk.Used += length;
         _usedBytes += length;

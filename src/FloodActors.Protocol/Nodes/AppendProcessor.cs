@@ -73,7 +73,7 @@ internal sealed class AppendProcessor(
                     queue.ProcessOutOfTurn(_tryProcessOutOfTurn ??= TryProcessOutOfTurn);
                     break;
                 }
-                if (taken++ % CausalOrderer.PrefetchCount == 0) PrefetchNext();
+                taken++;
                 queue.Advance();
                 bytes += request.AccountedSize;
                 if (request.Marker is { } marker) marker();
@@ -168,13 +168,6 @@ internal sealed class AppendProcessor(
             MessageHeader.Stamp(_lastHeader.Copy!, node.At.WallTicks);
         }
         return _lastHeader.Copy;
-    }
-
-    private void PrefetchNext()
-    {
-        var requests = queue.Available;
-        for (var i = CausalOrderer.PrefetchCount; i < Math.Min(2 * CausalOrderer.PrefetchCount, requests.Length); i++)
-            node.State.Prefetch(requests[i].ContentId);
     }
 
     /// <summary>

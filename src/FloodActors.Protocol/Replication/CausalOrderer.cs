@@ -23,13 +23,6 @@ internal sealed class CausalOrderer(
     FloodSettings settings, SeenSet seen, FloodLog log, SharedNodeContext shared, LogIngest ingest,
     PendingMessageTracker pending, GapDetector gaps, ControlRecordHandler controlRecords)
 {
-    /// <summary>
-    /// How many entries of the deduplication cache are prefetched into the CPU cache together: about as many loads as a
-    /// core can have in flight. Each entry is on a different memory page, so sequential lookups would stall on every
-    /// one.
-    /// </summary>
-    internal const int PrefetchCount = 12;
-
     private readonly List<Peer> _blockedPeers = []; // peers with a non-empty inbox
 
     /// <summary>
@@ -144,9 +137,8 @@ internal sealed class CausalOrderer(
     private bool ProcessEntries(Peer from, ReceivedBatch batch, MonotonicAndWallTime at)
     {
         var entries = batch.Entries;
-        for (var fetched = batch.Next; batch.Next < batch.Count; batch.Next++)
+        for (; batch.Next < batch.Count; batch.Next++)
         {
-            if (fetched <= batch.Next + PrefetchCount) fetched = Prefetch(batch, fetched);
             ref var entry = ref entries[batch.Next];
             if (entry.Type == RecordType.Message)
             {
@@ -160,26 +152,6 @@ internal sealed class CausalOrderer(
             else if (entry.IsOrdered) controlRecords.Handle(from, entry, at.Now);
         }
         return true;
-    }
-
-    /// <summary>
-    /// Prefetches the deduplication cache entries for the next few records into the CPU cache. Returns the index after
-    /// those records.
-    /// </summary>
-    private int Prefetch(ReceivedBatch batch, int from)
-    {
-        var end = from + PrefetchCount;
-        for (var i = from; i < Math.Min(end, batch.Count); i++) seen.Prefetch(batch.Entries[i].Id);
-        return end;
-    }
-
-    /// <summary>
-    /// Prefetches the deduplication cache entries for the next few announced message ids into the CPU cache.
-    /// </summary>
-    private void PrefetchIds(in ReceivedRecord entry, int from)
-    {
-        for (var n = from; n < Math.Min(from + PrefetchCount, entry.IdCount); n++)
-            seen.Prefetch(entry.IdAt(n, out _));
     }
 
     private bool ProcessIds(Peer from, ReceivedBatch batch, in ReceivedRecord entry, MonotonicAndWallTime at)
@@ -263,7 +235,6 @@ internal sealed class CausalOrderer(
         for (var i = batch.Next; i < batch.Count; i++)
         {
             ref var entry = ref batch.Entries[i];
-            if ((i - batch.Next) % PrefetchCount == 0) Prefetch(batch, i);
             if (entry.Type == RecordType.Message)
             {
                 if (seen.Contains(entry.Id, shared.Now, out _)) continue;
@@ -275,7 +246,6 @@ internal sealed class CausalOrderer(
             }
             for (var n = i == batch.Next ? batch.NextId : 0; entry.IsAnnouncement && n < entry.IdCount; n++)
             {
-                if (n % PrefetchCount == 0) PrefetchIds(entry, n);
                 var id = entry.IdAt(n, out var size);
                 if (seen.Contains(id, shared.Now, out _)) continue;
                 // Pass a size of 0 during the initial sync, so that no transfer time is allowed for: old messages are

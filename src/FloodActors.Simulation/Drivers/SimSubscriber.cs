@@ -165,8 +165,6 @@ internal sealed class OracleReportingSeenSet(SeenSet seen, SimNode node) : SeenS
     public override void RestoreIfReleased(in Wire.ReceivedRecord entry, long now) =>
         seen.RestoreIfReleased(entry, now);
 
-    public override void Prefetch(in MessageId id) => seen.Prefetch(id);
-
     public override bool Contains(in MessageId id, long now, out long known) => seen.Contains(id, now, out known);
 
     public override void OnRemovedFromLog(in MessageId id)

@@ -210,7 +210,6 @@ internal abstract partial class SubscriberDeliverySink : IUnfinishedMessages
             (_call, _runningCall) = (null, null);
             while (_call is null && DeliveredCount < notices.Count && !Volatile.Read(ref _closed) && !batch.MustStop)
             {
-                if (DeliveredCount + 1 < notices.Count) CpuCache.PrefetchPayload(notices[DeliveredCount + 1].Message);
                 Deliver(notices[DeliveredCount++]);
                 thread.Restore();
                 if (_call is null && AcksOnDelivery) AckLast();
