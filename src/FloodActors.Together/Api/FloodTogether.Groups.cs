@@ -208,13 +208,7 @@ public static partial class FloodTogether
                 $"The name must have at most {MaxGroupNameLength} printable characters.", nameof(name));
         var settings = flood.Settings;
         var what = topic is null ? $"The singleton task '{name}'" : $"The consumer group '{name}'";
-        if (settings.StorePath.Length == 0)
-        {
-            var section = flood.Name == Flood.DefaultName ? "flood" : $"flood.instances.{flood.Name}";
-            throw new InvalidOperationException(
-                $"{what} needs a store, but this flood has no store. Give every node its own file:\n"
-                + $"{section}.store.path = \"data/flood.db\"");
-        }
+        flood.ThrowIfNoStore(what);
         if (topic is not null && settings.WhyNotStored(topic) is { } reason)
             throw new InvalidOperationException($"{what} needs a stored topic: {reason}.");
         return new GroupDefinition(topic, name, keyVersion, voters);

@@ -69,19 +69,27 @@ public sealed partial class Flood
     private FloodRejection? CheckSize(ScheduleChange change) => change.Body.Length > Settings.MaxMessageSize
         ? PayloadCodec.TooLarge(change.Body.Length, Settings.MaxMessageSize) : null;
 
+    private string SettingsPath => Name == DefaultName ? "flood" : $"flood.instances.{Name}";
+
+    /// <summary>Refuses a feature that needs a store. Its description begins the error message.</summary>
+    internal void ThrowIfNoStore(string feature)
+    {
+        if (Settings.StorePath.Length == 0)
+            throw new InvalidOperationException(
+                $"{feature} needs a store, but this flood has no store. Give every node its own file:\n"
+                + $"{SettingsPath}.store.path = \"data/flood.db\"");
+    }
+
     private void ThrowIfCannotSchedule(string topic)
     {
         if (topic.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal))
             throw new ArgumentException($"Topics that start with {ReservedTopics.Prefix} are reserved.", nameof(topic));
-        var section = Name == DefaultName ? "flood" : $"flood.instances.{Name}";
-        if (Settings.StorePath.Length == 0)
-            throw new InvalidOperationException(
-                "A scheduled message needs a store, but this node has none. Give every node its own file:\n"
-                + $"{section}.store.path = \"data/flood.db\"");
+        ThrowIfNoStore("A scheduled message");
         if (Settings.MessageId != MessageIdMode.Content)
             throw new InvalidOperationException(
-                $"A scheduled message needs {section}.message-id = content, because sequence ids cannot recognize a "
-                + "message that is published again. Change the setting on all nodes, or use another named flood.");
+                $"A scheduled message needs {SettingsPath}.message-id = content, because sequence ids cannot "
+                + "recognize a message that is published again. Change the setting on all nodes, or use another named "
+                + "flood.");
     }
 
     /// <summary>Starts the scheduler once this node has a scheduled message, so other floods pay nothing.</summary>
