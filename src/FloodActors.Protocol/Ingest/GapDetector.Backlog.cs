@@ -12,10 +12,14 @@ internal sealed partial class GapDetector
     private const long BusyLinkMs = 3000;
 
     /// <summary>
-    /// Returns the origin's number up to which no busy link can fill a hole. Every peer learns of a hole from this
-    /// node's version vector. The peer either sends the messages, or finds the same hole and sends its own vector. Both
-    /// wait behind the link's backlog, which takes many seconds in an overload.
+    /// Returns the origin's sequence number up to which missing messages cannot be waiting in a busy link's backlog.
     /// </summary>
+    /// <remarks>
+    /// This node reports a hole, which is a range of missing numbers, to every peer in its version vector. A peer
+    /// answers with the messages or, if it lacks them too, with its own version vector. In an overload, either answer
+    /// waits for many seconds in the link's backlog. The result is therefore the lowest number that the peers with busy
+    /// links have answered for. Messages that this node refused are not awaited, because no peer sends them again.
+    /// </remarks>
     private long Passed(OriginSequenceTracker progress)
     {
         var passed = long.MaxValue;

@@ -37,7 +37,10 @@ internal sealed class PeerHistoryState
     /// <summary>How long the peer's latest response took, or how long an overdue one was awaited.</summary>
     public long? ResponseMs { get; set; }
 
-    /// <summary>True if the peer's log was too short at the handshake for it to have forgotten an id.</summary>
+    /// <summary>
+    /// True if, at the handshake, the peer had evicted fewer messages from its log than the number of ids that it
+    /// remembers. That limit has then made it forget no id, so it recognizes an old message that is offered again.
+    /// </summary>
     public bool HasShortLog { get; set; }
 
     /// <summary>The range of the cold messages that have been withheld from the peer, if any.</summary>

@@ -13,8 +13,9 @@ internal static class LibraryDefaults
         ConfigurationFactory.FromResource("FloodActors.reference.conf", typeof(LibraryDefaults).Assembly);
 
     /// <summary>
-    /// What a registration with Akka.Hosting appends in place of the section <c>flood</c>. It sets nothing, and marks
-    /// the registration's position among the application's fallbacks.
+    /// An empty configuration that a registration with Akka.Hosting appends to the application's chain of fallbacks.
+    /// The real defaults are added last, so that they hide no setting. The TLS checks look for this instance in the
+    /// chain to tell whether the application added a setting before or after the registration.
     /// </summary>
     public static Config Placeholder { get; } = "flood.listener-dispatcher {}";
 
