@@ -1,6 +1,7 @@
 using System.Net.Sockets;
 using System.Text;
 using System.Text.Json;
+using FloodActors.Diagnostics;
 using FloodActors.Hosting.Admin;
 
 namespace FloodActors.Host.Commands;
@@ -100,6 +101,8 @@ internal sealed class NodeClient
             {
                 OperationCanceledException => $"timed out after {Timeout.TotalSeconds:0} s.",
                 HttpRequestException { HttpRequestError: HttpRequestError.ConnectionError } => e.Message,
+                HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } =>
+                    $"the TLS handshake failed: {ExceptionText.WithCauses(e)}",
                 HttpRequestException => "it is not a node's dashboard URL (see --http).",
                 _ => e.Message,
             };

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using FloodActors.Diagnostics;
 
 namespace FloodActors.Remoting.Sockets;
 
@@ -43,19 +44,18 @@ internal sealed class SocketLog(ILoggingAdapter log, bool isVerbose)
     /// consequences.
     /// </summary>
     public void Breaks(Address remote, Exception e) =>
-        log.Debug("The connection with {Address} broke: {Reason}", remote, e.Message);
+        log.Debug("The connection with {Address} broke: {Reason}", remote, ReasonOf(e));
 
     /// <summary>Logs a protocol violation by the remote side.</summary>
     public void ProtocolViolation(Address remote, Exception e)
     {
         if (IsFirst(remote.Host))
         {
-            log.Warning(
-                "The connection with {Address} ends: {Reason}. Logged once for a host.", remote, Sentence(e.Message));
+            log.Warning("The connection with {Address} ends: {Reason}. Logged once for a host.", remote, ReasonOf(e));
         }
         else
         {
-            log.Debug("The connection with {Address} ends: {Reason}", remote, e.Message);
+            log.Debug("The connection with {Address} ends: {Reason}", remote, ReasonOf(e));
         }
     }
 
@@ -64,9 +64,9 @@ internal sealed class SocketLog(ILoggingAdapter log, bool isVerbose)
 
     /// <summary>Logs that accepting connections is failing.</summary>
     public void CannotAccept(Exception e) =>
-        log.Warning("Connections cannot be accepted: {Reason}. Logged once.", Sentence(e.Message));
+        log.Warning("Connections cannot be accepted: {Reason}. Logged once.", ReasonOf(e));
 
-    private static string Sentence(string message) => message.TrimEnd('.', ' ');
+    private static string ReasonOf(Exception e) => ExceptionText.WithCauses(e).TrimEnd('.', ' ');
 
     private bool IsFirst(string host)
     {

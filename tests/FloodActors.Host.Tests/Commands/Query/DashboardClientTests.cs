@@ -1,5 +1,7 @@
+using System.Net;
 using FloodActors.Host.Commands;
 using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Hosting;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -7,6 +9,24 @@ namespace FloodActors.Host.Tests.Queries;
 
 public sealed class DashboardClientTests
 {
+    [Fact]
+    public async Task Dashboard_client_says_why_it_refuses_a_certificate()
+    {
+        using var folder = new TempFolder();
+        var certificate = folder.PathOf("server.pfx");
+        TestCertificate.Write(certificate, "server");
+        var builder = WebApplication.CreateSlimBuilder().OnLoopback();
+        builder.WebHost.ConfigureKestrel(
+            server => server.Listen(IPAddress.Loopback, 0, endpoint => endpoint.UseHttps(certificate, "secret")));
+        await using var app = builder.Build();
+        await app.StartAsync();
+
+        var client = await NodeClient.FindAsync(app.Urls.Single());
+        var error = await Assert.ThrowsAsync<HostException>(() => client.QueryAsync("peers"));
+
+        Assert.Contains("the TLS handshake failed: The remote certificate is invalid", error.Message);
+    }
+
     [Fact]
     public async Task Dashboard_client_explains_non_API_responses_and_follows_a_redirect_to_a_moved_dashboard()
     {
