@@ -121,9 +121,10 @@ internal sealed record NodeOptions
     /// </summary>
     private static Config WithVariables(Config config)
     {
-        var variables = new ConfigurationBuilder().AddEnvironmentVariables().Build().GetSection("flood");
+        var environment = new ConfigurationBuilder().AddEnvironmentVariables().Build();
+        var variables = environment.GetSection("flood");
         if (!variables.GetChildren().Any()) return config;
-        var overrides = ConfigurationToHoconConverter.Under("flood", variables);
+        var overrides = ConfigurationToHoconConverter.Under("flood", variables, root: environment);
         foreach (var path in ConfigurationToHoconConverter.ErasedPaths(overrides, config))
             StandardError.WriteLine(
                 $"flood: an empty environment variable erases {path} of the configuration file. Remove one of them.");

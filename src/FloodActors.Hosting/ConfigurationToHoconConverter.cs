@@ -12,13 +12,15 @@ namespace FloodActors.Hosting;
 /// Converts an <see cref="IConfiguration"/> section to HOCON, so that both sources share the same keys and validation.
 /// Values remain strings, which the HOCON reader validates.
 /// </summary>
-internal static partial class ConfigurationToHoconConverter
+internal sealed partial class ConfigurationToHoconConverter(ConfigurationPrecedence precedence)
 {
     /// <summary>Converts the section with a flood's settings.</summary>
     /// <param name="path">The HOCON path under which the keys are placed.</param>
     /// <param name="section">The section.</param>
     /// <param name="otherKeys">Top-level keys that are not settings of the flood, and are left out.</param>
-    public static Config Under(string path, IConfiguration section, IReadOnlyCollection<string>? otherKeys = null)
+    /// <param name="root">The configuration to which the section probably belongs, or null.</param>
+    public static Config Under(
+        string path, IConfiguration section, IReadOnlyCollection<string>? otherKeys = null, IConfiguration? root = null)
     {
         // The default configuration lists every known key. The type of a key's default decides how an empty value is
         // converted.
@@ -26,7 +28,7 @@ internal static partial class ConfigurationToHoconConverter
         var text = new StringBuilder().Append(path).Append(" {\n");
         var settings = section.GetChildren().Where(child => otherKeys?.Any(key => IsKey(child, key)) != true).ToList();
         if (otherKeys is { Count: > 0 }) ThrowIfUnknown(settings, [.. otherKeys, .. reference.GetObject().Items.Keys]);
-        WriteChildren(text, settings, reference);
+        new ConfigurationToHoconConverter(new(section, root)).WriteChildren(text, settings, reference);
         return ConfigurationFactory.ParseString(text.Append("}\n").ToString());
     }
 
@@ -59,10 +61,10 @@ internal static partial class ConfigurationToHoconConverter
     /// Returns the topic rule that an empty list element overrides, if a later rule would otherwise shorten the
     /// retention of its topics. Returns null for every other entry.
     /// </summary>
-    public static string? RetainedRuleOf(IConfigurationSection entry, IEnumerable<IConfigurationSection> siblings)
+    public string? RetainedRuleOf(IConfigurationSection entry, IEnumerable<IConfigurationSection> siblings)
     {
         if (!$":{entry.Path}".EndsWith($":topics:{entry.Key}", StringComparison.OrdinalIgnoreCase)
-            || ConfigurationPrecedence.ErasedValueOf([entry]) is not { } erased) return null;
+            || precedence.ErasedValueOf([entry]) is not { } erased) return null;
         try
         {
             var rule = TopicRule.Read(erased);
@@ -95,8 +97,7 @@ internal static partial class ConfigurationToHoconConverter
                 ? $"Did you mean {keys[nearest]}?" : $"Allowed here: {string.Join(", ", known)}."));
     }
 
-    private static void WriteChildren(
-        StringBuilder text, IEnumerable<IConfigurationSection> settings, HoconValue? reference)
+    private void WriteChildren(StringBuilder text, IEnumerable<IConfigurationSection> settings, HoconValue? reference)
     {
         foreach (var spellings in settings.GroupBy(child => ResolveKey(child.Key, reference)))
         {
@@ -105,7 +106,7 @@ internal static partial class ConfigurationToHoconConverter
             if (children.All(IsElement))
             {
                 var value = ErasedRetention(spellings, defaultValue)
-                    ?? Leaf(ConfigurationPrecedence.Latest(spellings)!, defaultValue);
+                    ?? Leaf(precedence.Latest(spellings)!, defaultValue);
                 if (value is not null) text.Append(Quoted(key)).Append(" = ").Append(value).Append('\n');
                 continue;
             }
@@ -123,7 +124,7 @@ internal static partial class ConfigurationToHoconConverter
         }
     }
 
-    private static void WriteInstance(StringBuilder text, IConfigurationSection instance, HoconValue? reference)
+    private void WriteInstance(StringBuilder text, IConfigurationSection instance, HoconValue? reference)
     {
         if (!string.IsNullOrEmpty(instance.Value))
             throw new FloodConfigurationException(
@@ -138,11 +139,11 @@ internal static partial class ConfigurationToHoconConverter
     /// Returns the larger of a retention limit that an empty value overrides and its default; null for other settings.
     /// Either may have applied in an earlier run, so the smaller one could delete stored messages.
     /// </summary>
-    private static string? ErasedRetention(IEnumerable<IConfigurationSection> spellings, HoconValue? defaultValue)
+    private string? ErasedRetention(IEnumerable<IConfigurationSection> spellings, HoconValue? defaultValue)
     {
         var entry = spellings.First();
         if (defaultValue is null || !IsRetention(entry)
-            || ConfigurationPrecedence.ErasedValueOf(spellings) is not { } erased) return null;
+            || precedence.ErasedValueOf(spellings) is not { } erased) return null;
         try
         {
             return Quoted(new[] { erased, defaultValue.GetString() }.MaxBy(text => IsKey(entry, "keep-bytes")
@@ -156,13 +157,13 @@ internal static partial class ConfigurationToHoconConverter
     }
 
     /// <summary>Converts a single value or a list. Returns null if the setting keeps its default.</summary>
-    private static string? Leaf(IConfigurationSection setting, HoconValue? defaultValue)
+    private string? Leaf(IConfigurationSection setting, HoconValue? defaultValue)
     {
         var elements = setting.GetChildren().ToList();
         // A single value and list elements replace each other, so that one environment variable can replace a whole
         // list from a file.
-        var rank = ConfigurationPrecedence.RankOf(setting);
-        if (!string.IsNullOrEmpty(setting.Value) && elements.All(item => ConfigurationPrecedence.RankOf(item) <= rank))
+        var rank = precedence.RankOf(setting);
+        if (!string.IsNullOrEmpty(setting.Value) && elements.All(item => precedence.RankOf(item) <= rank))
             return Quoted(IsKey(setting, "password") ? setting.Value : ValueOf(setting.Value));
         // An empty value usually keeps the default, because containers often pass unset variables as empty strings.
         if (elements.Count == 0) return Empty(defaultValue);

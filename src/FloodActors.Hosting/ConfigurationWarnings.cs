@@ -15,6 +15,7 @@ namespace FloodActors.Hosting;
 internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOptions options)
 {
     private readonly EscapingLogger _log = EscapingLogger.For(system, typeof(Flood));
+    private readonly ConfigurationPrecedence _precedence = new(options.Configuration, options.HostConfiguration);
 
     /// <summary>
     /// A relative path follows the working directory, so a service that is started from another directory creates an
@@ -52,13 +53,14 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
         // The section of a named flood is checked as a part of the node's section.
         var entries = options.Configuration?.GetChildren().ToList() ?? [];
         CheckEmptyValues(entries);
-        if (entries.Find(entry => !ConfigurationPrecedence.KnowsProviders(entry)) is { } opaque)
+        if (entries.Find(entry => !_precedence.KnowsProviders(entry)) is { } opaque)
             _log.Warning(
                 "The configuration providers of {Key} are unknown, so a key with underscores overrides its other "
                     + "spellings, and an empty value may erase a setting unnoticed. Use one spelling for each "
                     + "setting, and remove empty environment variables",
                 opaque.Path);
-        if (options.NodeKeys.Count > 0 && new NodeConfigurationReader(section).ListensOnDefaultAddress)
+        if (options.NodeKeys.Count > 0
+            && new NodeConfigurationReader(section, options.HostConfiguration).ListensOnDefaultAddress)
             CheckPublicHostname();
     }
 
@@ -121,16 +123,16 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
             entry => ConfigurationToHoconConverter.WithoutSeparators(entry.Key), StringComparer.OrdinalIgnoreCase))
         {
             CheckEmptyValues(spellings.SelectMany(spelling => spelling.GetChildren()));
-            var byElement = ConfigurationPrecedence.ErasedByElement(spellings);
-            if ((byElement?.Value ?? ConfigurationPrecedence.ErasedValueOf(spellings)) is not { } erased) continue;
-            var empty = byElement?.Element ?? ConfigurationPrecedence.Latest(spellings)!;
+            var byElement = _precedence.ErasedByElement(spellings);
+            if ((byElement?.Value ?? _precedence.ErasedValueOf(spellings)) is not { } erased) continue;
+            var empty = byElement?.Element ?? _precedence.Latest(spellings)!;
             if (IsReportedAsTlsOff(empty.Path)) continue;
             _log.Warning(
                 "An empty {Key} overrides the value '{Value}', so {Effect}. Remove the empty environment variable or "
                     + "argument, or the value that it overrides",
                 empty.Path, HoconSection.IsTls(empty.Path) ? "***" : erased,
                 ConfigurationToHoconConverter.IsRetention(empty) ? "the larger of that value and the default applies"
-                : ConfigurationToHoconConverter.RetainedRuleOf(empty, entries) is not null
+                : new ConfigurationToHoconConverter(_precedence).RetainedRuleOf(empty, entries) is not null
                     ? "a later rule would shorten retention, and the node keeps that value"
                     : "the node runs without that value");
         }

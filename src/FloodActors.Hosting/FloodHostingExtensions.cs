@@ -175,7 +175,7 @@ public static class FloodHostingExtensions
         {
             if (options.NodeKeys.Count == 0) new NodeConfigurationReader(section).ThrowIfIsolationIsSet();
             var path = options.Name == Flood.DefaultName ? "flood" : $"flood.instances.{options.Name}";
-            overrides = ConfigurationToHoconConverter.Under(path, section, options.NodeKeys);
+            overrides = ConfigurationToHoconConverter.Under(path, section, options.NodeKeys, options.HostConfiguration);
             builder.AddHocon(overrides, HoconAddMode.Prepend);
             setup.Sections[options.Name] = section;
         }

@@ -69,6 +69,9 @@ public class FloodHostingOptions
 
     /// <summary>The section <c>Instances:NAME</c>, if <c>AddFloodNode</c> has found the flood there.</summary>
     internal IConfigurationSection? InstanceSection { get; set; }
+
+    /// <summary>The host's whole configuration; null if the registration has no access to the services.</summary>
+    internal IConfiguration? HostConfiguration { get; set; }
 }
 
 /// <summary>The options of <c>WithClusteredFlood</c>.</summary>

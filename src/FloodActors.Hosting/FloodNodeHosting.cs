@@ -72,7 +72,7 @@ public static class FloodNodeHosting
             }));
         services.AddAkka(SystemName, (akka, provider) =>
         {
-            var node = new NodeConfigurationReader(configuration);
+            var node = new NodeConfigurationReader(configuration, provider.GetService<IConfiguration>());
             var options = provider.GetRequiredService<IOptions<FloodHostingOptions>>().Value;
             if (options.Name != Flood.DefaultName)
                 throw new FloodConfigurationException(

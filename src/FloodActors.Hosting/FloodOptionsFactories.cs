@@ -18,9 +18,11 @@ internal sealed class NodeOptionsFactory(
 {
     protected override FloodHostingOptions CreateInstance(string name)
     {
-        var node = new NodeConfigurationReader(section);
+        var root = services.GetService<IConfiguration>();
+        var node = new NodeConfigurationReader(section, root);
         var instance = node.Instances.GetValueOrDefault(name);
         var options = node.HasDiscovery(instance) ? new DiscoveredFloodHostingOptions() : new FloodHostingOptions();
+        options.HostConfiguration = root;
         if (name != Options.DefaultName)
         {
             (options.Name, options.InstanceSection) = (name, instance);

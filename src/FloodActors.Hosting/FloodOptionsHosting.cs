@@ -1,4 +1,5 @@
 using Akka.Hosting;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Options;
 
@@ -41,6 +42,10 @@ public static class FloodOptionsHosting
         builder.Add<FloodKey>(Of<DiscoveredFloodHostingOptions>(provider));
 
     private static T Of<T>(IServiceProvider provider)
-        where T : class =>
-        provider.GetRequiredService<IOptions<T>>().Value;
+        where T : FloodHostingOptions
+    {
+        var options = provider.GetRequiredService<IOptions<T>>().Value;
+        options.HostConfiguration = provider.GetService<IConfiguration>();
+        return options;
+    }
 }

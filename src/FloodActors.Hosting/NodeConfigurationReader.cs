@@ -12,7 +12,9 @@ namespace FloodActors.Hosting;
 /// Reads the actor system's settings, such as host name and port, from the configuration section that is passed to
 /// <c>AddFloodNode</c>.
 /// </summary>
-internal sealed class NodeConfigurationReader(IConfiguration section)
+/// <param name="section">The section.</param>
+/// <param name="root">The configuration to which the section probably belongs, or null.</param>
+internal sealed class NodeConfigurationReader(IConfiguration section, IConfiguration? root = null)
 {
     private const string Hostname = "Hostname";
     private const string Port = "Port";
@@ -20,6 +22,8 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
     private const string PublicPort = "PublicPort";
     private const string Hardened = "Hardened";
     private const string Isolated = "Isolated";
+
+    private readonly ConfigurationPrecedence _precedence = new(section, root);
 
     public static IReadOnlyCollection<string> Keys { get; } =
         [Hostname, Port, PublicHostname, PublicPort, Hardened, Isolated];
@@ -112,7 +116,7 @@ internal sealed class NodeConfigurationReader(IConfiguration section)
     private static FloodConfigurationException Invalid(IConfigurationSection setting, string problem) =>
         new($"{setting.Path} = {setting.Value} {problem}");
 
-    private static IConfigurationSection? Latest(IConfiguration? parent, string key) => ConfigurationPrecedence.Latest(
+    private IConfigurationSection? Latest(IConfiguration? parent, string key) => _precedence.Latest(
         parent?.GetChildren().Where(child => ConfigurationToHoconConverter.IsKey(child, key)) ?? []);
 
     private bool? SwitchOf(string key)

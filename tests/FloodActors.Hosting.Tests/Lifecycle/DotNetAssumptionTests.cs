@@ -3,6 +3,7 @@ using Microsoft.AspNetCore.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Options;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -15,7 +16,21 @@ public sealed class DotNetAssumptionTests
         var configuration = new ConfigurationBuilder()
             .AddInMemoryCollection([new("First", "1")]).AddInMemoryCollection([new("Second", "2")]).Build();
 
-        Assert.Equal([0, 1], configuration.GetChildren().Select(ConfigurationPrecedence.RankOf));
+        Assert.Equal([0, 1], configuration.GetChildren().Select(new ConfigurationPrecedence().RankOf));
+    }
+
+    [Fact]
+    public void Section_of_the_host_and_no_other_is_recognized_without_reflection()
+    {
+        var builder = CreateWebBuilder();
+        var section = builder.Configuration.GetSection("Flood");
+        builder.Configuration.AddInMemoryCollection([new("Flood:Port", "0")]);
+        using var app = builder.Build();
+        var precedence = new ConfigurationPrecedence(
+            app.Services.GetRequiredService<IOptions<FloodHostingOptions>>().Value.HostConfiguration);
+
+        Assert.Same(builder.Configuration, precedence.KnownRootOf(section));
+        Assert.Null(precedence.KnownRootOf(TestHostHelpers.Configuration(("Flood:Port", "0")).GetSection("Flood")));
     }
 
     [Fact]
