@@ -29,6 +29,7 @@ internal static class UnreadSectionCheck
         var section = HostedFloodRegistry.ServicesOf(system).GetService<IConfiguration>()?.GetSection(Name);
         if (!section.Exists() || IsolationSetup.IsIn(system)) return;
         var read = registered.SelectMany(KeysIn).ToHashSet(StringComparer.OrdinalIgnoreCase);
+        if (KeysIn(section).All(read.Contains)) return;
         var known = HostedDefaults.Section().Root.GetObject().Items.Keys.Concat(NodeConfigurationReader.Keys);
         var unread = section.GetChildren().Where(child => IsSetting(child) && IsUnread(child)).ToList();
         if (unread.Count == 0) return;

@@ -18,6 +18,7 @@ internal static class GuideProgram
             [ChatProgram.Name, var port, var peer] =>
                 ChatProgram.Run(int.Parse(port, CultureInfo.InvariantCulture), peer),
             [DescriptorExhaustionProgram.Name] => DescriptorExhaustionProgram.Run(),
+            [FirstDeliveryProgram.Name] => FirstDeliveryProgram.Run(),
             [BlockedStartProgram.Name, .. var rest] => BlockedStartProgram.Run(rest),
             [FullHeapProgram.Name, var percent] =>
                 FullHeapProgram.Run(int.Parse(percent, CultureInfo.InvariantCulture)),
