@@ -164,6 +164,7 @@ public static class FloodHostingExtensions
         this AkkaConfigurationBuilder builder, FloodHostingOptions options, bool startsOnFirstUse = false,
         Action? validate = null)
     {
+        NativeAotCheck.Run();
         if (builder.Setups.OfType<HostedFloodRegistry>().FirstOrDefault() is not { } setup)
             builder.AddSetup(setup = new HostedFloodRegistry()).AddSetup(RegisteredCodecs.Setup);
         HostedDefaults.AddTo(

@@ -22,9 +22,9 @@ public static class FloodCodec
     public static IFloodCodec<byte[]> Bytes { get; } = new BytesCodec();
 
     /// <summary>
-    /// A System.Text.Json codec that uses a source-generated context and supports trimming and Native AOT. The codec's
-    /// name is <c>json</c>. Unknown members are ignored and missing members keep their defaults, unless the context
-    /// specifies otherwise.
+    /// A System.Text.Json codec that uses a source-generated context and so works in a trimmed application. Native
+    /// AOT is not supported with any codec. The codec's name is <c>json</c>. Unknown members are ignored and missing
+    /// members keep their defaults, unless the context specifies otherwise.
     /// </summary>
     /// <exception cref="NotSupportedException">
     /// A value of this type would lose data. The message names the member.

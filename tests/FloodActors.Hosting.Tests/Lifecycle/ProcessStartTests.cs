@@ -1,5 +1,6 @@
 using System.Text.Json.Nodes;
 using FloodActors.Compatibility;
+using FloodActors.Sections;
 using Guides;
 
 namespace FloodActors.Hosting.Tests;
@@ -30,6 +31,12 @@ public sealed class ProcessStartTests : InFolder
 
         Assert.Contains("Delivered hello; dynamic code: False", await RunAsync("--runtimeconfig", path));
     }
+
+    [Fact]
+    public void Runtime_without_a_JIT_compiler_is_refused_with_the_remedy() => Assert.Contains(
+        "Remove PublishAot",
+        Assert.Throws<FloodConfigurationException>(
+            () => NativeAotCheck.Run(supportsDynamicCode: false, jitCompiledMethods: 0)).Message);
 
     private Task<string> RunAsync(params string[] options) =>
         Dotnet.RunAsync(Folder, packageCache: "", "dotnet", ["exec", .. options, s_program, FirstDeliveryProgram.Name]);
