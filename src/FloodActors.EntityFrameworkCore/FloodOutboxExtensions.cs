@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using FloodActors.Hosting;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -16,7 +17,8 @@ public static class FloodOutboxExtensions
     /// <param name="flood">The name of the flood.</param>
     /// <typeparam name="TContext">The application's context.</typeparam>
     /// <exception cref="InvalidOperationException">The context already has an outbox.</exception>
-    public static IServiceCollection AddFloodOutbox<TContext>(
+    public static IServiceCollection AddFloodOutbox<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TContext>(
         this IServiceCollection services, string flood = Flood.DefaultName)
         where TContext : DbContext
     {

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Hosting;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
@@ -41,7 +42,8 @@ public static class FloodOptionsHosting
         this AkkaConfigurationBuilder builder, IServiceProvider provider) =>
         builder.Add<FloodKey>(Of<DiscoveredFloodHostingOptions>(provider));
 
-    private static T Of<T>(IServiceProvider provider)
+    private static T Of<[DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicParameterlessConstructor)] T>(
+        IServiceProvider provider)
         where T : FloodHostingOptions
     {
         var options = provider.GetRequiredService<IOptions<T>>().Value;

@@ -22,8 +22,8 @@ public sealed record JsonMapping(Func<FloodMessage, JsonElement?> ToJson, Func<J
     public static JsonMapping BytesAsBase64(string name = "$bytes") => new(
         message =>
             message.Kind == PayloadKind.Bytes
-                ? JsonSerializer.SerializeToElement(
-                    new JsonObject { [name] = Convert.ToBase64String(message.Body.Span) })
+                ? JsonElement.Parse(
+                    new JsonObject { [name] = Convert.ToBase64String(message.Body.Span) }.ToJsonString())
                 : null,
         value =>
             value.ValueKind == JsonValueKind.Object && value.GetPropertyCount() == 1

@@ -1,64 +1,32 @@
 namespace FloodActors.Packages.Tests;
 
-/// <summary>Publishes an application with <c>PublishTrimmed</c> and runs it.</summary>
+/// <summary>Publishes the service in the folder Trimmed with <c>PublishTrimmed</c> and runs it.</summary>
 [Collection(NuGetFeedCollection.Name)]
 [Trait("Tier", "Integration")]
 public sealed class TrimmingTests(NuGetFeedFixture packages)
 {
-    private const string Program = """
-        using System.Text.Json.Serialization;
-        using FloodActors;
-        using FloodActors.Hosting;
-        using Microsoft.Extensions.DependencyInjection;
-        using Microsoft.Extensions.Hosting;
-
-        using var first = await StartAsync("first", "");
-        var system = (Akka.Actor.ExtendedActorSystem)first.Services.GetRequiredService<Akka.Actor.ActorSystem>();
-        using var second = await StartAsync("second", $"127.0.0.1:{system.Provider.DefaultAddress.Port}");
-        var handled = new TaskCompletionSource<Order>();
-        await Orders(second).ConsumeAsync("billing", context => Task.FromResult(handled.TrySetResult(context.Value)));
-        await Orders(first).PublishAsync(new Order(17, "Ann"));
-        Console.WriteLine(await handled.Task.WaitAsync(TimeSpan.FromMinutes(2)));
-        await second.StopAsync();
-        await first.StopAsync();
-
-        static FloodTopic<Order> Orders(IHost host) =>
-            host.Services.GetRequiredService<Flood>().Topic("orders", OrderJson.Default.Order);
-
-        static async Task<IHost> StartAsync(string name, string peers)
-        {
-            var builder = Host.CreateApplicationBuilder(
-                ["--Flood:MessageId=sequence", $"--Flood:Store:Path={name}.db", $"--Flood:Peers={peers}"]);
-            builder.Services.AddFloodNode(builder.Configuration.GetSection("Flood"));
-            var host = builder.Build();
-            await host.StartAsync();
-            return host;
-        }
-
-        record Order(int Id, string Customer);
-
-        [JsonSerializable(typeof(Order))]
-        partial class OrderJson : JsonSerializerContext;
-        """;
+    private const string Libraries = "FloodActors.AspNetCore;FloodActors.EntityFrameworkCore;FloodActors.FusionCache;"
+        + "FloodActors.PubSub.Hosting;FloodActors.SignalR;FloodActors.Store;FloodActors.Streams";
 
     [Fact]
-    public async Task Trimmed_application_links_two_nodes_and_consumes_a_stored_message()
+    public async Task Trimmed_service_works_with_every_registration()
     {
         var folder = packages.NewFolder("trimmed");
-        File.WriteAllText(Path.Combine(folder, "Program.cs"), Program);
+        foreach (var file in Directory.GetFiles(Repository.Beside("Trimmed")))
+            File.Copy(file, Path.Combine(folder, Path.GetFileName(file)));
         File.WriteAllText(Path.Combine(folder, "App.csproj"), $"""
-            <Project Sdk="Microsoft.NET.Sdk">
+            <Project Sdk="Microsoft.NET.Sdk.Web">
               <PropertyGroup>
-                <OutputType>Exe</OutputType>
                 <TargetFramework>net10.0</TargetFramework>
                 <ImplicitUsings>enable</ImplicitUsings>
                 <PublishTrimmed>true</PublishTrimmed>
+                <RunAnalyzers>false</RunAnalyzers>
                 <DisableTransitiveFrameworkReferenceDownloads>true</DisableTransitiveFrameworkReferenceDownloads>
               </PropertyGroup>
               <ItemGroup>
-                <PackageReference Include="FloodActors.Hosting" Version="{RepositoryLayout.Version}" />
-                <PackageReference Include="FloodActors.Store" Version="{RepositoryLayout.Version}" />
-                <PackageReference Include="Microsoft.Extensions.Hosting" Version="10.0.15" />
+                <PackageReference Include="{Libraries}" Version="{RepositoryLayout.Version}" />
+                <PackageReference Include="Microsoft.EntityFrameworkCore.Sqlite" Version="10.0.15" />
+                <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.20.1" />
               </ItemGroup>
             </Project>
             """);
@@ -67,7 +35,7 @@ public sealed class TrimmingTests(NuGetFeedFixture packages)
 
         var output = await packages.RunAsync(folder, Path.Combine(folder, "out", "App"));
 
-        Assert.Contains("Order { Id = 17, Customer = Ann }", output, StringComparison.Ordinal);
+        Assert.Contains("The service has stopped.", output, StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(folder, "out", "System.Formats.Tar.dll")), "Nothing was trimmed.");
     }
 }

@@ -38,7 +38,8 @@ public static class FloodHandlerHosting
     /// <typeparam name="T">The type of the topic's values.</typeparam>
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
-    public static IServiceCollection AddFloodSubscriber<THandler, T>(
+    public static IServiceCollection AddFloodSubscriber<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler, T>(
         this IServiceCollection services, string topic, SubscriptionOptions? options = null,
         string flood = Flood.DefaultName)
         where THandler : class, IFloodHandler<T>
@@ -78,7 +79,8 @@ public static class FloodHandlerHosting
     /// <typeparam name="T">The type of the topic's values.</typeparam>
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
-    public static IServiceCollection AddFloodConsumer<THandler, T>(
+    public static IServiceCollection AddFloodConsumer<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler, T>(
         this IServiceCollection services, string topic, string group, ConsumerOptions<T>? options = null,
         string flood = Flood.DefaultName)
         where THandler : class, IFloodHandler<T>
@@ -137,8 +139,8 @@ public static class FloodHandlerHosting
         provider.GetService<IFloodCodec<T>>() is { Name: not "json" } codec
             ? node.Topic(topic, codec) : node.Topic<T>(topic);
 
-    [RequiresUnreferencedCode(Reflects)]
-    private static IServiceCollection AddHandler<THandler>(
+    private static IServiceCollection AddHandler<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
         this IServiceCollection services, HandlerRegistration registration)
         where THandler : class
     {

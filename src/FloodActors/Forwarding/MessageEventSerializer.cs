@@ -1,6 +1,7 @@
 using System.Runtime.Serialization;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Serialization;
@@ -37,7 +38,11 @@ internal sealed class MessageEventSerializer : SerializerWithStringManifest
 
     public override int Identifier => 7464;
 
-    private JsonSerializerOptions Options => field ??= new() { Converters = { new MessageConverter(system) } };
+    // A trimmed application has no default resolver. Reflection still works, because this assembly is kept whole.
+    private JsonSerializerOptions Options => field ??= new()
+    {
+        TypeInfoResolver = new DefaultJsonTypeInfoResolver(), Converters = { new MessageConverter(system) },
+    };
 
     private Serializer ObjectSerializer => system.Serialization.FindSerializerForType(typeof(object));
 

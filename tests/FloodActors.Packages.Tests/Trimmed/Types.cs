@@ -1,0 +1,62 @@
+using System.Text.Json.Serialization;
+using Akka.Actor;
+using FloodActors;
+using FloodActors.EntityFrameworkCore;
+using FloodActors.Hosting;
+using Microsoft.AspNetCore.SignalR;
+using Microsoft.EntityFrameworkCore;
+
+// Each registration has a class of its own, so that no other registration keeps the constructor for it.
+
+internal sealed record Order(int Id, string Customer);
+
+[JsonSerializable(typeof(Order))]
+[JsonSerializable(typeof(Dictionary<FloodNode, string>))]
+internal sealed partial class ShopJson : JsonSerializerContext;
+
+internal sealed class Subscriber : IFloodHandler<Order>
+{
+    public Task HandleAsync(MessageContext<Order> context) => Journal.Add($"subscriber {context.Value.Id}");
+}
+
+internal sealed class Consumer : IFloodHandler<Order>
+{
+    public Task HandleAsync(MessageContext<Order> context) => Journal.Add($"consumer {context.Value.Id}");
+}
+
+internal sealed class Reminder : IFloodSingleton
+{
+    public Task RunAsync(SingletonContext context) => Journal.Add("singleton");
+}
+
+internal sealed class PublishFilter : IFloodPublishFilter
+{
+    public Task InvokeAsync<T>(PublishContext<T> context) => Journal.Add("publish filter");
+}
+
+internal sealed class HandlerFilter : IFloodHandlerFilter
+{
+    public Task InvokeAsync<T>(MessageContext<T> context, Func<Task> handler) =>
+        Task.WhenAll(Journal.Add("handler filter"), handler());
+}
+
+internal sealed class Shop(DbContextOptions<Shop> options) : DbContext(options)
+{
+    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodOutbox();
+}
+
+internal sealed class Chat : Hub;
+
+internal sealed class Shipping : UntypedActor
+{
+    protected override void OnReceive(object message)
+    {
+        Journal.Add(message switch
+        {
+            MessageContext<Order> context => $"actor {context.Value}",
+            SharedMessage<Order> shared => $"shared work {shared.Value.Id}",
+            _ => $"{message}",
+        });
+        Sender.Tell(Akka.Done.Instance);
+    }
+}
