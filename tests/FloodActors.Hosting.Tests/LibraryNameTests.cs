@@ -2,6 +2,7 @@ using System.Reflection;
 using System.Security.Authentication;
 using System.Text;
 using System.Text.Json;
+using Akka.Configuration;
 using FloodActors.AspNetCore;
 using FloodActors.Hosting.Admin;
 
@@ -35,6 +36,18 @@ public sealed class LibraryNameTests
     [Fact]
     public void Failed_handshake_keeps_its_reference_to_the_inner_exception() =>
         Assert.True(HasBytes(typeof(AuthenticationException).Assembly, "failed, see inner exception."u8));
+
+    [Fact]
+    public void Stack_trace_keeps_the_prefix_of_its_frames() =>
+        Assert.Contains("\n   at ", $"{Assert.Throws<FormatException>(() => Guid.Parse(""))}");
+
+    [Fact]
+    public void Defaults_of_Akka_keep_the_keys_that_identify_them()
+    {
+        Assert.True(ConfigurationFactory.Default().HasPath("akka.version"));
+        Assert.True(ConfigurationFactory.FromResource<Akka.Remote.RemoteSettings>(
+            "Akka.Remote.Configuration.Remote.conf").HasPath("akka.remote.adapters.gremlin"));
+    }
 
     [Fact]
     public void Name_of_a_parameter_is_removed_from_a_message() =>

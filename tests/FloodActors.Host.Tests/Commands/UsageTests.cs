@@ -17,7 +17,7 @@ public sealed class UsageTests
     [InlineData("--hostname 203.0.113.7", "cannot listen on 203.0.113.7:0: it is not an address of this machine")]
     [InlineData("send TEXT", "'--peer' is required")]
     [InlineData("send --peer 127.0.0.1:1", "argument")]
-    [InlineData("demo --topology heap", "heap")]
+    [InlineData("demo --topology heap", "--topology heap: it must be one of")]
     [InlineData("demo --nodes 0", "--nodes 0: it must be a whole number from 1 to 64")]
     public async Task Invalid_usage_prints_one_line_and_exits_with_2(string arguments, string expected) =>
         await AssertUsageError(expected, arguments.Split(' '));

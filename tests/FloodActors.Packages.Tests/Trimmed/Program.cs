@@ -101,7 +101,7 @@ Console.WriteLine("The service has stopped.");
 
 async Task<FloodMessage> AppendAsync(FloodPayload payload)
 {
-    await flood.AppendAsync(payload, Saved.Here);
+    await flood.AppendAsync(payload, Saved.OnDisk);
     return await flood.ReadAsync().LastAsync(message => message.Topic is null);
 }
 
