@@ -135,7 +135,8 @@ public static class FloodHandlerHosting
     [RequiresUnreferencedCode(Reflects)]
     [RequiresDynamicCode(Reflects)]
     private static FloodTopic<T> TopicOf<T>(IServiceProvider provider, Flood node, string topic) =>
-        // Without a named codec, a topic also reads the default JSON. Other formats accept only their own.
+        // Let the topic find a registered JSON codec itself, because it then also reads messages in the default JSON
+        // format. Pass any other codec explicitly, so that the topic accepts only that codec's format.
         provider.GetService<IFloodCodec<T>>() is { Name: not "json" } codec
             ? node.Topic(topic, codec) : node.Topic<T>(topic);
 

@@ -9,7 +9,10 @@ namespace FloodActors.Hosting;
 /// <summary>Lets a test wait for the message handlers of a running host.</summary>
 public static class FloodTestingExtensions
 {
-    /// <summary>A postponed message is awaited if it is due within this share of the timeout, and can finish.</summary>
+    /// <summary>
+    /// A postponed message is awaited only if it is due within this share of the timeout. The rest of the timeout is
+    /// left for its handler.
+    /// </summary>
     private const double AwaitedShareOfTimeout = 0.95;
 
     private static readonly TimeSpan DefaultTimeout = TimeSpan.FromSeconds(30);

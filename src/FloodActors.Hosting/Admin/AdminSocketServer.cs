@@ -14,7 +14,9 @@ internal sealed class AdminSocketServer : IAsyncDisposable
     /// <summary>The maximum length of a query, including its line ending.</summary>
     private const int MaxQueryBytes = 256;
 
-    /// <summary>The maximum length of a query with a query string, which is that of a web server's URL.</summary>
+    /// <summary>
+    /// The maximum length of a query that has a query string. It equals Kestrel's limit for a request line.
+    /// </summary>
     private const int MaxListQueryBytes = 8 << 10;
 
     /// <summary>The time that a client has to send its query.</summary>

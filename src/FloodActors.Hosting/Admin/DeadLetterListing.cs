@@ -16,7 +16,9 @@ internal sealed record DeadLetterListing(
 {
     private const int MaxCauses = 100;
 
-    /// <summary>Divides the page among one or more listings, which are otherwise equal.</summary>
+    /// <summary>
+    /// Splits the page into listings of at most this many rows. Each listing repeats the totals and the cursor.
+    /// </summary>
     public IEnumerable<DeadLetterListing> Split(int rows) =>
         Page.Chunk(rows).DefaultIfEmpty([]).Select(part => this with { Page = part });
 

@@ -8,7 +8,10 @@ namespace FloodActors.Hosting.Admin;
 /// <summary>Lists a node's newest messages, from its store or else from its catch-up window.</summary>
 internal static class HistoryView
 {
-    /// <summary>Bounds a request. It must suffice to halve <see cref="FirstWindow"/> down to one position.</summary>
+    /// <summary>
+    /// The maximum number of log reads for one request. The scan halves a window that one read cannot cover, so the
+    /// limit must let <see cref="FirstWindow"/> shrink to one position.
+    /// </summary>
     private const int MaxReads = 32;
 
     private const int MaxBytesPerRead = 1 << 20;
@@ -24,7 +27,8 @@ internal static class HistoryView
         {
             Topic = query.Topic is { } topic ? Encoding.UTF8.GetBytes(topic) : null, MaxBytes = MaxBytesPerRead,
         };
-        // The position is only a hint, because a load balancer may have sent the request to another node.
+        // Use the position only if the requested message is there. Positions differ between nodes, and a load balancer
+        // may have sent this request to another node than the previous one.
         if (id is not null && query.Number("position") is { } hint
             && await FirstFromAsync(hint).ConfigureAwait(false) is { } hinted && hinted.Id == id)
             range = range with { Before = hinted.Position + 1 };

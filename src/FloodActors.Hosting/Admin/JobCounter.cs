@@ -10,7 +10,10 @@ namespace FloodActors.Hosting.Admin;
 /// </summary>
 internal sealed class JobCounter
 {
-    /// <summary>Several times the interval between a member's checkpoints.</summary>
+    /// <summary>
+    /// The period over which a rate is averaged. The counts change only with a member's checkpoint, so the period spans
+    /// several checkpoints.
+    /// </summary>
     private static readonly TimeSpan RateWindow = TimeSpan.FromSeconds(10);
 
     private readonly Lock _gate = new();
@@ -19,7 +22,10 @@ internal sealed class JobCounter
     private (long Handled, long Failed) _totals;
     private long _keyChanges = -1;
 
-    /// <summary>Returns the calls since the first sample. It reads no checkpoint unless a key has changed.</summary>
+    /// <summary>
+    /// Returns the handler calls since this method was first called. The checkpoints are read again only if a keyed
+    /// value has changed.
+    /// </summary>
     public static async Task<(long Handled, long Failed)> SampleAsync(Flood flood)
     {
         var counter = flood.StateOf<JobCounter>();

@@ -32,7 +32,7 @@ internal static class MapValueEditor
         var untyped = TopicCodecAndKey.Of(
             topic, codec, TopicCodecAndKey.VariantOf(previous?.Codec == codec ? previous.Header : null));
         untyped = previous?.Lifetime is { } ttl ? untyped.WithKey(key, ttl) : untyped.WithKey(key, removes: false);
-        // The recorded type of an undecodable value may be the very fault that the operator corrects.
+        // Do not keep the recorded type of an undecodable value, because that type may be why it cannot be decoded.
         var subject = previous is { Kind: PayloadKind.Json } && WhyUndecodable(previous) is null
             ? untyped.WithType(TypeToKeep(previous, json)) : untyped;
 

@@ -56,7 +56,10 @@ internal static class OperatorActions
         }
     }
 
-    /// <summary>Looks first, because a node without a store, like the CLI's, refuses an unknown id.</summary>
+    /// <summary>
+    /// Cancels a scheduled message, and returns false if there is none. A node without a store, such as the CLI's,
+    /// refuses to cancel an unknown id, so such a node first checks that the message is scheduled.
+    /// </summary>
     private static async Task<bool> CancelAsync(Flood flood, string topic, string id) =>
         (flood.Settings.StorePath.Length > 0
             || (await flood.GetScheduledAsync().ConfigureAwait(false)).Any(one => one.Id == id && one.Topic == topic))

@@ -48,7 +48,10 @@ internal static class ScheduledView
     /// <summary>Describes a rejected or overdue message, or returns null. It does not sort the schedule.</summary>
     public static Task<string?> FindProblemAsync(Flood flood) => MessageScheduler.FindProblemAsync(flood);
 
-    /// <summary>Returns a key that sorts like the list. No name contains a control character.</summary>
+    /// <summary>
+    /// Returns a key that sorts by due time, topic and id. A line feed is a safe separator, because no name contains a
+    /// control character.
+    /// </summary>
     private static string KeyOf(ScheduledMessage message) =>
         string.Create(CultureInfo.InvariantCulture, $"{message.DueAt.UtcTicks:x16}{message.Topic}\n{message.Id}");
 }

@@ -70,7 +70,8 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
         List<string> erased = [];
         for (var fallback = hocon.Fallback; fallback is not null; fallback = fallback.Fallback)
             erased.AddRange(ConfigurationToHoconConverter.ErasedPaths(section, fallback));
-        // A value that survives in the merged HOCON has been prepended to the section.
+        // Skip a value that is still in the merged HOCON: the application has prepended it, so it overrides the
+        // section's empty value.
         foreach (var path in erased.Except(ConfigurationToHoconConverter.ErasedPaths(section, hocon)))
             if (!IsReportedAsTlsOff(path))
                 _log.Warning(
@@ -79,8 +80,9 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
     }
 
     /// <summary>
-    /// Reports appended settings that lose to a value of the library. These values replace Akka's own defaults,
-    /// so they cannot rank last as the <see cref="HostedDefaults"/> do.
+    /// Reports HOCON that the application has appended in vain, because the library has already set the same Akka
+    /// setting. The library's values must override Akka's defaults, so they cannot be the last fallback, as the
+    /// <see cref="HostedDefaults"/> are.
     /// </summary>
     public void CheckOutrankedHocon(IEnumerable<Config> libraryValues, Config hocon)
     {
@@ -89,7 +91,7 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
                 hocon.GetValue(own.Path)?.Values ?? [], ReferenceEqualityComparer.Instance)).ToList();
         SortedSet<string> ignored = new(StringComparer.Ordinal);
 
-        // Akka's own defaults, which an application may append, end the search.
+        // An application may append Akka's own defaults. Stop there, because they are not its settings.
         for (var layer = hocon.Fallback; layer is not null && !IsAkkaReference(layer); layer = layer.Fallback)
         {
             foreach (var (path, own) in settings)
@@ -113,7 +115,9 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
             : value.IsString() ? [(path, value)] : [];
     }
 
-    /// <summary>The node logs one warning for all the empty values that turn TLS off.</summary>
+    /// <summary>
+    /// True if an empty value has turned TLS off. <see cref="TlsChecks"/> warns of that, so this class does not.
+    /// </summary>
     private bool IsReportedAsTlsOff(string path) => HoconSection.IsTls(path) && TlsChecks.IsTurnedOff(system);
 
     /// <summary>Compose and Helm files often pass an unset variable as an empty string.</summary>

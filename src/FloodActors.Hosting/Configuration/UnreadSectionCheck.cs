@@ -43,7 +43,9 @@ internal static class UnreadSectionCheck
             "No registration reads {Keys}, so the node ignores these settings. " + Advice,
             string.Join(", ", unread.Select(child => child.Path)));
 
-        // Beside foreign keys, both files must be named, and the node's own settings must not be somewhere else.
+        // If the section has only FloodActors settings, one unread TLS file is a request for TLS. A section with other
+        // keys may belong to another component. It counts only if it names both the certificate and the authority, and
+        // if the registrations read either a part of it or no section at all.
         bool AsksForTls(IConfigurationSection files)
         {
             bool[] named = [IsUnread(files.GetSection("Certificate")), IsUnread(files.GetSection("Authority"))];
@@ -66,7 +68,10 @@ internal static class UnreadSectionCheck
     private static bool IsOtherSection(IConfiguration? settings) => settings is IConfigurationSection section
         && section.Exists() && !section.Path.Split(':')[0].Equals(Name, StringComparison.OrdinalIgnoreCase);
 
-    /// <summary>Returns full keys. A configuration without a path may be a copy of the section.</summary>
+    /// <summary>
+    /// Returns the full paths of a configuration's keys. A root configuration may be a copy of the section
+    /// <c>Flood</c>, so its keys get that prefix.
+    /// </summary>
     private static IEnumerable<string> KeysIn(IConfiguration settings) =>
         settings.AsEnumerable().Select(entry => settings is IConfigurationSection ? entry.Key : $"{Name}:{entry.Key}");
 }

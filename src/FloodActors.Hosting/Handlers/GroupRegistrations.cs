@@ -15,8 +15,9 @@ internal sealed record ConsumerRegistration(
 internal static class GroupRegistrations
 {
     /// <summary>
-    /// True if a later registration starts this one's member. Each handler must start after the hosted services that
-    /// were registered before it, so the member starts with its last handler.
+    /// True if another handler of the same group is registered after this one. A group's handlers share one member,
+    /// which starts with the last of them, so that each starts after the hosted services that were registered before
+    /// it.
     /// </summary>
     public static bool IsStartedLater(IServiceProvider services, HandlerRegistration registration) =>
         registration.Consumer is not null

@@ -159,7 +159,10 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         Floods.Select(flood => flood.StopDurableSubscriptionsAsync(deadline))
             .Append(StopAsync(handler => handler.IsDurable, deadline)));
 
-    /// <summary>Runs a drain while a service stops, with a reserve if other services have yet to stop.</summary>
+    /// <summary>
+    /// Drains handlers while a service stops. If services of the application stop later, the drain ends early enough to
+    /// leave them <see cref="ServiceReserve"/>.
+    /// </summary>
     public Task DrainAsync(IHostedService? stopping, StopHandler drain, CancellationToken hostDeadline)
     {
         // The host stops its services in reverse order, and then calls the lifecycle services once more.
@@ -168,7 +171,10 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         return remaining.Any(NeedsTimeToStop) ? DrainWithReserveAsync(drain, hostDeadline) : drain(hostDeadline);
     }
 
-    /// <summary>Runs a drain that leaves <see cref="ServiceReserve"/>, but gets at least half the time.</summary>
+    /// <summary>
+    /// Drains handlers until <see cref="ServiceReserve"/> before the shutdown timeout, or for half of the remaining
+    /// time if that is longer.
+    /// </summary>
     public async Task DrainWithReserveAsync(StopHandler drain, CancellationToken hostDeadline)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline);

@@ -27,7 +27,7 @@ internal static partial class UnsubscribedHandlerWarning
     private static void WarnOfUnusedFilters(IServiceCollection services, ILoggerFactory loggers, Type filter)
     {
         var used = services.Where(one => one.ServiceType == filter && !one.IsKeyedService).Select(ClassOf).ToHashSet();
-        // A factory may return any of the classes.
+        // A filter that is registered with a factory has an unknown class, so no class can be reported as unused.
         if (used.Contains(filter)) return;
         foreach (var type in services.Select(ClassOf).Distinct())
             if (type.IsAssignableTo(filter) && !type.IsGenericTypeDefinition && !used.Any(type.IsAssignableFrom))

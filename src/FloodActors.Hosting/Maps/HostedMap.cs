@@ -55,7 +55,7 @@ internal sealed class HostedMap<T>(IServiceProvider services, Func<FloodTopic<T>
 
     private static async Task CloseAsync(Task<FloodMap<T>> opening)
     {
-        // Every user of a map that failed to open has received the exception.
+        // Ignore a failure to open the map, because each call that used the map has already thrown it.
         await ((Task)opening).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (opening.IsCompletedSuccessfully) await opening.Result.DisposeAsync().ConfigureAwait(false);
     }

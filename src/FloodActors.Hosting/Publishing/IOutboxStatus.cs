@@ -5,7 +5,7 @@ internal interface IOutboxStatus
 {
     string FloodName { get; }
 
-    /// <summary>Describes what needs an operator, or is null.</summary>
+    /// <summary>The reason why the outbox needs an operator's attention; null if it is healthy.</summary>
     string? Problem { get; }
 
     /// <summary>Adds the latest counts to the data of a health check.</summary>

@@ -6,7 +6,7 @@ namespace FloodActors.Hosting;
 /// <param name="root">The root provider, which the class gets because it is a singleton service.</param>
 internal sealed class PublishFilterRunner(IServiceProvider root)
 {
-    /// <summary>True also if the container cannot tell.</summary>
+    /// <summary>True if a filter is registered, or if the container cannot say whether one is.</summary>
     public bool HasFilters { get; } =
         root.GetService<IServiceProviderIsService>()?.IsService(typeof(IFloodPublishFilter)) != false;
 
