@@ -147,7 +147,7 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
 
     private sealed class Member<T>(JsonPropertyInfo property, ValueReader<T> value) : Member(property)
     {
-        private readonly Action<object, T?>? _set = property.Set is { } set ? Typed(set) : null;
+        private readonly Action<object, object?>? _set = property.Set;
 
         [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public T? Read(ref Utf8JsonReader reader)
@@ -157,16 +157,6 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         }
 
         public override void ReadInto(object owner, ref Utf8JsonReader reader) => _set!(owner, Read(ref reader));
-
-        /// <summary>
-        /// Finds the typed setter that System.Text.Json has wrapped, which boxes no value. Any other setter, such as a
-        /// modifier's, is called as it is.
-        /// </summary>
-        [UnconditionalSuppressMessage("Trimming", "IL2075", Justification = "The wrapper uses the field.")]
-        private static Action<object, T?> Typed(Action<object, object?> set) =>
-            set is { HasSingleTarget: true, Target: { } wrapper } && set.Method.Module == typeof(JsonSerializer).Module
-            && Array.Find(wrapper.GetType().GetFields(), field => field.FieldType == typeof(Action<object, T>))
-                ?.GetValue(wrapper) is Action<object, T?> typed ? typed : (owner, value) => set(owner, value);
     }
 
     private abstract class ValueReader

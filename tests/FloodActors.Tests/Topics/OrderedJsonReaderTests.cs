@@ -50,20 +50,6 @@ public sealed class OrderedJsonReaderTests
     }
 
     [Fact]
-    public void Setters_box_no_values()
-    {
-        var read = ReaderOf<WithSetter>()!;
-        var json = """{"Id":1,"Count":2}"""u8;
-        read(json);
-
-        var before = GC.GetAllocatedBytesForCurrentThread();
-        read(json);
-
-        // The object has a header of two words, and two numbers.
-        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, (2 * IntPtr.Size) + (2 * sizeof(int)));
-    }
-
-    [Fact]
     public void Codec_throws_the_exception_of_a_constructor_only_for_the_values_that_the_serializer_passes()
     {
         var codec = FloodCodec.Json<Positive>();
