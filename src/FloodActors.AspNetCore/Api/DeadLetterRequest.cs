@@ -19,7 +19,7 @@ internal sealed record DeadLetterRequest(string? Group, string? Subscription, st
 
     public DeadLetterSearch Search { get; private init; } = new() { Limit = MaxListed, MaxSearchedBytes = 64 << 20 };
 
-    /// <summary>Parses the query of a listing.</summary>
+    /// <summary>Parses the query string of a request that lists dead letters.</summary>
     /// <exception cref="ArgumentException">The query is invalid. The message is meant for the client.</exception>
     public static DeadLetterRequest Parse(IQueryCollection query)
     {
@@ -48,8 +48,8 @@ internal sealed record DeadLetterRequest(string? Group, string? Subscription, st
     }
 
     /// <summary>
-    /// Parses a JSON request body. The body must contain exactly one selection, so that a forgotten id cannot empty a
-    /// queue.
+    /// Parses a JSON request body. It must select messages in exactly one way: by id, by search (<c>find</c>,
+    /// <c>cause</c> or both), or with <c>all</c>. A forgotten id therefore cannot empty a queue.
     /// </summary>
     /// <exception cref="ArgumentException">The body is invalid. The message is meant for the client.</exception>
     public static DeadLetterRequest Parse(ReadOnlyMemory<byte> body)
@@ -94,7 +94,7 @@ internal sealed record DeadLetterRequest(string? Group, string? Subscription, st
             Search = Search with { Ids = [.. value.EnumerateArray().Select(id => ParseId(id.GetString() ?? ""))] },
         },
         "cause" => this with { Search = Search with { Cause = ParseCause(value.GetString()!) } },
-        // An empty text is no selection, because every dead letter contains it.
+        // Ignore an empty search text, because it would select every dead letter.
         "find" => value.ValueEquals("") ? this : this with { Search = Search with { Find = value.GetString() } },
         _ => throw new ArgumentException($"The field \"{TerminalSanitizer.Of(field)}\" is unknown. {Usage}"),
     };

@@ -40,8 +40,8 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
             await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
         var id = _id;
-        // A relay without a second store takes over the rows of other runs only once. The two sides of a partition
-        // would otherwise take the same kept rows from each other in every batch.
+        // While the other stores are unreachable, take over the rows of other runs only once. The two sides of a
+        // partition would otherwise take the same kept rows from each other in every batch.
         var query = stores == PeerStoreState.Unreachable && _hasTakenOver
             ? table.Rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay)
             : table.Rows.Where(row => row.KeptBy != id);
@@ -56,8 +56,8 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
     }
 
     /// <summary>
-    /// True once the unreplicated messages have passed half of the deduplication window. This node's store must then
-    /// suffice, because a row that outlives its message's id would become a second message.
+    /// True once the log has grown by half of the deduplication window while rows await a peer's copy. This node's
+    /// store must then suffice, because publishing a row again after its id is forgotten would duplicate the message.
     /// </summary>
     private bool MustWaiveReplication(long logEnd)
     {

@@ -136,7 +136,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
                 await Task.WhenAny(relayFailure.Task, pause).Unwrap().ConfigureAwait(false);
                 if (relayFailure.Task.IsCompleted)
                     ExceptionDispatchInfo.Throw(await relayFailure.Task.ConfigureAwait(false));
-                // A measurement alone ends no outage, because a relay that may read but not delete fails just after it.
+                // Report success only after the pause, by which time a relay that can read but not delete has failed.
                 _monitor.OnSuccess();
             }
         }

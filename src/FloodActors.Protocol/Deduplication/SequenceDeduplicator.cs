@@ -300,7 +300,7 @@ internal sealed class SequenceDeduplicator : SeenSet
         // which is at most 65535.
         public const uint NoSenderTag = uint.MaxValue;
 
-        // Marks an origin from the store that has not been seen in this run. It has the same unused peer slot.
+        // Marks a stored origin that this run has not seen. Like NoSenderTag, it has the unused peer slot 65535.
         public const uint RestoredTag = ushort.MaxValue;
 
         public IntervalSet Numbers;

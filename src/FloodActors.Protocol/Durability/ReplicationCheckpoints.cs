@@ -164,8 +164,9 @@ internal sealed class ReplicationCheckpoints(
         var checkpoint = _checkpoints.GetValueOrDefault(peer.LogId);
         var history = peer.History;
         (history.StoredBacklog, history.LogEndAtStart) = (StoredBacklogOf(peer), log.Next);
-        // An earlier release skips whatever exceeds the depth, so it is told that there is no limit. This node must
-        // then guess which messages are cold. A node whose log is about as long as the peer's keeps the limit instead.
+        // An earlier release sends only as many of its newest messages as this node says it can deduplicate. To get the
+        // older ones, state no limit, and estimate which of them are cold (too old to be recognized by their ids). Keep
+        // the limit if this node may have forgotten ids and lacks only a small part of the peer's log.
         var lacking = history.StoredBacklog - (checkpoint.Position > 0 ? 0 : log.Next - First);
         var liftsLimit = !peer.CopiesWholeLog
             && (history.SyncedNumbers is not { Count: > 0 } || lacking > AnnounceLimit / 2);
@@ -205,8 +206,8 @@ internal sealed class ReplicationCheckpoints(
         if (checkpoint is { } position)
         {
             peer.Gaps.OnCheckpoint(position);
-            // The peer lacks most of what follows, and ids alone are cheaper to read. Cold messages are still filtered,
-            // because the peer would request even those that it has.
+            // Read only ids from the store, which is cheaper than filtering out the few messages that the peer has.
+            // Beyond its deduplication depth, keep the filter: the peer would request even the messages that it has.
             if (log.Next - peer.Cursor.Acked <= peer.DeduplicationDepth) peer.Outbox.StoreFilter = null;
         }
         // Record that the peer may lack any message before the resume position, because messages may have been skipped

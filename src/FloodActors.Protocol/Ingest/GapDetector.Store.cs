@@ -197,8 +197,8 @@ internal sealed partial class GapDetector
     {
         foreach (var (origin, _, count) in received.Entries)
             if (count > 0 && Find(origin) is { Highest: var last }) summary.Numbers.Add(origin, last - count + 1, last);
-        // An earlier release has recorded only the latest runs. In a long log, it has had or skipped all lower numbers,
-        // and its subscribers are past them.
+        // An earlier release saved no summary, only each origin's latest range of numbers. In a long log, treat all
+        // lower numbers as seen too: the node has received or skipped them, and its subscribers are past them.
         if (summary.IsFromSnapshot || _wasInterrupted || logEnd < settings.SeenMaxCount / 2) return;
         foreach (var progress in _origins.Values.Where(progress => progress.Highest > 0))
             summary.Numbers.Add(progress.Origin, 1, progress.Highest);

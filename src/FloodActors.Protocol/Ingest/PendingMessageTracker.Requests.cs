@@ -81,9 +81,9 @@ internal sealed partial class PendingMessageTracker
     }
 
     /// <summary>
-    /// True if a peer that is sending its stored log leaves the first request for a message to a faster, nearby store
-    /// whose shorter log has just had to wait. The slow link would otherwise keep its lead for the whole copy. The next
-    /// message of a queue is not left to a link without buffer space, because that link may be waiting for it.
+    /// True if the first request for a stored message should go to another, nearby store that responds faster. That
+    /// store's log is shorter, so its link has waited for this peer's, and would otherwise stay behind for the whole
+    /// copy. If the message is the next in order, the other link must have buffer space, as it may be waiting for it.
     /// </summary>
     private bool YieldsToFasterStore(
         Peer peer, List<Peer> others, in AnnouncedMessageFetchState announced, long weight, bool isNext, long now)

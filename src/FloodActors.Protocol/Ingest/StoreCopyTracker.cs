@@ -62,9 +62,10 @@ internal sealed class StoreCopyTracker(PeerList peers, FloodLog log, SharedNodeC
     public void OnHistorySent(Peer peer)
     {
         if (peer.LogId == 0) return;
-        // A store that is still copying has sent only the beginning of the log. An earlier release copies no long log.
+        // A peer that has not caught up may still be copying, and has then sent only the beginning of the log. An
+        // earlier release never copies a long log, so a long log from such a peer is whole.
         var isWhole = peer.InitialSync.HadPeerCaughtUp || (!peer.CopiesWholeLog && !peer.History.HasShortLog);
-        // The source has no more to send in either case, and two partial copies must not wait for each other.
+        // Even a partial log ends the copy from Source, or two new stores would wait for each other.
         if (isWhole || peer.LogId == Source?.LogId) (Source, _hasCopy) = (null, true);
         if (isWhole) Completed?.Invoke(peer);
     }

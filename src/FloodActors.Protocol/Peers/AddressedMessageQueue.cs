@@ -82,7 +82,8 @@ internal sealed class AddressedMessageQueue
         if (now > _overload.Until) _overload = default;
         if (now <= ticket.ExpiresAt && (ticket.TimeoutMs > _overload.MissedTimeoutMs || !IsCongested(now)))
             return false;
-        // A relayed retry is no evidence of a missed timeout, unless its first copy may have found the queue full.
+        // Drop a relayed retry without declaring an overload, because its first copy has probably arrived in time. That
+        // does not hold if the queue has recently overflowed.
         if (ticket is { RelayedHash: not null, IsRetry: true } && OverflowedAt < now - ticket.TimeoutMs) return true;
         if (ticket.TimeoutMs >= _overload.MissedTimeoutMs) _overload = (ticket.TimeoutMs, now + ticket.TimeoutMs);
         return true;

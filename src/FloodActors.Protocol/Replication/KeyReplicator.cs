@@ -293,7 +293,8 @@ internal sealed partial class KeyReplicator
         _keys.CountLost();
         if (tombstone.IsScheduled)
         {
-            // A peer that misses the tombstone would keep the message. It gets a new one when it sends that message.
+            // A peer that was not sent the tombstone would keep the scheduled message. Ask for its values, so that this
+            // node can answer the stale one with a new tombstone.
             foreach (var peer in _peers.All)
                 if (Cancel(tombstone, peer)) Reconciler.RequestValuesAgain(peer);
             return;

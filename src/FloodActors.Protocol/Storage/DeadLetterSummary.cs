@@ -3,7 +3,8 @@ namespace FloodActors.Storage;
 /// <summary>What is known about a dead letter without reading its message, which may be large or damaged.</summary>
 /// <param name="Id">The message's id.</param>
 /// <param name="StoredReason">
-/// The last failure, as <see cref="DeadLetterReason"/> encodes it. It may be cut to a <see cref="DeadLetterDetail"/>.
+/// The last failure, as <see cref="DeadLetterReason"/> encodes it. The query's <see cref="DeadLetterDetail"/> may
+/// omit the exception or the whole text.
 /// </param>
 /// <param name="Attempts">The number of attempts, including those of retries.</param>
 /// <param name="Since">When the message was first dead-lettered.</param>
@@ -12,10 +13,15 @@ namespace FloodActors.Storage;
 internal sealed record DeadLetterSummary(
     MessageId Id, string StoredReason, int Attempts, DateTimeOffset Since, DateTimeOffset LastFailure, long Size)
 {
-    /// <summary>Orders the queue from oldest to newest. A retry that fails does not change it.</summary>
+    /// <summary>
+    /// The sort key, oldest first: a subscription's row number, or for a group <c>Since</c> in UTC ticks. A retry that
+    /// fails does not change it.
+    /// </summary>
     public long Rank { get; init; }
 
-    /// <summary>Orders dead letters of equal rank. Earlier releases give one time to a whole store batch.</summary>
+    /// <summary>
+    /// Orders a group's dead letters of equal rank, as when an earlier release gave a whole store batch one time.
+    /// </summary>
     public UInt128 TieBreaker { get; init; }
 
     /// <summary>Identifies the dead letter in this node's store.</summary>

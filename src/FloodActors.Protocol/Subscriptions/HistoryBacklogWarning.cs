@@ -13,7 +13,7 @@ internal sealed class HistoryBacklogWarning(Subscribers subscribers, SharedNodeC
     /// <summary>History ends after a lull of this length. Shorter ones occur between batches and store reads.</summary>
     private const long LullMs = 2000;
 
-    // An entry ends with its subscriber, its history or its warning.
+    // An entry is removed when its subscriber ends, has finished the history, or has caused the warning.
     private readonly Dictionary<Subscriber, Replay> _replays = [];
 
     public bool IsWatching => _replays.Count > 0;

@@ -172,7 +172,7 @@ internal sealed class MessageReader(SqliteStoreConnection connection, IPayloadDe
                 _ids.Reset();
                 budget -= (end - next) * LinkRecord.AnnouncementSize;
                 next = end;
-                // A page that is full within a row ends there, or the rest of the row would pass for unstored messages.
+                // Stop if the page is full within a row. Going on would report the row's other messages as unstored.
                 if (next < first + count) break;
             }
             else if (_groups.Number(3) >= query.UntilTicks)

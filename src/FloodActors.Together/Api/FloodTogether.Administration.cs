@@ -25,7 +25,7 @@ public static partial class FloodTogether
     /// <returns>The result, when the reachable members have confirmed the change or had 5 seconds to do so.</returns>
     /// <exception cref="KeyNotFoundException">This node knows no such group or task.</exception>
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
-    /// <exception cref="TimeoutException">This node's store has not confirmed the change.</exception>
+    /// <exception cref="TimeoutException">The change is applied, but no store has confirmed it.</exception>
     public static async Task<GroupPauseResult> PauseGroupAsync(
         this Flood flood, string name, TimeSpan? duration = null, string? topic = null,
         CancellationToken cancellation = default)
@@ -50,7 +50,7 @@ public static partial class FloodTogether
     /// <returns>The result, when the reachable members have confirmed the change or had 5 seconds to do so.</returns>
     /// <exception cref="KeyNotFoundException">This node knows no such group or task.</exception>
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
-    /// <exception cref="TimeoutException">This node's store has not confirmed the change.</exception>
+    /// <exception cref="TimeoutException">The change is applied, but no store has confirmed it.</exception>
     public static async Task<GroupPauseResult> ResumeGroupAsync(
         this Flood flood, string name, string? topic = null, CancellationToken cancellation = default)
     {

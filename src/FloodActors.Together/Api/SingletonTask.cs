@@ -9,7 +9,10 @@ namespace FloodActors;
 /// </summary>
 public sealed class SingletonTask : IAsyncDisposable
 {
-    /// <summary>A later disposal without a round is normal, because another node may have run the task.</summary>
+    /// <summary>
+    /// A disposal this soon after joining, and before any round, causes a warning. A later one is normal, because
+    /// another node may have run the task.
+    /// </summary>
     private const int ImmediateDisposalMs = 1000;
 
     private readonly long _joinedAtMs = Environment.TickCount64;

@@ -28,7 +28,7 @@ internal sealed class DirectMessageRouter
     /// <summary>The most received messages that may wait to be decoded. The senders of further ones retry.</summary>
     private const int MaxQueued = 2048;
 
-    /// <summary>A response is sent only once if responses of this total size wait for an acknowledgement.</summary>
+    /// <summary>While the unacknowledged responses take this many bytes, further responses are not retried.</summary>
     private const int MaxRetriedResponseBytes = 128 << 20;
 
     /// <summary>The accounted size of an unacknowledged response without its encoding.</summary>
@@ -47,7 +47,7 @@ internal sealed class DirectMessageRouter
     // response has only the rest of the timeout.
     private readonly Dictionary<Guid, (long At, long ElapsedMs)> _arrivals = [];
 
-    // The calls limit this channel, because retries and acknowledgements stop while the node is blocked.
+    // Unbounded, but while the node is blocked only new queries and answers enter: retries and acknowledgements stop.
     private readonly Channel<OutgoingRecord> _outgoing =
         Channel.CreateUnbounded<OutgoingRecord>(new UnboundedChannelOptions { SingleReader = true });
 

@@ -112,7 +112,8 @@ internal sealed class QueryResponder(
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (!turn.IsCompleted) await wait.CancelAsync().ConfigureAwait(false);
         await turn.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        // A turn can overtake the stop on a busy thread pool. A stopped responder needs no turn back.
+        // On a busy thread pool, the semaphore can be acquired after the stop, so check again. The permit need not be
+        // released, because a stopped responder starts no more calls.
         return _stopped.IsCancellationRequested
             ? throw new InvalidOperationException(Removed) : turn.IsCompletedSuccessfully;
     }

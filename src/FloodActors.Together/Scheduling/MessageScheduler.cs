@@ -106,7 +106,8 @@ internal sealed class MessageScheduler : IMessageScheduler
                 var appended =
                     await _flood.AppendDeferredAsync(messages, until).WaitAsync(cancellation).ConfigureAwait(false);
                 results.AddRange(appended);
-                // After a limit or an unconfirmed copy, take a new batch with the current links.
+                // End the batch if appends were throttled or no peer confirmed them. The next batch chooses its
+                // durability level from the links that are up by then.
                 if (appended.Length < chunk.Length || (appended[^1] as Appended)?.PeerDisks < until.Peers) break;
             }
         }

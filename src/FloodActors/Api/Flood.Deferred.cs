@@ -10,7 +10,7 @@ namespace FloodActors;
 /// </content>
 public sealed partial class Flood
 {
-    /// <summary>Traces a publish as if it happened now, and returns its message.</summary>
+    /// <summary>Records the publish span now, and returns the encoded message without appending it.</summary>
     /// <exception cref="FloodRejectedException">The message cannot be encoded, or its topic is not stored.</exception>
     internal AppendRequest Defer(string topic, in PreparedAppend append)
     {
@@ -23,10 +23,10 @@ public sealed partial class Flood
     }
 
     /// <summary>
-    /// Appends messages from <see cref="Defer"/> and encoded changes of the schedule, in order. Returns the results of
-    /// the first ones, up to one that a full queue or a rate limit has rejected.
+    /// Appends messages from <see cref="Defer"/> and encoded changes of the schedule, in order. The results end before
+    /// the first message that a full append queue or a rate limit has rejected; the caller retries from there.
     /// </summary>
-    /// <exception cref="FloodRejectedException">The node accepts no message.</exception>
+    /// <exception cref="FloodRejectedException">The node is leaving, or the node or its store has failed.</exception>
     internal async Task<AppendResult[]> AppendDeferredAsync(
         IEnumerable<(PayloadKind Kind, byte[] Header, byte[] Body)> messages, Saved until)
     {
@@ -37,7 +37,7 @@ public sealed partial class Flood
             var append = ReservedTopics.IsScheduled(header) && ScheduleChange.TryDecode(header, body) is { } change
                 ? ChangeScheduleAsync(change) : AppendDeferredAsync(kind, header, body, until);
             appends.Add(append);
-            // A later message could find room in a full queue, and would overtake this one.
+            // Stop if the append queue is full, because a later message might find room and overtake this one.
             if (append.IsCompleted && IsThrottled(await append.ConfigureAwait(false))) break;
         }
         var results = await Task.WhenAll(appends).ConfigureAwait(false);

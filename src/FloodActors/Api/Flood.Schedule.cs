@@ -22,7 +22,8 @@ public sealed partial class Flood
         var utf8 = TopicCodecAndKey.Checked(nameof(id), id, TopicCodecAndKey.MaxKey);
         if (append is { Rejection: null, Request: var request })
         {
-            // Equal calls must create one message, even if the first has been published when another replica starts.
+            // Derive the nonce from the due time and the id, so that equal calls yield one content id. A replica that
+            // repeats the call after the message has been published then creates no second message.
             var hash = SHA256.HashData(Encoding.UTF8.GetBytes($"{dueAt.UtcTicks} {id}"));
             var body = NonceEnvelope.WithNonce(
                 request.Kind, request.Body.Span, BinaryPrimitives.ReadInt64BigEndian(hash));

@@ -65,7 +65,8 @@ internal sealed class AddressVerifier(ExtendedActorSystem system) : IExtension
         if (address.HasLocalScope || address.Equals(system.Provider.DefaultAddress)) return true;
         // Akka's own transport reports no failure, so its latest answer may be out of date.
         if (_fastPath.HasTransport && HasMatched(address) == false) return false;
-        // A match ends with its connection, because no transport reports a handshake that a frozen process ignores.
+        // Verify an address again once its connection has ended. The process may have frozen since, and no transport
+        // reports an unanswered handshake.
         return _fastPath.Connections.Find(address) is not null
             || _trustedUntil.GetValueOrDefault(address) > Environment.TickCount64;
     }

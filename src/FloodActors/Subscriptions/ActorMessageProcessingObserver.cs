@@ -55,7 +55,7 @@ internal sealed class ActorMessageProcessingObserver(
         }
         var observers = Active.GetValue(system, ListenForFailures);
         lock (observers) _node = observers.AddLast(this);
-        // Akka's Ask does the same, but cannot name the sender.
+        // This is Akka's Ask, but with a sender name by which ShardDropDetector recognizes the call.
         var provider = ((ExtendedActorSystem)system).Provider;
         var reply = new TaskCompletionSource<object>(TaskCreationOptions.RunContinuationsAsynchronously);
         var path = ShardDropDetector.CreateSenderPath(provider, actor.Path, request);

@@ -43,7 +43,8 @@ public sealed partial class FloodTopic<T>
         _reader = new TopicMessageDecoder<T>(codec, flood: flood) { Fallback = fallback };
         _strictReader = new TopicMessageDecoder<T>(codec, removalsThrow: true, flood) { Fallback = fallback };
         _writer = TypedValueWriter<T>.Of(codec);
-        // A registered codec, which comes with a fallback of the node's, alone decides what is written.
+        // Only a built-in JSON codec gets an added discriminator, and not if it is registered as a service. A
+        // registered codec is recognized by its fallback, which the node supplies in place of the codec's own.
         _publishesDiscriminator = codec is JsonCodec<T> json && Fallback == json.Fallback;
         flood.WarnIfAmbiguous(codec);
     }

@@ -150,8 +150,8 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         _router is not null && message.Kind is PayloadKind.Json or PayloadKind.Text ? message.Body.Span : default);
 
     /// <summary>
-    /// Returns a refused body without the discriminator that the library has added, or null. The application's codecs
-    /// and converters get the discriminator first, because they may need it.
+    /// Returns the body without the discriminator that the library has added, for a second attempt to decode it; or
+    /// null. The first attempt keeps the discriminator, because the application's codec or converter may need it.
     /// </summary>
     private byte[]? WithoutAddedDiscriminator(FloodMessage message, in TypeDecision decision) =>
         message.Kind == PayloadKind.Json && Family is null or { Contract: null, IsBase: false }

@@ -32,7 +32,10 @@ internal enum PauseKind
     Timed,
 }
 
-/// <summary>One disturbance. If it affects one node, that is either the scheduler's node or another.</summary>
+/// <summary>
+/// A restart or fault, and the operator's pause that accompanies it. If the event affects one node,
+/// <c>HitsScheduler</c> says whether that is the node that runs the scheduler.
+/// </summary>
 internal sealed record JobEvent(JobEventKind Kind, PauseKind Pause, bool HitsScheduler)
 {
     internal bool IsGraceful => Kind is JobEventKind.Restart or JobEventKind.RestartAll or JobEventKind.Rollout;
@@ -40,10 +43,10 @@ internal sealed record JobEvent(JobEventKind Kind, PauseKind Pause, bool HitsSch
     internal bool Isolates => Kind is JobEventKind.Freeze or JobEventKind.Partition;
 }
 
-/// <summary>Disturbances of three nodes with stores, which schedule messages and pause their work meanwhile.</summary>
+/// <summary>Restarts and faults of three nodes with stores, while messages are scheduled and groups paused.</summary>
 internal sealed record JobScenario(IReadOnlyList<JobEvent> Events, bool HasShortWindows, int TrafficSeed)
 {
-    /// <summary>The name that draws a scenario when a seed follows it, as in <c>jobs:7</c>.</summary>
+    /// <summary>The prefix of a random scenario's name. The seed follows it, as in <c>jobs:7</c>.</summary>
     public const string DrawnName = "jobs";
 
     /// <summary>The seeds that the integration tier runs.</summary>
@@ -51,7 +54,9 @@ internal sealed record JobScenario(IReadOnlyList<JobEvent> Events, bool HasShort
 
     public static bool IsSelectedBy(string name) => name.Split(':') is [DrawnName, _];
 
-    /// <summary>Draws a scenario. Add new draws at the end, so that each seed keeps its earlier ones.</summary>
+    /// <summary>
+    /// Creates a random scenario. Add new random choices last, so that a seed keeps its earlier ones.
+    /// </summary>
     public static JobScenario Draw(Random random)
     {
         var kinds = Enum.GetValues<JobEventKind>();

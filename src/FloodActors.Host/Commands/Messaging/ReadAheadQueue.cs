@@ -12,7 +12,7 @@ namespace FloodActors.Host.Commands;
 /// </remarks>
 internal sealed class ReadAheadQueue : ChannelReader<OutgoingMessage>
 {
-    /// <summary>The queued bytes at which a later line waits.</summary>
+    /// <summary>After the start of the input, the queue is full when it holds this many bytes.</summary>
     private const long StreamingBytes = 1 << 20;
 
     /// <summary>An upper estimate of what a node accounts for a message besides its value and headers.</summary>

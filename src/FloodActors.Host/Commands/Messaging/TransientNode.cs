@@ -136,7 +136,7 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
             OnLag = LagPolicy.Wait,
         }));
 
-    /// <summary>Enlarges the log for the input. Validation comes first, because this can hide a wrong size.</summary>
+    /// <summary>Enlarges the log for the input. Validates first, because enlarging can hide an invalid size.</summary>
     private FloodSettings WithRoomForInput(FloodSettings settings)
     {
         if (Input is null) return settings;

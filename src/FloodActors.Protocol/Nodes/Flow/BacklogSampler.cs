@@ -8,7 +8,7 @@ namespace FloodActors.Nodes;
 /// <summary>Measures a reader's backlog, and the room that it has, for <see cref="ReaderStarvation"/>.</summary>
 internal sealed class BacklogSampler(FloodSettings settings, FloodState state, PublisherRates rates)
 {
-    /// <summary>Converts a retention time to a size, at the rate of a line of about half a megabit a second.</summary>
+    /// <summary>Converts a retention time to a size, assuming a low publish rate of about 0.5 Mbit/s.</summary>
     private const long SlowBytesPerMs = 64;
 
     // A low estimate. A backlog may consist of any topic, so the tightest rule applies.

@@ -13,10 +13,12 @@ internal readonly record struct FlowThresholds(long MaxLag)
     /// <summary>The burst that publishers may add before they are paced.</summary>
     public long Burst => MaxLag / 16;
 
-    /// <summary>The new lag at which a reader is behind, so that publishers keep to the floor.</summary>
+    /// <summary>
+    /// The growth of its lag at which a reader is behind, which slows publishers to the <c>PacingFloor</c>.
+    /// </summary>
     public long Behind => MaxLag / 8;
 
-    /// <summary>No smaller total backlog threatens a loss of messages.</summary>
+    /// <summary>The backlog, summed over all publishing nodes, above which a reader may risk losing messages.</summary>
     public long AtRisk => MaxLag / 4;
 
     /// <summary>

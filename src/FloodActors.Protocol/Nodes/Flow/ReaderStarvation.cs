@@ -61,7 +61,7 @@ internal sealed class ReaderStarvation
     /// <param name="limits">The thresholds.</param>
     public StarvationState Classify(ReaderSample sample, double weight, FlowThresholds limits)
     {
-        // A link's window does not limit how much a peer lacks, because a few ids can stand for many bytes.
+        // Check Backlog too, because Lag omits what is in flight, and a few ids in flight can stand for many bytes.
         if (sample.Backlog <= limits.AtRisk && sample.Lag <= limits.Measured / (_periodStart is null ? 1 : 2))
             return Reset();
         Measure(_periodStart ??= sample, sample, weight, limits);
@@ -82,7 +82,7 @@ internal sealed class ReaderStarvation
         if (elapsedMs < Math.Clamp(limits.Behind / PacingFloor.CostPerMs, 50, 500)) return;
         var cost = PacingFloor.CostOf(end.Position - start.Position, end.Bytes - start.Bytes);
         var isHandlerSlow = end.HandlerMs - start.HandlerMs >= elapsedMs / 2;
-        // The results also apply to a backlog that soon returns, which would otherwise grow for another period.
+        // Remember the results, so that a backlog that clears and soon returns need not be measured again first.
         var validUntil = end.At + StarvedNodes.MemoryMs;
         _slowUntil = cost < elapsedMs * PacingFloor.CostPerMs && !isHandlerSlow ? validUntil : 0;
         if (weight * (end.Backlog + ((end.Backlog - start.Backlog) * HorizonMs / elapsedMs)) > limits.Tolerated)

@@ -94,7 +94,8 @@ internal sealed partial class RestartPositions(
     public void ExtendStartup(RestartClaim? claim, long now)
     {
         if (!IsStarting || claim is not { HasReturned: true, MayResume: true }) return;
-        // The last claim of a position cannot be part of a trickle, because no further client can take it.
+        // The limit is for a trickle of new clients that resume from a saved position. It is not needed once no
+        // subscriber of that position is absent, because no further client can then claim it.
         var limit = claim.IsCertain || claim.Previous!.AbsentCount == 0 || _openStartups > 0
             ? long.MaxValue : _unextendedEndMs + MaxUncertainExtensionMs;
         _startupEndMs = Math.Max(_startupEndMs, Math.Min(limit, now - shared.StartedAt + StartupGraceMs));

@@ -87,7 +87,9 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
             members.Where(one => matches(one.Member)).Select(one => one.Node);
     }
 
-    /// <summary>A resumption is a value too, because only an append can wait for the stores.</summary>
+    /// <summary>
+    /// Writes the pause's key. Resuming also writes a value, because a removal cannot wait for the stores.
+    /// </summary>
     private async Task WriteAsync(string hash, GroupValueDto value)
     {
         var hasStore = flood.Settings.StorePath.Length > 0;

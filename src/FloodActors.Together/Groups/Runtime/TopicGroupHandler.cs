@@ -30,8 +30,9 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader, TypeFamily?
     public override TypeSet Types => field ??= TypeSet.Of(ReceivedTypes);
 
     /// <summary>
-    /// The name as 0.2.0-main.9 computes it, because its members compare this value. It is <c>*</c> unless the codec is
-    /// a built-in JSON codec, and a base type lists discriminators under a property name that no member uses.
+    /// The type name for checkpoints, computed as in 0.2.0-main.9, whose group members compare it with their own. It is
+    /// <c>*</c> unless the codec is a built-in JSON codec, and a base type lists discriminators under a name that is
+    /// not also a JSON property of the type.
     /// </summary>
     public override string TypeName { get; } = family is { Contract: not null }
         && family.Listed.Any(one => one.Base != family.Type && !family.HasMemberNamed(one.Property))

@@ -128,7 +128,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         // A value with fewer attempts may be older than the last record, so it cannot ask for another retry.
         if (!entry.IsValueStale && attempts >= entry.Attempts)
             entry.SuspectedAt = value.IsSuspected ? entry.SuspectedAt ?? context.Now : null;
-        // A long queue is replicated without exceptions, which must not erase the one in this member's copy.
+        // The values of a large queue omit the exception details. Keep the details that this member already has.
         var isKnown = attempts == entry.Attempts && reason == DeadLetterReason.Split(entry.Reason).Reason;
         if (!entry.IsValueStale && !isKnown) Describe(entry, reason, attempts);
         if (entry.SequenceId == id) entry.SequenceId = value.SequenceId;

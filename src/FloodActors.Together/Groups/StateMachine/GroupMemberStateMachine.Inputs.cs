@@ -205,7 +205,7 @@ internal sealed partial class GroupMemberStateMachine
         {
             case WorkCompleted completed when hasMessages:
                 _progress.OnCompleted(completed);
-                // Members also complete siblings, and those records do not show that a handler has succeeded.
+                // A message that is passed over for its type also gets this record, although no handler has succeeded.
                 if (_context.Siblings.PassedOver == 0) _failures.OnSuccessElsewhere();
                 break;
             case WorkDeadLettered deadLettered when hasMessages:

@@ -139,10 +139,10 @@ internal sealed class TlsHandshaker
         {
             await tls.AuthenticateAsServerAsync(options).ConfigureAwait(false);
         }
-        // A failed negotiation has the TLS library's error inside. Without one, the bytes were no TLS record.
+        // A failed TLS negotiation has an inner exception. Without one, the remote side did not send TLS at all.
         catch (AuthenticationException e) when (!hasReachedValidation && e.InnerException is null)
         {
-            // SslStream sends nothing, so the remote side could not tell the cause. It may have left already.
+            // Send an alert, which SslStream omits, so that the remote side learns the cause if it is still connected.
             await connection.WriteAsync(s_alert).AsTask().ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             throw new AuthenticationException($"{e.Message} {MismatchHint}");
         }
