@@ -108,7 +108,8 @@ internal sealed class HubBackplane : IDisposable
             };
             var subscription = await _topic.SubscribeAsync(OnEnvelopeAsync, options).ConfigureAwait(false);
             await using var subscriptionScope = subscription.ConfigureAwait(false);
-            var responder = await flood.AnswerAsync<string, bool>(_topic.Name, HasAsync).ConfigureAwait(false);
+            var responder = await flood.AnswerAsync(
+                _topic.Name, HasAsync, QueryJson.Default.String, QueryJson.Default.Boolean).ConfigureAwait(false);
             await using var responderScope = responder.ConfigureAwait(false);
             _ready.SetResult();
             await foreach (var _ in flood.WatchNodesAsync(_disposed.Token).ConfigureAwait(false))

@@ -114,7 +114,8 @@ internal sealed class PendingRemoteRequests(Flood flood, string queryName)
         try
         {
             return request.Reply.Task.IsCompleted ? null
-                : await flood.AskAllAsync<string, bool>(queryName, id, QueryTimeout, cancellation)
+                : await flood.AskAllAsync(
+                    queryName, id, QueryTimeout, QueryJson.Default.String, QueryJson.Default.Boolean, cancellation)
                     .ConfigureAwait(false);
         }
         finally

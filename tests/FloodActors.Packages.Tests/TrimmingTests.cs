@@ -27,6 +27,7 @@ public sealed class TrimmingTests(NuGetFeedFixture packages)
                 <PackageReference Include="{Libraries}" Version="{RepositoryLayout.Version}" />
                 <PackageReference Include="Microsoft.EntityFrameworkCore.Sqlite" Version="10.0.15" />
                 <PackageReference Include="OpenTelemetry.Extensions.Hosting" Version="1.20.1" />
+                <TrimmerRootAssembly Include="Microsoft.EntityFrameworkCore;Microsoft.EntityFrameworkCore.Relational" />
               </ItemGroup>
             </Project>
             """);
@@ -36,6 +37,7 @@ public sealed class TrimmingTests(NuGetFeedFixture packages)
         var output = await packages.RunAsync(folder, Path.Combine(folder, "out", "App"));
 
         Assert.Contains("The service has stopped.", output, StringComparison.Ordinal);
+        Assert.DoesNotContain("fail: ", output, StringComparison.Ordinal);
         Assert.False(File.Exists(Path.Combine(folder, "out", "System.Formats.Tar.dll")), "Nothing was trimmed.");
     }
 }

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization.Metadata;
 using System.Threading.Channels;
 using Akka.Event;
 using FloodActors.Together.Presence;
@@ -11,6 +12,7 @@ namespace FloodActors.EntityFrameworkCore;
 internal sealed class RelayWaker
 {
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(1);
+    private static readonly JsonTypeInfo<bool> Json = WakeUpJson.Default.Boolean;
 
     private readonly Channel<bool> _commits = CreateSignal();
     private readonly Channel<bool> _wakeUps = CreateSignal();
@@ -32,7 +34,7 @@ internal sealed class RelayWaker
                 if (RelayName is not { } name) continue;
                 try
                 {
-                    await flood.AskAllAsync<bool, bool>(name, true, QueryTimeout).ConfigureAwait(false);
+                    await flood.AskAllAsync(name, true, QueryTimeout, Json, Json).ConfigureAwait(false);
                 }
                 catch (InvalidOperationException e)
                 {
@@ -44,7 +46,7 @@ internal sealed class RelayWaker
 
     /// <summary>Receives the notifications of all instances, until the result is disposed of.</summary>
     public Task<IAsyncDisposable> ListenAsync(Flood flood) =>
-        flood.AnswerAsync<bool, bool>(RelayName!, _ => Task.FromResult(_wakeUps.Writer.TryWrite(true)));
+        flood.AnswerAsync(RelayName!, _ => Task.FromResult(_wakeUps.Writer.TryWrite(true)), Json, Json);
 
     /// <summary>Waits for a notification that has arrived since the last call, or for the timeout.</summary>
     public async Task WaitAsync(TimeSpan timeout, CancellationToken cancellation)

@@ -63,7 +63,9 @@ await Journal.CheckAsync("map", async () =>
 });
 await Journal.CheckAsync("backplanes", async () =>
 {
-    await web.Services.GetRequiredService<IHubContext<Chat>>().Clients.All.SendAsync("greet", "hello");
+    var hub = web.Services.GetRequiredService<IHubContext<Chat>>();
+    await hub.Clients.All.SendAsync("greet", "hello");
+    await hub.Groups.AddToGroupAsync("unknown-connection", "guests");
     foreach (var name in new[] { "invalidation", "backplane" })
         await web.Services.GetRequiredService<IFusionCacheProvider>().GetCache(name).SetAsync("key", 1);
 });
@@ -81,9 +83,9 @@ await Journal.CheckAsync("bytes as JSON", async () => Journal.Require(
 await Journal.CheckAsync("forwarded event", async () =>
 {
     var received = new MessageReceived(await AppendAsync(FloodPayload.Text("forwarded")));
-    var serializer = system.Serialization.FindSerializerFor(received);
-    var copy = system.Serialization.Deserialize(
-        serializer.ToBinary(received), serializer.Identifier, nameof(MessageReceived));
+    var serialization = worker.Services.GetRequiredService<ActorSystem>().Serialization;
+    var serializer = serialization.FindSerializerFor(received);
+    var copy = serialization.Deserialize(serializer.ToBinary(received), serializer.Identifier, nameof(MessageReceived));
     Journal.Require(((MessageReceived)copy).Message.AsText() == "forwarded");
 });
 await Journal.CheckAsync("HTTP", async () =>
@@ -107,8 +109,7 @@ async Task<FloodMessage> AppendAsync(FloodPayload payload)
 
 static async Task<WebApplication> StartWebServiceAsync()
 {
-    var builder = WebApplication.CreateSlimBuilder(
-        ["--urls=http://127.0.0.1:0", "--Flood:MessageId=sequence", "--Flood:Store:Path=web.db"]);
+    var builder = WebApplication.CreateSlimBuilder(["--urls=http://127.0.0.1:0", "--Flood:Store:Path=web.db"]);
     builder.Logging.SetMinimumLevel(LogLevel.Warning);
     var services = builder.Services;
     services.AddFloodNode(builder.Configuration.GetSection("Flood"))
@@ -131,7 +132,7 @@ static async Task<WebApplication> StartWebServiceAsync()
         .WithTracing(traces => traces.AddFloodInstrumentation());
 
     var app = builder.Build();
-    app.MapFlood();
+    app.MapFlood().AllowAnonymous();
     app.MapHealthChecks("/health");
     app.MapGet("/answers", () => new Dictionary<FloodNode, string> { [new("host:1", "web")] = "yes" });
     await using (var scope = app.Services.CreateAsyncScope())
@@ -147,7 +148,6 @@ static async Task<IHost> StartWorkerAsync(string peer)
         akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = 0 }
         akka.discovery.config.services.prices.endpoints = []
         flood.instances.orders {
-          message-id = sequence
           store.path = "worker.db"
           peers = ["akka.tcp://flood@{{peer}}/system/flood"]
         }
