@@ -25,6 +25,26 @@ public sealed class ScheduleReplicationTests : InFolder
         Assert.Single(await second.Flood.DataAsync(), entry => entry.Value.Topic == "orders");
     }
 
+    [Fact, Trait("Tier", "Integration")]
+    public async Task Message_and_pause_outlast_the_retention()
+    {
+        await using var node = new TogetherNode("node", Folder)
+        {
+            KeepFor = TimeSpan.FromMinutes(1), IdMode = MessageIdMode.Content,
+            Configure = settings => settings with { Capacity = 1, CatchUpWindow = TimeSpan.Zero },
+        }.Start();
+        await PauseSchedulerAsync(node);
+        await node.Orders.ScheduleAsync(new Order(1, "ann"), DateTimeOffset.UtcNow);
+        await node.Orders.PublishAsync(new Order(2, "ann"));
+        await node.WhenRetentionHasDeletedOrdersAsync();
+        await node.DisposeAsync();
+
+        Assert.Single(await node.Start().Flood.GetScheduledAsync());
+        await node.Flood.ResumeGroupAsync(MessageScheduler.Name);
+        await WaitForCountAsync(node, 0);
+        Assert.Equal(1, Assert.Single(await node.Orders.ReadAsync().ToListAsync()).Value.Number);
+    }
+
     [Fact]
     public async Task Handler_on_another_node_can_schedule_its_own_id_again()
     {

@@ -26,8 +26,8 @@ public sealed class PostponedJobRelocationTests : InFolder
             for (var number = 0; number < Jobs; number++)
                 await producer.Orders.PublishAsync(new Order(number, padding), OnDisk);
 
-            await WhenRetentionHasDeletedTheJobsAsync(producer);
-            await WhenRetentionHasDeletedTheJobsAsync(node);
+            await producer.WhenRetentionHasDeletedOrdersAsync();
+            await node.WhenRetentionHasDeletedOrdersAsync();
         }
         await producer.Orders.PublishAsync(new Order(Jobs, ""), OnDisk);
         await Eventually.HoldsAsync(
@@ -43,20 +43,6 @@ public sealed class PostponedJobRelocationTests : InFolder
         Assert.Equal(Enumerable.Range(0, Jobs + 1), keyedRuns.Order());
         Assert.Equal(Enumerable.Range(0, Jobs + 1), unkeyedRuns.Order());
         Assert.All(keyedRuns.GroupBy(number => number % 3), key => Assert.Equal(key.Order(), key));
-    }
-
-    private static async Task WhenRetentionHasDeletedTheJobsAsync(TogetherNode node)
-    {
-        // An idle store applies retention only once a minute, so another topic keeps it busy.
-        using var traffic = new PeriodicTimer(TimeSpan.FromSeconds(1));
-        await Eventually.HoldsAsync(
-            async () =>
-            {
-                await traffic.WaitForNextTickAsync();
-                await node.Flood.Topic<string>("other").PublishAsync("", OnDisk);
-                return !await node.Flood.ReadAsync(new() { Topic = "orders" }).AnyAsync();
-            },
-            "retention has deleted the jobs");
     }
 
     private static Task Postpone(MessageContext<Order> job) =>
