@@ -41,7 +41,7 @@ command_of() {
     latency) echo "FloodActors.Benchmarks latency --systems flood flood-dotnet-sockets $peers akka akka-sockets" \
       "--warm-up 4 --seconds 1.5 $fleet" ;;
     burst) echo "FloodActors.Benchmarks burst $fleet" ;;
-    groups) echo "SharedWork compare --runs $runs" ;;
+    groups) echo "SharedWork compare --runs $runs --systems flood flood-quorum flood-31-groups jetstream" ;;
     outbox) echo "Outbox --runs $runs" ;;
     schedule) echo "SharedWork schedule --runs $runs" ;;
     backlog) echo "SharedWork backlog --messages 250000 1000000 --runs $runs" ;;
