@@ -3,6 +3,7 @@ using Akka.Actor;
 using FloodActors.Diagnostics;
 using FloodActors.Nodes;
 using FloodActors.Payloads;
+using FloodActors.Sections;
 using FloodActors.Storage;
 using FloodActors.Subscriptions;
 
@@ -125,6 +126,7 @@ internal sealed record FloodFacadeState(
     /// <exception cref="FloodConfigurationException">A setting is wrong.</exception>
     public static FloodFacadeState Create(FloodSettings settings, FloodCallbacks? callbacks)
     {
+        NativeAotCheck.Run();
         settings.Validate();
         try
         {

@@ -66,8 +66,11 @@ public sealed class FloodExtension : IExtension
     /// <inheritdoc cref="ShutdownLeaveTask.FinalFlushes"/>
     internal void SetFinalFlush(Flood flood, Func<Task> flush) => _leaveTask.FinalFlushes[flood] = flush;
 
-    internal static FloodExtension Of(ActorSystem system) =>
-        system.WithExtension<FloodExtension, FloodExtensionProvider>();
+    internal static FloodExtension Of(ActorSystem system)
+    {
+        NativeAotCheck.Run();
+        return system.WithExtension<FloodExtension, FloodExtensionProvider>();
+    }
 
     internal Flood[] Floods()
     {

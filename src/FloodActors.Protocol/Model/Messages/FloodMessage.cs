@@ -232,7 +232,7 @@ public sealed class FloodMessage
     /// JSON.</exception>
     public JsonElement AsJson() => Kind switch
     {
-        PayloadKind.Text => JsonSerializer.SerializeToElement(AsText()),
+        PayloadKind.Text => JsonElement.Parse($"\"{JsonEncodedText.Encode(AsText())}\""),
         PayloadKind.Json => Decoder.DecodeJson(Body, isCanonical: Topic is null),
         _ => throw WrongKind(nameof(PayloadKind.Json)),
     };

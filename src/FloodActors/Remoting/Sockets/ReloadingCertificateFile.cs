@@ -4,6 +4,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Configuration;
 using Akka.Event;
+using FloodActors.Diagnostics;
 
 namespace FloodActors.Remoting.Sockets;
 
@@ -71,7 +72,9 @@ internal sealed class ReloadingCertificateFile(
             // The next read tries again, because a file may be partly written, or a certificate not yet valid.
             if (e.Message == _loggedProblem) return;
             _loggedProblem = e.Message;
-            log.Warning("{Path} cannot be used, so the previous certificate is kept: {Reason}", path, e.Message);
+            log.Warning(
+                "{Path} cannot be used, so the previous certificate is kept: {Reason}", path,
+                ExceptionText.WithCauses(e));
         }
     }
 

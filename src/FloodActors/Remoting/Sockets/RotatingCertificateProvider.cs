@@ -5,6 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Remote.Transport.DotNetty;
+using FloodActors.Diagnostics;
 
 namespace FloodActors.Remoting.Sockets;
 
@@ -72,7 +73,8 @@ internal sealed class RotatingCertificateProvider
             catch (Exception e)
             {
                 // An application's callback can throw anything. The caller logs handshake failures once per host.
-                throw new AuthenticationException($"This node has no usable certificate: {e.Message}");
+                throw new AuthenticationException(
+                    $"This node has no usable certificate: {ExceptionText.WithCauses(e)}");
             }
         }
     }

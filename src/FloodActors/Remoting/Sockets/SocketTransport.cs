@@ -7,6 +7,7 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote;
 using Akka.Remote.Transport;
+using FloodActors.Diagnostics;
 using FloodActors.Remoting.Sockets.Linux;
 using FloodActors.Sections;
 
@@ -329,10 +330,10 @@ internal sealed class SocketTransport : Transport
             OperationCanceledException =>
                 $"{hostPort} does not answer within {seconds:0.#} s ({SocketSettings.Section}.connection-timeout)",
             AuthenticationException or IOException when isConnected =>
-                $"TLS handshake failed for {remote}: {(e.InnerException ?? e).Message}"
+                $"TLS handshake failed for {remote}: {ExceptionText.WithCauses(e.InnerException ?? e)}"
                 + (e is IOException ? $" {TlsHandshaker.MismatchHint}" : ""),
             SocketException => $"{e.Message} {remote}",
-            _ => $"Cannot dial {remote}: {e.Message}",
+            _ => $"Cannot dial {remote}: {ExceptionText.WithCauses(e)}",
         };
     }
 }
