@@ -3,6 +3,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using System.Text.Unicode;
 
 namespace FloodActors.Topics;
 
@@ -37,10 +38,7 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
 {
     private const int MaxStackItems = 64;
 
-    // The contract of a nullable struct lists no members, so ShapeOf takes them from the struct.
-    private readonly ConcurrentDictionary<Type, Shape> _shapes =
-        contract.Kind == JsonTypeInfoKind.Object && Nullable.GetUnderlyingType(contract.Type) is not null
-            ? [] : new() { [contract.Type] = new Shape(contract) };
+    private readonly ConcurrentDictionary<Type, Shape> _shapes = new() { [contract.Type] = Shape.Of(contract) };
 
     /// <summary>The serializer's defaults. Unlike its own instance, they can be created without reflection.</summary>
     public static JsonSerializerOptions DefaultOptions { get; } = new();
@@ -50,6 +48,12 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
     public static bool HasDeclaredName(JsonPropertyInfo member) =>
         member.AttributeProvider?.GetCustomAttributes(typeof(JsonPropertyNameAttribute), inherit: false)
             is [JsonPropertyNameAttribute attribute] && attribute.Name == member.Name;
+
+    /// <summary>False if the serializer always skips the member's value.</summary>
+    public static bool MayBeRead(JsonTypeInfo type, JsonPropertyInfo member) => member is not { Get: null, Set: null }
+        && (JsonRoundTripValidator.IsDeserialized(member)
+            || (type.PreferredPropertyObjectCreationHandling ?? type.Options.PreferredObjectCreationHandling)
+                == JsonObjectCreationHandling.Populate);
 
     /// <exception cref="JsonException">The message is not JSON.</exception>
     public JsonMemberScan Scan(ReadOnlySpan<byte> json) => ScanInto(json, default);
@@ -74,6 +78,8 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
     {
         if (reader.TokenType is not (JsonTokenType.StartObject or JsonTokenType.StartArray)) return;
         var shape = ShapeOf(type);
+        if (shape.Contract.Kind == JsonUnions.Kind && shape.UnionCases[reader.TokenType].ToList() is [var only])
+            shape = ShapeOf(only);
         if (shape.Contract.Kind is JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary)
         {
             while (reader.Read() && reader.TokenType is not (JsonTokenType.EndObject or JsonTokenType.EndArray))
@@ -99,7 +105,7 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
         {
             ReadOnlySpan<char> name =
                 !reader.ValueIsEscaped && Encoding.UTF8.TryGetChars(reader.ValueSpan, buffer, out var length)
-                    ? buffer[..length] : reader.GetString();
+                    ? buffer[..length] : NameAt(ref reader);
             if (renamable?.Remove(Normalize(name), out var index) == true)
                 scan.Renames!.Add(((int)reader.TokenStartIndex + 1, reader.ValueSpan.Length, members[index].Name));
             else if (!shape.Indexes.TryGetValue(name, out index))
@@ -119,13 +125,13 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
             hasExactName |= current.IsExact;
             reader.Read();
             // Skip a member with its own converter, which may write anything. Its type may also have no contract.
-            if (members[index].CustomConverter is not null) reader.Skip();
+            if (members[index].CustomConverter is not null || !MayBeRead(shape.Contract, members[index])) reader.Skip();
             else ScanValue(json, ref reader, members[index].PropertyType, ref scan);
         }
         scan.HasExactName |= hasExactName;
         foreach (var index in keepsDeclaredCase && hasExactName ? shape.DeclaredNames : [])
         {
-            if (HideIfInexact(json, found[index], ref scan))
+            if (HideIfInexact(json, found[index], ref scan) && MayBeRead(shape.Contract, members[index]))
                 scan.Mismatch = $"it has the member '{members[index].Name}' of {shape.Contract.Type.Name} only in "
                     + "another case, which is read only with PropertyNameCaseInsensitive";
         }
@@ -135,6 +141,10 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
         scan.Mismatch ??= FindMismatch(shape, found, unknown);
         scan.MayNeedRenaming |= !hasExactName && found.Contains(default(FoundName));
     }
+
+    /// <summary>A name that is not valid UTF-8 counts as unknown, and the serializer decides on it.</summary>
+    private static string NameAt(ref Utf8JsonReader reader) =>
+        Utf8.IsValid(reader.ValueSpan) ? reader.GetString()! : Encoding.UTF8.GetString(reader.ValueSpan);
 
     /// <summary>Overwrites a name that is in another case, so that the serializer skips it as unknown.</summary>
     private static bool HideIfInexact(ReadOnlySpan<byte> json, FoundName name, ref JsonMemberScan scan)
@@ -177,9 +187,8 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
         return null;
     }
 
-    private Shape ShapeOf(Type type) => _shapes.GetOrAdd(
-        type, static (type, options) => new Shape(options.GetTypeInfo(Nullable.GetUnderlyingType(type) ?? type)),
-        contract.Options);
+    private Shape ShapeOf(Type type) =>
+        _shapes.GetOrAdd(type, static (type, options) => Shape.Of(options.GetTypeInfo(type)), contract.Options);
 
     /// <summary>The position of a member's name in the message; the default if the name has not occurred.</summary>
     private readonly record struct FoundName(int Start, int Length, bool IsExact);
@@ -187,7 +196,7 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
     /// <summary>A contract with an index of its members' names.</summary>
     private sealed class Shape
     {
-        public Shape(JsonTypeInfo contract)
+        private Shape(JsonTypeInfo contract)
         {
             Contract = contract;
             Members = [.. contract.Properties.Where(p => !p.IsExtensionData && p is not { Get: null, Set: null })];
@@ -210,6 +219,15 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
 
         public bool HasExtensionData { get; }
 
+        /// <summary>The cases of a union that are objects or arrays, by their first token.</summary>
+        public ILookup<JsonTokenType, Type> UnionCases => field ??= JsonUnions.CasesOf(Contract).ToLookup(type =>
+            Contract.Options.GetTypeInfo(type).Kind switch
+            {
+                JsonTypeInfoKind.Object or JsonTypeInfoKind.Dictionary => JsonTokenType.StartObject,
+                JsonTypeInfoKind.Enumerable => JsonTokenType.StartArray,
+                _ => JsonTokenType.None,
+            });
+
         /// <summary>
         /// The members by their normalized names, without ambiguous names. A declared name of one letter counts as
         /// ambiguous, because compact formats use "p" and "P" for different members.
@@ -218,5 +236,11 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
             .Except(DeclaredNames.Where(index => Members[index].Name.Length == 1))
             .GroupBy(index => Normalize(Members[index].Name)).Where(same => same.Count() == 1)
             .ToDictionary(same => same.Key, same => same.Single());
+
+        /// <summary>A nullable struct or an F# option has the shape of its value.</summary>
+        public static Shape Of(JsonTypeInfo contract) =>
+            contract is { Kind: not JsonTypeInfoKind.None, ElementType: { } value }
+            && (contract.Kind == JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(contract.Type) is not null)
+                ? Of(contract.Options.GetTypeInfo(value)) : new(contract);
     }
 }

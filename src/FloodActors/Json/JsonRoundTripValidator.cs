@@ -7,6 +7,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
+using static FloodActors.Topics.JsonMemberExclusions;
 
 namespace FloodActors.Topics;
 
@@ -48,7 +49,7 @@ internal static class JsonRoundTripValidator
     {
         var sent = type.Properties.Where(IsSerialized).ToList();
         var read = sent.FindAll(IsDeserialized);
-        return [.. sent.Except(read).Where(member => LosesField(member, read))];
+        return [.. sent.Except(read).Where(member => !IsExcluded(member) && LosesField(member, read))];
     }
 
     /// <summary>Explains why a member cannot be set, and what to change.</summary>
@@ -135,6 +136,8 @@ internal static class JsonRoundTripValidator
             {
                 JsonTypeInfoKind.Object => FindObjectDefect(contract, path),
                 JsonTypeInfoKind.Enumerable or JsonTypeInfoKind.Dictionary => FindCollectionDefect(contract, path),
+                JsonUnions.Kind => JsonUnions.CasesOf(contract).Select(one => FindDefect(one, $"({one.Name}){path}"))
+                    .FirstOrDefault(defect => defect is not null),
                 _ => null,
             };
         }
@@ -145,6 +148,16 @@ internal static class JsonRoundTripValidator
             || type == typeof(IntPtr) || type == typeof(UIntPtr)
             // These types would lose their state, because only properties such as Length or IsRunning are serialized.
             || type == typeof(StringBuilder) || type == typeof(Stopwatch);
+
+        /// <summary>.NET 11 can serialize these unions, but their contracts list no cases to check.</summary>
+        private static bool IsFSharpUnion(Type type)
+        {
+            // These are values of F#'s SourceConstructFlags.
+            const int sumType = 1, kindMask = 31;
+            return type.CustomAttributes.Any(attribute =>
+                attribute.AttributeType.FullName == "Microsoft.FSharp.Core.CompilationMappingAttribute"
+                && attribute.ConstructorArguments is [{ Value: int flags }] && (flags & kindMask) == sumType);
+        }
 
         private string? FindCollectionDefect(JsonTypeInfo contract, string path)
         {
@@ -175,6 +188,10 @@ internal static class JsonRoundTripValidator
         private string? FindObjectDefect(JsonTypeInfo contract, string path)
         {
             var type = contract.Type;
+            // The contract of an F# option has the kind of its value, but not the members.
+            if (contract.ElementType is { } value) return FindDefect(value, path);
+            if (contract.CreateObject is null && IsFSharpUnion(type))
+                return $"{path} has the type {type.Name}, which is an F# union; use a record, or add a converter";
             if (contract.PolymorphismOptions is { } polymorphism)
             {
                 var derived = polymorphism.DerivedTypes.Select(d => FindDefect(d.DerivedType, d.DerivedType.Name));
@@ -197,20 +214,23 @@ internal static class JsonRoundTripValidator
                 if (!checksValues) return $"{path}.{DescribeUnsettable(unsettable)}";
                 Risks = Risks with { HasUnsettableMember = true };
             }
-            if (read.Count == 0 && !contract.Properties.Any(p => p.IsExtensionData)
+            if (read.Count == 0 && !sent.Exists(IsExcluded) && !contract.Properties.Any(p => p.IsExtensionData)
                 && FieldsOf(type).FirstOrDefault() is not null)
                 return $"{path} has the type {type.Name}, none of whose members can be set; use a type of your own, "
                     + "or text";
-            return read.Where(p => p.CustomConverter is null)
+            return read.Where(p => p.CustomConverter is null && !IsExcluded(p))
                 .Select(p => FindDefect(p.PropertyType, $"{path}.{NameOf(p)}")).FirstOrDefault(f => f is not null);
         }
 
         private static string? FindConstructorDefect(JsonTypeInfo contract, string path)
         {
             if (contract.CreateObject is not null) return null;
+            // Generated code passes init and required members as parameters, also to a struct's implicit constructor,
+            // which reflection cannot find.
             if (contract.ConstructorAttributeProvider is not ConstructorInfo constructor)
-                return $"{path} has the type {contract.Type.Name}, and it is not clear which constructor to call; mark "
-                    + "one with [JsonConstructor]";
+                return contract.Properties.Any(p => p.AssociatedParameter is not null) ? null
+                    : $"{path} has the type {contract.Type.Name}, and it is not clear which constructor to call; mark "
+                        + "one with [JsonConstructor]";
             var bound = contract.Properties.Select(p => p.AssociatedParameter?.Name).ToHashSet();
             var alone = constructor.GetParameters().FirstOrDefault(parameter => !bound.Contains(parameter.Name));
             return alone is null ? null
@@ -223,7 +243,7 @@ internal static class JsonRoundTripValidator
     private static string? LostMember(JsonTypeInfo contract, List<JsonPropertyInfo> sent)
     {
         const string Remedy = "; mark it with [JsonInclude], or with [JsonIgnore] to exclude it";
-        foreach (var property in sent.Where(property => !IsDeserialized(property)))
+        foreach (var property in sent.Where(property => !IsDeserialized(property) && !IsExcluded(property)))
         {
             if (property.AttributeProvider is not PropertyInfo member) continue;
             if (member.SetMethod is not null) return $"{member.Name} has no public setter{Remedy}";

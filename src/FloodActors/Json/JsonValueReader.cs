@@ -1,8 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.CompilerServices;
 using System.Text.Json;
-using System.Text.Json.Nodes;
-using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace FloodActors.Topics;
@@ -21,7 +19,7 @@ internal sealed class JsonValueReader<T>
     private readonly bool _keepsCaseRule;
     private readonly bool _keepsDeclaredCase;
 
-    /// <summary>The <see cref="FastPaths"/> for messages whose names are all exact.</summary>
+    /// <summary>The <see cref="FastPaths"/> for messages of the same version of the type.</summary>
     private readonly JsonBodyReader<T>[] _exactPaths = [];
 
     // Threads share these without a lock. A lost update changes only which path a read takes, and not its result.
@@ -33,9 +31,11 @@ internal sealed class JsonValueReader<T>
         _type = type;
         _keepsCaseRule = isCaseSensitive || isHandBuilt || type.Options.PropertyNameCaseInsensitive;
         _keepsDeclaredCase = hasApplicationOptions && !_keepsCaseRule;
-        if (isHandBuilt || Derive(type, ignoreCase: false, isStrict: true) is not { } exact) return;
+        if (isHandBuilt
+            || JsonReadingContracts.WithoutUnknownMembers(type, ignoreCase: false, _keepsDeclaredCase) is not { } exact)
+            return;
         _exactPaths = [ReaderOf(exact)];
-        if (RuntimeFeature.IsDynamicCodeCompiled && exact is JsonTypeInfo<T> own
+        if (RuntimeFeature.IsDynamicCodeCompiled && type is JsonTypeInfo<T> own
             && OrderedJsonReader.TryCreate(own) is { } ordered) _exactPaths = [ordered, .. _exactPaths];
     }
 
@@ -49,19 +49,17 @@ internal sealed class JsonValueReader<T>
 
     /// <summary>Created on first use, because a contract is expensive and most messages need no scan.</summary>
     private JsonMemberScanner Scanner => field ??= new JsonMemberScanner(
-        _keepsCaseRule ? _type : Derive(_type, ignoreCase: true, isStrict: false) ?? _type, _keepsDeclaredCase);
+        _keepsCaseRule ? _type : JsonReadingContracts.IgnoringCase(_type) ?? _type, _keepsDeclaredCase);
 
     /// <summary>Reads a message that has been scanned.</summary>
     private JsonBodyReader<T> Deserialize => field ??= ReaderOf(Scanner.Contract);
 
     /// <summary>
-    /// The fast paths, cheapest first: readers that throw for unknown or competing names, so a message that they
-    /// accept needs no scan. A reader that throws is skipped for a while, because exceptions cost more than scans.
-    /// Created by the first read that skips a path.
+    /// The fast paths, cheapest first. A scan matters only if an object has competing names, or both an unknown and a
+    /// missing member, and every path throws for such a message. A path that throws is skipped for a while, because
+    /// exceptions cost more than scans. Created by the first read that skips a path.
     /// </summary>
-    private JsonBodyReader<T>[] FastPaths => field ??= Scanner.Contract.Options.PropertyNameCaseInsensitive
-        && Derive(_type, ignoreCase: true, isStrict: true, _keepsDeclaredCase) is { } anyCase
-            ? [.. _exactPaths, ReaderOf(anyCase)] : _exactPaths;
+    public JsonBodyReader<T>[] FastPaths => field ??= _exactPaths.Length == 0 ? [] : [.. _exactPaths, .. OtherPaths()];
 
     /// <inheritdoc cref="JsonMemberScanner.Scan"/>
     public JsonMemberScan Scan(ReadOnlySpan<byte> json) => Scanner.Scan(json);
@@ -148,9 +146,9 @@ internal sealed class JsonValueReader<T>
         {
             if (path < paths.Length) return paths[path](json);
         }
-        catch (JsonException)
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // If the message is invalid, the code below throws again.
+            // Only the code below decides whether a message fails, because a setter may have refused a competing value.
             _skippedPaths = path + 1;
         }
         scan = Scan(json);
@@ -177,81 +175,15 @@ internal sealed class JsonValueReader<T>
         }
     }
 
+    /// <summary>Creates the paths for messages with added members, and for names in another case.</summary>
+    private IEnumerable<JsonBodyReader<T>> OtherPaths()
+    {
+        var anyCase = Scanner.Contract.Options.PropertyNameCaseInsensitive
+            ? JsonReadingContracts.WithoutUnknownMembers(_type, ignoreCase: true, _keepsDeclaredCase) : null;
+        var complete = JsonReadingContracts.WithoutMissingMembers(_type, anyCase is not null, _keepsDeclaredCase);
+        return new[] { complete, anyCase }.OfType<JsonTypeInfo>().Select(ReaderOf);
+    }
+
     private static JsonBodyReader<T> ReaderOf(JsonTypeInfo contract) => contract is JsonTypeInfo<T> own
         ? json => JsonSerializer.Deserialize(json, own)! : json => (T)JsonSerializer.Deserialize(json, contract)!;
-
-    /// <summary>
-    /// Recreates a contract for reading. Returns null if a modifier refuses one of its types, or if case cannot be
-    /// ignored because two members' names differ only in case.
-    /// </summary>
-    private static JsonTypeInfo? Derive(
-        JsonTypeInfo type, bool ignoreCase, bool isStrict, bool refusesDeclaredNames = false)
-    {
-        var options = new JsonSerializerOptions(type.Options)
-        {
-            PropertyNameCaseInsensitive = ignoreCase,
-            AllowDuplicateProperties = type.Options.AllowDuplicateProperties && !(ignoreCase && isStrict),
-            TypeInfoResolver = type.Options.TypeInfoResolver!.WithAddedModifier(
-                isStrict ? DisallowUnknownNames : RefuseExtensionData),
-        };
-        if (refusesDeclaredNames)
-            options.TypeInfoResolver = options.TypeInfoResolver.WithAddedModifier(RefuseDeclaredNames);
-        if (ignoreCase && !isStrict)
-        {
-            options.Converters.Add(new CaseSensitiveJsonNodeConverter<JsonNode>());
-            options.Converters.Add(new CaseSensitiveJsonNodeConverter<JsonObject>());
-            options.Converters.Add(new CaseSensitiveJsonNodeConverter<JsonArray>());
-        }
-        options.MakeReadOnly();
-        try
-        {
-            return options.GetTypeInfo(type.Type);
-        }
-        catch (InvalidOperationException)
-        {
-            return null;
-        }
-    }
-
-    /// <summary>
-    /// Throws for a type with extension data, so that it keeps its own case rule. Otherwise an extension entry named
-    /// "id" would overwrite a member named "Id".
-    /// </summary>
-    private static void RefuseExtensionData(JsonTypeInfo type)
-    {
-        if (type.Properties.Any(property => property.IsExtensionData))
-            throw new InvalidOperationException($"{type.Type} has extension data.");
-    }
-
-    /// <summary>Throws for a type with declared names, whose case only the scanner can check.</summary>
-    private static void RefuseDeclaredNames(JsonTypeInfo type)
-    {
-        if (type.Properties.Any(JsonMemberScanner.HasDeclaredName))
-            throw new InvalidOperationException($"{type.Type} has declared names.");
-    }
-
-    /// <summary>
-    /// Makes a type throw for unknown names. Refuses an application's converters, which could catch that exception, and
-    /// JSON nodes, which take their case rule from the options.
-    /// </summary>
-    private static void DisallowUnknownNames(JsonTypeInfo type)
-    {
-        RefuseExtensionData(type);
-        if (type.Type.IsAssignableTo(typeof(JsonNode))
-            || type.Properties.Select(property => property.CustomConverter).Append(type.Converter)
-                .Any(converter => converter is not null && converter.GetType().Assembly != typeof(JsonNode).Assembly))
-            throw new InvalidOperationException($"{type.Type} depends on the options that it is read with.");
-        if (type.Kind == JsonTypeInfoKind.Object) type.UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow;
-    }
-
-    /// <summary>Keeps the names in a <see cref="JsonNode"/> case-sensitive, because they are data.</summary>
-    private sealed class CaseSensitiveJsonNodeConverter<TNode> : JsonConverter<TNode>
-        where TNode : JsonNode
-    {
-        public override TNode? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options) =>
-            JsonNode.Parse(ref reader) as TNode ?? throw new JsonException();
-
-        public override void Write(Utf8JsonWriter writer, TNode value, JsonSerializerOptions options) =>
-            value.WriteTo(writer, options);
-    }
 }

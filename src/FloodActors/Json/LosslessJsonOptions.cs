@@ -86,16 +86,23 @@ internal static class LosslessJsonOptions
         }
     }
 
-    /// <summary>Removes the public fields that back a property, also one that a resolver has removed.</summary>
+    /// <summary>
+    /// Removes the fields that back a property, also one that a resolver has removed. A field with
+    /// <see cref="JsonIncludeAttribute"/> stays unless a property carries its value.
+    /// </summary>
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
     private static void RemoveBackingFields(JsonTypeInfo type)
     {
         if (!type.Properties.Any(p => p.AttributeProvider is FieldInfo)) return;
         var backingFields = type.Properties.Select(p => p.AttributeProvider).OfType<PropertyInfo>()
             .Concat(type.Type.GetProperties()).Select(NonPublicSetterResolver.FieldOf).ToHashSet();
+        var carriedFields = type.Properties
+            .Where(p => JsonRoundTripValidator.IsSerialized(p) && !JsonMemberExclusions.IsExcluded(p))
+            .Select(p => p.AttributeProvider).OfType<PropertyInfo>().Select(NonPublicSetterResolver.FieldOf).ToList();
         foreach (var property in type.Properties.ToList())
             if (property is { AttributeProvider: FieldInfo field, AssociatedParameter: null }
-                && (backingFields.Contains(field) || field.IsDefined(typeof(NonSerializedAttribute))))
+                && (field.IsDefined(typeof(NonSerializedAttribute)) || carriedFields.Contains(field)
+                    || (backingFields.Contains(field) && !field.IsDefined(typeof(JsonIncludeAttribute)))))
                 type.Properties.Remove(property);
     }
 
@@ -104,7 +111,8 @@ internal static class LosslessJsonOptions
     {
         foreach (var property in type.Properties.Where(JsonRoundTripValidator.IsSerialized))
         {
-            if (property.AttributeProvider is not MemberInfo member) continue;
+            if (property.AttributeProvider is not MemberInfo member || JsonMemberExclusions.IsNeverRead(property))
+                continue;
             var setter = (member as PropertyInfo)?.SetMethod;
             // The source generator cannot call a private setter, and emits one that throws for [JsonInclude].
             var needsSetter = JsonRoundTripValidator.IsDeserialized(property)

@@ -1,7 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
 using System.Reflection.Emit;
-using System.Runtime.CompilerServices;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -9,14 +8,14 @@ using System.Text.Json.Serialization.Metadata;
 
 namespace FloodActors.Topics;
 
-/// <summary>Deserializes a whole message body.</summary>
-/// <exception cref="JsonException">The body is invalid, or does not have the form that the reader expects.</exception>
+/// <summary>Deserializes a whole message body. Throws if the body does not have the expected form.</summary>
 internal delegate T JsonBodyReader<out T>(ReadOnlySpan<byte> json);
 
 /// <summary>
 /// Reads objects whose members all arrive in their declared order, as a publisher of the same type writes them.
 /// System.Text.Json parses and converts each scalar, and this class passes it straight to a constructor or a setter.
 /// <see cref="JsonSerializer"/> accepts any order, and spends much of its time on finding and buffering the members.
+/// Unknown members, which a newer version of the type may add at any position, are skipped.
 /// </summary>
 [RequiresDynamicCode("Emits a method for each type.")]
 internal sealed class OrderedJsonReader(JsonSerializerOptions options)
@@ -39,18 +38,10 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         var limits = new JsonReaderOptions { MaxDepth = type.Options.MaxDepth };
         return json =>
         {
-            try
-            {
-                var reader = new Utf8JsonReader(json, limits);
-                reader.Read();
-                var value = root.Read(ref reader)!;
-                return reader.Read() ? throw new JsonException() : value;
-            }
-            // The caller reads the body again with the serializer, which decides whether and how it fails.
-            catch (Exception e) when (e is not (JsonException or OutOfMemoryException))
-            {
-                throw new JsonException(e.Message, e);
-            }
+            var reader = new Utf8JsonReader(json, limits);
+            reader.Read();
+            var value = root.Read(ref reader)!;
+            return reader.Read() ? throw new JsonException() : value;
         };
     }
 
@@ -59,13 +50,17 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         if (!condition) throw new JsonException();
     }
 
+    /// <summary>Returns false at the end of the object.</summary>
+    private static bool MoveToName(ref Utf8JsonReader reader) =>
+        reader.Read() && reader.TokenType == JsonTokenType.PropertyName;
+
     private ValueReader? ReaderOf(Type type)
     {
         if (!_readers.TryAdd(type, null)) return _readers[type];
         var contract = options.GetTypeInfo(type);
         return _readers[type] = contract switch
         {
-            not { PolymorphismOptions: null, OnDeserializing: null, OnDeserialized: null } => null,
+            not { PolymorphismOptions: null, OnDeserializing: null, OnDeserialized: null, NumberHandling: null } => null,
             { Kind: JsonTypeInfoKind.None } when type.IsValueType || type == typeof(string) =>
                 Create(typeof(ScalarReader<>).MakeGenericType(type), contract),
             { Kind: JsonTypeInfoKind.Enumerable, ElementType: { } element }
@@ -84,6 +79,7 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         var parameters = constructor?.GetParameters() ?? [];
         if (constructor is null ? type.CreateObject is null : parameters.Length == 0) return null;
         List<Member> members = [];
+        var unknown = new UnknownMemberSkipper(type);
         foreach (var (index, property) in type.Properties.Index())
         {
             var isBound = index < parameters.Length
@@ -91,17 +87,21 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
                     && parameter.Position == index && parameters[index].ParameterType == property.PropertyType
                 : property is { AssociatedParameter: null, Set: not null };
             if (!isBound || !IsPlain(type, property) || ReaderOf(property.PropertyType) is not { } value) return null;
-            members.Add(value.CreateMember(property));
+            members.Add(value.CreateMember(property, unknown));
         }
         if (members.Count < parameters.Length) return null;
         var construct = constructor is null
             ? (ref _) => type.CreateObject!() : Compile(constructor, [.. members[..parameters.Length]]);
-        return Create(typeof(ObjectReader<>).MakeGenericType(type.Type), construct, members[parameters.Length..]);
+        return Create(
+            typeof(ObjectReader<>).MakeGenericType(type.Type), construct, members[parameters.Length..], unknown);
     }
 
-    /// <summary>True if reading the member only replaces its value, and writers normally include it.</summary>
+    /// <summary>
+    /// True if reading the member only replaces its value, and writers normally include it. Only the serializer applies
+    /// the number handling of a member or a type, because a converter sees just the options.
+    /// </summary>
     private bool IsPlain(JsonTypeInfo type, JsonPropertyInfo property) =>
-        property is { Get: not null, CustomConverter: null }
+        property is { Get: not null, CustomConverter: null, NumberHandling: null }
         && (property.AssociatedParameter is not null || options.DefaultIgnoreCondition == JsonIgnoreCondition.Never)
         && property.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: true) == false
         && (property.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling
@@ -135,21 +135,40 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         return method.CreateDelegate<Constructor>(arguments);
     }
 
-    private abstract class Member(JsonPropertyInfo property)
+    private sealed class UnknownMemberSkipper(JsonTypeInfo type)
+    {
+        private readonly HashSet<string> _knownNames =
+            new(type.Properties.Select(property => property.Name), StringComparer.OrdinalIgnoreCase);
+
+        private readonly bool _isAllowed =
+            (type.UnmappedMemberHandling ?? type.Options.UnmappedMemberHandling) == JsonUnmappedMemberHandling.Skip;
+
+        /// <summary>Throws for a known name, which is then repeated, out of order or in another case.</summary>
+        public void Skip(ref Utf8JsonReader reader)
+        {
+            Expect(_isAllowed && !_knownNames.Contains(reader.GetString()!));
+            reader.Skip();
+        }
+    }
+
+    private abstract class Member(JsonPropertyInfo property, UnknownMemberSkipper unknown)
     {
         private readonly byte[] _name = Encoding.UTF8.GetBytes(property.Name);
 
         public abstract void ReadInto(object owner, ref Utf8JsonReader reader);
 
-        protected void MoveToValue(ref Utf8JsonReader reader) =>
-            Expect(reader.Read() && reader.ValueTextEquals(_name) && reader.Read());
+        protected void MoveToValue(ref Utf8JsonReader reader)
+        {
+            while (MoveToName(ref reader) && !reader.ValueTextEquals(_name)) unknown.Skip(ref reader);
+            Expect(reader.TokenType == JsonTokenType.PropertyName && reader.Read());
+        }
     }
 
-    private sealed class Member<T>(JsonPropertyInfo property, ValueReader<T> value) : Member(property)
+    private sealed class Member<T>(JsonPropertyInfo property, UnknownMemberSkipper unknown, ValueReader<T> value)
+        : Member(property, unknown)
     {
         private readonly Action<object, object?>? _set = property.Set;
 
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public T? Read(ref Utf8JsonReader reader)
         {
             MoveToValue(ref reader);
@@ -161,7 +180,7 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
 
     private abstract class ValueReader
     {
-        public abstract Member CreateMember(JsonPropertyInfo property);
+        public abstract Member CreateMember(JsonPropertyInfo property, UnknownMemberSkipper unknown);
     }
 
     private abstract class ValueReader<T> : ValueReader
@@ -169,7 +188,8 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         /// <summary>Reads the value that begins at the current token.</summary>
         public abstract T? Read(ref Utf8JsonReader reader);
 
-        public sealed override Member CreateMember(JsonPropertyInfo property) => new Member<T>(property, this);
+        public sealed override Member CreateMember(JsonPropertyInfo property, UnknownMemberSkipper unknown) =>
+            new Member<T>(property, unknown, this);
     }
 
     private sealed class ScalarReader<T>(JsonTypeInfo type) : ValueReader<T>
@@ -194,7 +214,8 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         }
     }
 
-    private sealed class ObjectReader<T>(Constructor construct, List<Member> settable) : ValueReader<T>
+    private sealed class ObjectReader<T>(Constructor construct, List<Member> settable, UnknownMemberSkipper unknown)
+        : ValueReader<T>
     {
         public override T? Read(ref Utf8JsonReader reader)
         {
@@ -202,7 +223,7 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
             Expect(reader.TokenType == JsonTokenType.StartObject);
             var value = construct(ref reader);
             foreach (var member in settable) member.ReadInto(value, ref reader);
-            Expect(reader.Read() && reader.TokenType == JsonTokenType.EndObject);
+            while (MoveToName(ref reader)) unknown.Skip(ref reader);
             return (T)value;
         }
     }

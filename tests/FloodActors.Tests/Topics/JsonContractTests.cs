@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 
 namespace FloodActors.Tests.Topics;
 
@@ -95,6 +96,50 @@ public sealed partial class JsonContractTests
         Assert.Throws<NotSupportedException>(() => Encode(codec, new() { [""] = "\uD83D\uDE00\uDE00" }));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void Member_that_is_ignored_when_reading_is_written_but_not_set(bool isGenerated)
+    {
+        var codec = isGenerated ? FloodCodec.Json(Context.Default.Rights) : FloodCodec.Json<Rights>();
+        var sent = new Rights { IsAdmin = true, Roles = { "root" } };
+
+        Assert.Equal("""{"IsAdmin":true,"Roles":["root"]}""", Encode(codec, sent));
+        Assert.Equal("""{"IsAdmin":false,"Roles":[]}""", Encode(codec, RoundTrip(codec, sent)));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void Member_that_is_ignored_when_writing_is_not_checked_for_lost_data(bool isGenerated)
+    {
+        var codec = isGenerated ? FloodCodec.Json(Context.Default.Draft) : FloodCodec.Json<Draft>();
+        Assert.Equal(new Draft(1), RoundTrip(codec, new Draft(1) { Undo = new([1, 2]) }));
+    }
+
+    [Fact]
+    public void Setter_that_a_resolver_has_removed_stays_removed()
+    {
+        var options = new JsonSerializerOptions
+        {
+            IncludeFields = true,
+            TypeInfoResolver = new DefaultJsonTypeInfoResolver().WithAddedModifier(type =>
+            {
+                foreach (var member in type.Properties.Where(member => member.Name is "Item1" or "Value"))
+                    member.Set = null;
+            }),
+        };
+        Assert.Equal((0, 2), RoundTrip(FloodCodec.Json<(int, int)>(options), (1, 2)));
+        Assert.Equal(default, RoundTrip(FloodCodec.Json<InvoiceId>(options), new InvoiceId(1)));
+    }
+
+    [Fact]
+    public void Included_field_is_written_unless_a_property_carries_its_value()
+    {
+        var codec = FloodCodec.Json<Meter>();
+        Assert.Equal("""{"Shown":1,"_hidden":1}""", Encode(codec, RoundTrip(codec, new Meter().Advance())));
+    }
+
+    [Fact]
+    public void Source_generated_codec_round_trips_a_struct_with_init_members() => Assert.Equal(
+        new Invoice(new(7)), RoundTrip(FloodCodec.Json(Context.Default.Invoice), new Invoice(new(7))));
+
     private static string Encode<T>(IFloodCodec<T> codec, T value)
     {
         var buffer = new ArrayBufferWriter<byte>();
@@ -104,6 +149,42 @@ public sealed partial class JsonContractTests
 
     private static T RoundTrip<T>(IFloodCodec<T> codec, T value) =>
         codec.Decode(Encoding.UTF8.GetBytes(Encode(codec, value)));
+
+    public sealed class Rights
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenReading)]
+        public bool IsAdmin { get; set; }
+
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenReading)]
+        public List<string> Roles { get; } = [];
+    }
+
+    public sealed record Draft(int Id)
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenWriting)]
+        public Stack<int>? Undo { get; set; }
+    }
+
+    public sealed class Meter
+    {
+        [JsonInclude] private int _shown;
+        [JsonInclude] private int _hidden;
+
+        public int Shown => _shown;
+
+        [JsonIgnore]
+        public int Hidden => _hidden;
+
+        public Meter Advance()
+        {
+            _hidden = ++_shown;
+            return this;
+        }
+    }
+
+    public readonly record struct InvoiceId(int Value);
+
+    public sealed record Invoice(InvoiceId Id);
 
     public class MaskedCard : IJsonOnSerializing
     {
@@ -178,6 +259,9 @@ public sealed partial class JsonContractTests
     [JsonSerializable(typeof(Refund))]
     [JsonSerializable(typeof(Entity[]))]
     [JsonSerializable(typeof(Garage))]
+    [JsonSerializable(typeof(Rights))]
+    [JsonSerializable(typeof(Draft))]
+    [JsonSerializable(typeof(Invoice))]
     [JsonSerializable(typeof(Account))]
     private sealed partial class Context : JsonSerializerContext;
 }

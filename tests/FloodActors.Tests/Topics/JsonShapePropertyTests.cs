@@ -1,14 +1,10 @@
-extern alias generator;
-
 using System.Buffers;
-using System.Collections;
 using System.Reflection;
 using System.Text;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using System.Text.RegularExpressions;
-using Microsoft.CodeAnalysis;
-using Microsoft.CodeAnalysis.CSharp;
+using static FloodActors.Tests.Topics.GeneratedTypes;
 
 namespace FloodActors.Tests.Topics;
 
@@ -19,9 +15,6 @@ namespace FloodActors.Tests.Topics;
 public sealed class JsonShapePropertyTests
 {
     private const int ShapeCount = 50;
-
-    private const BindingFlags OwnFields =
-        BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic | BindingFlags.DeclaredOnly;
 
     [Fact]
     [Trait("Tier", "Integration")]
@@ -93,34 +86,5 @@ public sealed class JsonShapePropertyTests
             }
         }
         return null;
-    }
-
-    /// <summary>Formats a value's runtime type and all of its fields, without using a serializer.</summary>
-    private static string StateOf(object? value) => value switch
-    {
-        null or string or int or decimal => $"'{value}'",
-        IEnumerable items => $"[{string.Join(", ", items.Cast<object?>().Select(StateOf))}]",
-        _ => value.GetType().Name + StateOf(FieldsOf(value.GetType()).Select(field => field.GetValue(value))),
-    };
-
-    private static IEnumerable<FieldInfo> FieldsOf(Type? type) =>
-        type is null ? [] : [.. type.GetFields(OwnFields), .. FieldsOf(type.BaseType)];
-
-    private static Assembly Compile(string source)
-    {
-        var runtime = Path.GetDirectoryName(typeof(object).Assembly.Location)!;
-        var references = ((string)AppContext.GetData("TRUSTED_PLATFORM_ASSEMBLIES")!).Split(Path.PathSeparator)
-            .Where(path => Path.GetDirectoryName(path) == runtime)
-            .Select(path => MetadataReference.CreateFromFile(path));
-        var compilation = CSharpCompilation.Create(
-            "GeneratedShapes", [CSharpSyntaxTree.ParseText(source)], references,
-            new CSharpCompilationOptions(OutputKind.DynamicallyLinkedLibrary));
-        CSharpGeneratorDriver.Create(new generator::System.Text.Json.SourceGeneration.JsonSourceGenerator())
-            .RunGeneratorsAndUpdateCompilation(compilation, out var generated, out _);
-        using var image = new MemoryStream();
-        var result = generated.Emit(image);
-        Assert.True(
-            result.Success, string.Join('\n', result.Diagnostics.Where(d => d.Severity == DiagnosticSeverity.Error)));
-        return Assembly.Load(image.ToArray());
     }
 }

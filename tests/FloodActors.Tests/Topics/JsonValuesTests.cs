@@ -69,6 +69,7 @@ public sealed class JsonValuesTests
         new Case<ModelWithIgnoredMembers>(new() { Name = "a" }),
         new Case<FSharpList<int>>(ListModule.OfSeq([1, 2])),
         new Case<SingleValueWrapper<FSharpOption<int>>>(new(new(3))),
+        new Case<SingleValueWrapper<FSharpOption<Vehicle>>>(new(new(new(4)))),
         new Case<FSharpMap<string, int>>(new([Tuple.Create("a", 1)])), new Case<FSharpRef<int>>(new(3)));
 
     public static TheoryData<Case, string> Refused => new()
