@@ -52,8 +52,9 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
     /// <summary>False if the serializer always skips the member's value.</summary>
     public static bool MayBeRead(JsonTypeInfo type, JsonPropertyInfo member) => member is not { Get: null, Set: null }
         && (JsonRoundTripValidator.IsDeserialized(member)
-            || (type.PreferredPropertyObjectCreationHandling ?? type.Options.PreferredObjectCreationHandling)
-                == JsonObjectCreationHandling.Populate);
+            || (member.PropertyType is { IsValueType: false, IsArray: false } && member.PropertyType != typeof(string)
+                && (type.PreferredPropertyObjectCreationHandling ?? type.Options.PreferredObjectCreationHandling)
+                    == JsonObjectCreationHandling.Populate));
 
     /// <exception cref="JsonException">The message is not JSON.</exception>
     public JsonMemberScan Scan(ReadOnlySpan<byte> json) => ScanInto(json, default);
@@ -120,18 +121,19 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
                 (int)reader.TokenStartIndex + 1, reader.ValueSpan.Length, name.SequenceEqual(members[index].Name));
             var earlier = found[index];
             var (kept, other) = earlier.IsExact && !current.IsExact ? (earlier, current) : (current, earlier);
-            if (!shape.HasExtensionData) HideIfInexact(json, other, ref scan);
+            var isRead = MayBeRead(shape.Contract, members[index]);
+            if (isRead && !shape.HasExtensionData) HideIfInexact(json, other, ref scan);
             found[index] = kept;
             hasExactName |= current.IsExact;
             reader.Read();
             // Skip a member with its own converter, which may write anything. Its type may also have no contract.
-            if (members[index].CustomConverter is not null || !MayBeRead(shape.Contract, members[index])) reader.Skip();
+            if (members[index].CustomConverter is not null || !isRead) reader.Skip();
             else ScanValue(json, ref reader, members[index].PropertyType, ref scan);
         }
         scan.HasExactName |= hasExactName;
         foreach (var index in keepsDeclaredCase && hasExactName ? shape.DeclaredNames : [])
         {
-            if (HideIfInexact(json, found[index], ref scan) && MayBeRead(shape.Contract, members[index]))
+            if (MayBeRead(shape.Contract, members[index]) && HideIfInexact(json, found[index], ref scan))
                 scan.Mismatch = $"it has the member '{members[index].Name}' of {shape.Contract.Type.Name} only in "
                     + "another case, which is read only with PropertyNameCaseInsensitive";
         }

@@ -11,8 +11,6 @@ internal static class JsonUnions
     /// <summary>Lists the types of a union's cases.</summary>
     public static IEnumerable<Type> CasesOf(JsonTypeInfo union)
     {
-        // An optional union has the same kind, and the union as its element.
-        if (union.ElementType is { } value) return [value];
         // The names are constants, so that the trimmer keeps these properties.
         var cases = typeof(JsonTypeInfo).GetProperty("UnionCases")!;
         var caseType = Type.GetType("System.Text.Json.Serialization.Metadata.JsonUnionCaseInfo, System.Text.Json")!

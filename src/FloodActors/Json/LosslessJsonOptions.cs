@@ -111,8 +111,13 @@ internal static class LosslessJsonOptions
     {
         foreach (var property in type.Properties.Where(JsonRoundTripValidator.IsSerialized))
         {
-            if (property.AttributeProvider is not MemberInfo member || JsonMemberExclusions.IsNeverRead(property))
+            if (property.AttributeProvider is not MemberInfo member) continue;
+            if (JsonMemberExclusions.IsNeverRead(property))
+            {
+                // The serializer would refuse the type for a required member without a setter.
+                property.IsRequired = false;
                 continue;
+            }
             var setter = (member as PropertyInfo)?.SetMethod;
             // The source generator cannot call a private setter, and emits one that throws for [JsonInclude].
             var needsSetter = JsonRoundTripValidator.IsDeserialized(property)

@@ -114,6 +114,10 @@ public sealed partial class JsonContractTests
     }
 
     [Fact]
+    public void Required_member_may_be_ignored_when_reading() =>
+        Assert.Null(RoundTrip(FloodCodec.Json<Signed>(), new Signed { By = "ada" }).By);
+
+    [Fact]
     public void Setter_that_a_resolver_has_removed_stays_removed()
     {
         var options = new JsonSerializerOptions
@@ -157,6 +161,12 @@ public sealed partial class JsonContractTests
 
         [JsonIgnore(Condition = JsonIgnoreCondition.WhenReading)]
         public List<string> Roles { get; } = [];
+    }
+
+    public sealed class Signed
+    {
+        [JsonIgnore(Condition = JsonIgnoreCondition.WhenReading)]
+        public required string? By { get; set; }
     }
 
     public sealed record Draft(int Id)

@@ -1,7 +1,6 @@
 using System.Buffers;
 using System.Runtime.CompilerServices;
 using System.Text;
-using Microsoft.FSharp.Core;
 
 namespace FloodActors.Tests.Topics;
 
@@ -13,7 +12,6 @@ public sealed class JsonUnionTests
     {
         Assert.Contains("in reverse order", Refusal<FlagOr<Stack<int>>>());
         Assert.Contains("in reverse order", Refusal<List<FlagOr<SingleValueWrapper<Stack<int>>>?>>());
-        Assert.Contains("in reverse order", Refusal<FSharpOption<FlagOr<Stack<int>>>>());
 
         static string Refusal<T>() => Assert.Throws<NotSupportedException>(() => FloodCodec.Json<T>()).Message;
     }

@@ -52,6 +52,11 @@ public sealed class JsonValueReaderTests
         json => Assert.Equal(2, FloodCodec.Json<Lot>().Decode(json).Size));
 
     [Fact]
+    public void Competing_name_of_a_computed_member_fails_no_read() => Assert.All(
+        Enumerable.Repeat("""{"Id":1,"next":2,"Next":2}"""u8.ToArray(), 5),
+        json => Assert.Equal(1, FloodCodec.Json<Closed>().Decode(json).Id));
+
+    [Fact]
     public void Unknown_name_that_is_not_UTF8_fails_no_read() => Assert.All(
         Enumerable.Repeat<byte[]>([.. "{\"\\n"u8, 0xFF, .. "\":1,\"Value\":2}"u8], 5),
         json => Assert.Equal(2, FloodCodec.Json<SingleValueWrapper<short>>().Decode(json).Value));
@@ -76,6 +81,12 @@ public sealed class JsonValueReaderTests
 
     [JsonNumberHandling(JsonNumberHandling.Strict)]
     private sealed record StrictType(int Count);
+
+    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
+    private sealed record Closed(int Id)
+    {
+        public int Next => Id + 1;
+    }
 
     private sealed class Book(Dictionary<string, Quote> quotes)
     {
