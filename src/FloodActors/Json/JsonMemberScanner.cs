@@ -49,6 +49,9 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
         member.AttributeProvider?.GetCustomAttributes(typeof(JsonPropertyNameAttribute), inherit: false)
             is [JsonPropertyNameAttribute attribute] && attribute.Name == member.Name;
 
+    public static bool SkipsUnknownNames(JsonTypeInfo type) =>
+        (type.UnmappedMemberHandling ?? type.Options.UnmappedMemberHandling) == JsonUnmappedMemberHandling.Skip;
+
     /// <summary>False if the serializer always skips the member's value.</summary>
     public static bool MayBeRead(JsonTypeInfo type, JsonPropertyInfo member) => member is not { Get: null, Set: null }
         && (JsonRoundTripValidator.IsDeserialized(member)
@@ -122,7 +125,9 @@ internal sealed partial class JsonMemberScanner(JsonTypeInfo contract, bool keep
             var earlier = found[index];
             var (kept, other) = earlier.IsExact && !current.IsExact ? (earlier, current) : (current, earlier);
             var isRead = MayBeRead(shape.Contract, members[index]);
-            if (isRead && !shape.HasExtensionData) HideIfInexact(json, other, ref scan);
+            // Names do not compete for a member that is not read, so hiding one must not make the message fail.
+            if (!shape.HasExtensionData && (isRead || SkipsUnknownNames(shape.Contract)))
+                HideIfInexact(json, other, ref scan);
             found[index] = kept;
             hasExactName |= current.IsExact;
             reader.Read();

@@ -57,7 +57,8 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         var contract = options.GetTypeInfo(type);
         return _readers[type] = contract switch
         {
-            not { PolymorphismOptions: null, OnDeserializing: null, OnDeserialized: null, NumberHandling: null } => null,
+            not { PolymorphismOptions: null, OnDeserializing: null, OnDeserialized: null } => null,
+            { NumberHandling: not null } => null,
             { Kind: JsonTypeInfoKind.None } when type.IsValueType || type == typeof(string) =>
                 Create(typeof(ScalarReader<>).MakeGenericType(type), contract),
             { Kind: JsonTypeInfoKind.Enumerable, ElementType: { } element }
@@ -111,13 +112,10 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         private readonly HashSet<string> _knownNames =
             new(type.Properties.Select(property => property.Name), StringComparer.OrdinalIgnoreCase);
 
-        private readonly bool _isAllowed =
-            (type.UnmappedMemberHandling ?? type.Options.UnmappedMemberHandling) == JsonUnmappedMemberHandling.Skip;
-
         /// <summary>Throws for a known name, which is then repeated, out of order or in another case.</summary>
         public void Skip(ref Utf8JsonReader reader)
         {
-            Expect(_isAllowed && !_knownNames.Contains(reader.GetString()!));
+            Expect(JsonMemberScanner.SkipsUnknownNames(type) && !_knownNames.Contains(reader.GetString()!));
             reader.Skip();
         }
     }

@@ -52,9 +52,17 @@ public sealed class JsonValueReaderTests
         json => Assert.Equal(2, FloodCodec.Json<Lot>().Decode(json).Size));
 
     [Fact]
-    public void Competing_name_of_a_computed_member_fails_no_read() => Assert.All(
-        Enumerable.Repeat("""{"Id":1,"next":2,"Next":2}"""u8.ToArray(), 5),
-        json => Assert.Equal(1, FloodCodec.Json<Closed>().Decode(json).Id));
+    public void Competing_name_of_a_computed_member_fails_no_read()
+    {
+        var json = """{"Id":1,"next":2,"Next":2}"""u8.ToArray();
+        JsonSerializerOptions[] strictOptions =
+        [
+            new() { UnmappedMemberHandling = JsonUnmappedMemberHandling.Disallow },
+            new() { AllowDuplicateProperties = false },
+        ];
+        foreach (var options in strictOptions)
+            for (var i = 0; i < 5; i++) Assert.Equal(1, FloodCodec.Json<Numbered>(options).Decode(json).Id);
+    }
 
     [Fact]
     public void Unknown_name_that_is_not_UTF8_fails_no_read() => Assert.All(
@@ -82,8 +90,7 @@ public sealed class JsonValueReaderTests
     [JsonNumberHandling(JsonNumberHandling.Strict)]
     private sealed record StrictType(int Count);
 
-    [JsonUnmappedMemberHandling(JsonUnmappedMemberHandling.Disallow)]
-    private sealed record Closed(int Id)
+    private sealed record Numbered(int Id)
     {
         public int Next => Id + 1;
     }
