@@ -66,6 +66,8 @@ public sealed class LoneInstanceTests : InFolder
         {
             NodeName = name, StorePath = Path.Combine(Folder, $"{name}.db"),
             AloneAfter = aloneAfter ?? TimeSpan.FromHours(1),
+            // The last node waits this long for a peer to take its message, and none comes.
+            LeaveTimeout = aloneAfter is null ? settings.LeaveTimeout : TimeSpan.FromSeconds(4),
         }));
     }
 }

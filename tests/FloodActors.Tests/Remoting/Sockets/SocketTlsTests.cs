@@ -42,8 +42,8 @@ public class SocketTlsTests : InFolder
         await outbound.Receives(frames.Length);
         outbound.Close();
         await Task.WhenAll(inbound.Ended(), outbound.Ended());
-        Assert.Equal(frames, inbound.Frames);
-        Assert.Equal(frames, outbound.Frames);
+        inbound.AssertReceived(frames);
+        outbound.AssertReceived(frames);
     }
 
     /// <summary>

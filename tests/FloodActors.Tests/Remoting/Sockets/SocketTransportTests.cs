@@ -48,7 +48,7 @@ public class SocketTransportTests
         Assert.False(outbound.Handle.Write(ByteString.CopyFrom(1)));
         var inbound = await there.Next();
         await inbound.Ended();
-        Assert.Equal(frames, inbound.Frames);
+        inbound.AssertReceived(frames);
         await outbound.Ended();
     }
 
@@ -66,7 +66,7 @@ public class SocketTransportTests
         await Eventually.Holds(() => ((SocketTransport)here.Transport).Connections == 0, "no connection remains");
         var inbound = await there.Next();
         await inbound.Ended();
-        Assert.Equal(frames, inbound.Frames);
+        inbound.AssertReceived(frames);
     }
 
     [Theory, MemberData(nameof(Pairs))]
@@ -179,8 +179,8 @@ public class SocketTransportTests
         var frames = Frames(200, 127_996);
         await Task.WhenAll(outbound.Send(frames), inbound.Send(frames));
         await Task.WhenAll(outbound.Receives(frames.Length), inbound.Receives(frames.Length));
-        Assert.Equal(frames, inbound.Frames);
-        Assert.Equal(frames, outbound.Frames);
+        inbound.AssertReceived(frames);
+        outbound.AssertReceived(frames);
         Assert.Equal((0, 0), (outbound.Ends, inbound.Ends));
     }
 

@@ -157,6 +157,10 @@ internal sealed class FrameRecordingConnection(AssociationHandle handle) : IHand
 
     public Task Receives(int count) => Eventually.Holds(() => Frames.Count >= count, $"{count} frames arrive");
 
+    /// <summary>Compares the frames as spans, because xUnit takes seconds for a megabyte in nested arrays.</summary>
+    public void AssertReceived(byte[][] frames) =>
+        Assert.Equal(frames, Frames, (expected, actual) => expected.AsSpan().SequenceEqual(actual));
+
     public Task Ended() => Eventually.Holds(() => HasEnded, "the connection ends");
 
     public void Close() => handle.Disassociate("the test wants it", NoLogger.Instance);
