@@ -14,8 +14,15 @@ public sealed class NuGetFeedFixture : InFolder, IAsyncLifetime
 
     private string Cache => Path.Combine(Folder, "cache");
 
+    /// <summary>Links to the third-party packages in the user's cache, which need no second download.</summary>
+    private string ThirdParty => Path.Combine(Folder, "third-party");
+
     public async Task InitializeAsync()
     {
+        Directory.CreateDirectory(ThirdParty);
+        foreach (var package in new DirectoryInfo(Dotnet.UserPackageCache).GetDirectories()
+            .Where(package => !package.Name.StartsWith("FloodActors", StringComparison.OrdinalIgnoreCase)))
+            Directory.CreateSymbolicLink(Path.Combine(ThirdParty, package.Name), package.FullName);
         await Dotnet.RunAsync(
             Repository.Root, Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? "",
             "dotnet", "pack", "FloodActors.sln", "--no-build", "-c", RepositoryLayout.Configuration, "-o", Feed,
@@ -40,6 +47,9 @@ public sealed class NuGetFeedFixture : InFolder, IAsyncLifetime
               <packageSources>
                 <add key="packed" value="{Feed}" />
               </packageSources>
+              <fallbackPackageFolders>
+                <add key="third-party" value="{ThirdParty}" />
+              </fallbackPackageFolders>
             </configuration>
             """);
         return folder;

@@ -9,6 +9,10 @@ public static class Dotnet
     /// <summary>A program that runs longer than this is killed, so that the test fails instead of hanging.</summary>
     private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
 
+    /// <summary>The folder into which the user's own builds restore packages.</summary>
+    public static string UserPackageCache { get; } = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
+        ?? Path.Combine(Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
+
     /// <summary>Runs a command and throws unless it succeeds.</summary>
     /// <returns>The combined stdout and stderr.</returns>
     public static Task<string> RunAsync(

@@ -32,12 +32,10 @@ public static class ProgramOfRelease
             </Project>
             """);
         // The release's packages go into a private cache. Third-party packages come from the user's cache.
-        var users = Environment.GetEnvironmentVariable("NUGET_PACKAGES") ?? Path.Combine(
-            Environment.GetFolderPath(Environment.SpecialFolder.UserProfile), ".nuget", "packages");
         var built = Path.Combine(folder, "out");
         await Dotnet.RunAsync(
             folder, Path.Combine(folder, "packages"), "dotnet", "build", "--nologo", "-v", "q", "-c", "Release",
-            $"-p:RestoreFallbackFolders={users}", "-o", built);
+            $"-p:RestoreFallbackFolders={Dotnet.UserPackageCache}", "-o", built);
         return Path.Combine(built, "Earlier.dll");
     }
 }
