@@ -13,7 +13,7 @@ public sealed class ConsumerGroupCompatibilityTests : InFolder
 
     private readonly ConcurrentQueue<(string Node, string Order)> _handled = new();
 
-    public static TheoryData<string> Versions => [.. Release.All.Select(release => release.Version)];
+    public static TheoryData<string> Versions => [.. Release.Selected.Select(release => release.Version)];
 
     [ReleaseTheory]
     [MemberData(nameof(Versions))]

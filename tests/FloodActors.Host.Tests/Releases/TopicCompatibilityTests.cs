@@ -8,7 +8,7 @@ namespace FloodActors.Host.Tests;
 [Trait("Stage", "Compatibility")]
 public sealed class TopicCompatibilityTests : InFolder
 {
-    public static TheoryData<string> Versions => [.. Release.All.Select(release => release.Version)];
+    public static TheoryData<string> Versions => [.. Release.Selected.Select(release => release.Version)];
 
     [ReleaseTheory]
     [MemberData(nameof(Versions))]

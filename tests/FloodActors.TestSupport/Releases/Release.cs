@@ -35,6 +35,18 @@ public sealed class Release
     public static IReadOnlyList<Release> Published { get; } =
         All.Where(release => !release.Version.Contains('-', StringComparison.Ordinal)).ToList();
 
+    /// <summary>
+    /// The releases whose nodes and programs the slower tests run: the first and the last three, or every release if
+    /// <c>FLOOD_RELEASES</c> is <c>all</c>. Checks of the API and of stores use <see cref="All"/>.
+    /// </summary>
+    public static IReadOnlyList<Release> Selected { get; } =
+        Environment.GetEnvironmentVariable("FLOOD_RELEASES") switch
+        {
+            null or "" => [All[0], .. All.TakeLast(3)],
+            "all" => All,
+            var other => throw new InvalidOperationException($"FLOOD_RELEASES is '{other}'. Use 'all', or unset it."),
+        };
+
     /// <summary>The reason why releases cannot be built on this machine, or null if they can.</summary>
     public static string? Missing { get; } =
         All.Select(release => release.WhyMissing()).FirstOrDefault(why => why != null);

@@ -17,9 +17,23 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
     private const int InvalidOrder = -1;
     private const int OrdersPerProcess = 1_000_000;
 
+    /// <summary>The release that defined the format of the groups' records always runs.</summary>
+    public static TheoryData<string, bool> Upgrades
+    {
+        get
+        {
+            var upgrades = new TheoryData<string, bool> { { "0.2.0-main.3", true }, { "0.2.0-main.3", false } };
+            foreach (var release in Release.Selected.Where(release => release.Version == "0.2.0-main.4"))
+            {
+                upgrades.Add(release.Version, true);
+                upgrades.Add(release.Version, false);
+            }
+            return upgrades;
+        }
+    }
+
     [ReleaseTheory]
-    [InlineData("0.2.0-main.3", true), InlineData("0.2.0-main.3", false)]
-    [InlineData("0.2.0-main.4", true), InlineData("0.2.0-main.4", false)]
+    [MemberData(nameof(Upgrades))]
     public async Task A_rolling_upgrade_loses_and_repeats_nothing_and_keeps_the_dead_letters(
         string version, bool hasQuorum)
     {
