@@ -3,6 +3,7 @@ results=$PWD/artifacts/ci
 mkdir -p "$results"
 passed=0 retried=0
 timeout_minutes=30
+dotnet=dotnet # the command that runs tests
 project_count=$(ls tests/*/*.Tests.csproj | wc -l) # each writes one result file in a run
 failed=() # the names of failed tests and checks
 skipped=() # the checks that could not run, each with its reason
@@ -25,6 +26,12 @@ aborted() {
     || grep -h -A1 '<RunInfo [^>]*outcome="Error"' "$results/$1"/*.trx | grep '<Text>' | grep -v '\[FAIL\]</Text>'
 }
 
+# ran_on RUN VERSION: succeeds if every test process of a run and of its retry has reported that major version of .NET.
+ran_on() {
+  [ "$(cat "$results/$1"{,-retry}/*.trx 2>/dev/null | sed -nE 's/.*VSTest Adapter .* \.NET ([0-9]+).*/\1/p' \
+    | sort -u)" = "$2" ]
+}
+
 # class_durations RUN: lists the summed seconds and the number of tests of each class, slowest first.
 class_durations() {
   test_results "$1" \
@@ -44,7 +51,7 @@ run_tests() {
 # stopped after $timeout_minutes. --blame-hang would cost 2.5 s of CPU time for each project.
 dotnet_test() {
   rm -rf "${results:?}/$1" "$results/$1-retry"
-  dotnet test "${@:2}" --no-build --logger trx --results-directory "$results/$1" -- xUnit.DiagnosticMessages=true \
+  $dotnet test "${@:2}" --no-build --logger trx --results-directory "$results/$1" -- xUnit.DiagnosticMessages=true \
     xUnit.LongRunningTestSeconds=600 RunConfiguration.TestSessionTimeout=$((timeout_minutes * 60000))
 }
 
@@ -73,7 +80,7 @@ retry_failures() {
   # The filter selects whole theories, and all deployments together take several minutes.
   deployments=$(outcomes "$1" Failed | sed -nE 's/^FloodActors\.Deployments\.DeploymentTests.*&quot;(.*)&quot;.*/\1/p')
   while read -r assembly; do
-    FLOOD_DEPLOYMENTS=$(paste -sd, <<<"$deployments") timeout -k 10 600 dotnet test "$assembly" --filter "$filter" \
+    FLOOD_DEPLOYMENTS=$(paste -sd, <<<"$deployments") timeout -k 10 600 $dotnet test "$assembly" --filter "$filter" \
       --logger trx --results-directory "$results/$1-retry" -- xUnit.ParallelizeTestCollections=false </dev/null
   done < <(grep -lZ 'outcome="Failed"' "$results/$1"/*.trx | xargs -0 grep -oh 'codeBase="[^"]*' | cut -c11- | sort -u)
   while read -r test; do

@@ -4,12 +4,15 @@ name: CI
   push:
     branches: [main]
   pull_request:
+  schedule:
+    - cron: "17 3 * * 1"
+  workflow_dispatch:
 
 permissions:
   contents: read
 
 concurrency:
-  group: ${{ github.workflow }}-${{ github.ref }}
+  group: ${{ github.workflow }}-${{ github.event_name }}-${{ github.ref }}
   cancel-in-progress: true
 
 jobs:
@@ -20,10 +23,13 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        stage: [lint, build, default, integration, compatibility, deployment, containers, docs]
+        stage: [lint, build, default, integration, deployment, net11, compatibility, containers, docs]
     env:
       XDG_CACHE_HOME: /tmp/cache
       FLOOD_RESTART_DOCKER: systemctl restart docker
+      # The weekly run and a manual one start the nodes of every earlier release.
+      FLOOD_RELEASES: >-
+        ${{ (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch') && 'all' || '' }}
     steps:
       - uses: actions/checkout@v5
         with:
@@ -46,7 +52,7 @@ jobs:
       # The stages install packages and create network namespaces, which needs root.
       # Name each variable that they need, because sudo-rs ignores a bare --preserve-env.
       - run: >-
-          sudo --preserve-env=HOME,DOTNET_ROOT,XDG_CACHE_HOME,FLOOD_RESTART_DOCKER
+          sudo --preserve-env=HOME,DOTNET_ROOT,XDG_CACHE_HOME,FLOOD_RESTART_DOCKER,FLOOD_RELEASES
           env "PATH=$PATH" .ci/run ${{ matrix.stage }}
       - uses: actions/upload-artifact@v6
         if: ${{ !cancelled() }}
