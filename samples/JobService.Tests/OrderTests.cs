@@ -1,0 +1,71 @@
+using System.Net.Http.Json;
+using FloodActors;
+using FloodActors.Hosting;
+using Microsoft.AspNetCore.Mvc.Testing;
+using Microsoft.AspNetCore.TestHost;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Time.Testing;
+using Xunit;
+
+namespace JobService.Tests;
+
+public sealed class OrderTests : IAsyncLifetime
+{
+    private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory();
+    private readonly FakeTimeProvider _clock = new(DateTimeOffset.UtcNow);
+    private readonly WebApplicationFactory<Program> _app;
+    private readonly HttpClient _client;
+
+    public OrderTests()
+    {
+        _app = new WebApplicationFactory<Program>().WithWebHostBuilder(web => web
+            .UseSetting("Flood:Isolated", "true")
+            .UseSetting("ConnectionStrings:Shop", $"Data Source={_folder.FullName}/shop.db;Pooling=False")
+            .ConfigureTestServices(services => services.AddSingleton<TimeProvider>(_clock)));
+        _client = _app.CreateClient();
+    }
+
+    [Fact]
+    public async Task Unpaid_invoice_is_overdue_after_14_days_and_not_before()
+    {
+        await _client.PostAsJsonAsync("/orders", new Order(1, "Ann"));
+
+        Assert.Equal("open", await StateAfterAsync(days: 13));
+        Assert.Equal("overdue", await StateAfterAsync(days: 1));
+    }
+
+    [Fact]
+    public async Task Paid_invoice_does_not_become_overdue()
+    {
+        await _client.PostAsJsonAsync("/orders", new Order(1, "Ann"));
+        await _client.PostAsJsonAsync("/payments", new Payment(1));
+
+        Assert.Equal("paid", await StateAfterAsync(days: 14));
+    }
+
+    [Fact]
+    public async Task Order_without_a_customer_becomes_a_dead_letter()
+    {
+        await _client.PostAsJsonAsync("/orders", new Order(1, ""));
+        await _app.Services.WhenFloodIdleAsync();
+
+        var groups = await _app.Services.GetRequiredService<Flood>().GetGroupsAsync();
+        Assert.Equal(1, groups.Single(group => group.Name == "billing").DeadLetters);
+    }
+
+    public Task InitializeAsync() => Task.CompletedTask;
+
+    public async Task DisposeAsync()
+    {
+        await _app.DisposeAsync();
+        _folder.Delete(recursive: true);
+    }
+
+    private async Task<string> StateAfterAsync(int days)
+    {
+        await _app.Services.WhenFloodIdleAsync();
+        _clock.Advance(TimeSpan.FromDays(days));
+        await _app.Services.WhenFloodIdleAsync();
+        return Assert.Single((await _client.GetFromJsonAsync<Invoice[]>("/invoices"))!).State;
+    }
+}
