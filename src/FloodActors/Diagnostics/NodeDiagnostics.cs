@@ -158,8 +158,8 @@ internal sealed class NodeDiagnostics(
         log.Warning(
             "A message from {Origin} in the topic '{Topic}' does not fit {Type}: {Reason}. It is delivered with "
                 + "default values for the missing members. Keep the old name of a renamed member with "
-                + "[JsonPropertyName], and give each type its own topic. Further occurrences are counted in "
-                + "flood.messages.mismatched and not logged",
+                + "[JsonPropertyName], list related types on a base type, and give unrelated types their own topics. "
+                + "Further occurrences are counted in flood.messages.mismatched and not logged",
             message.Origin, message.Topic, type, reason);
     }
 
