@@ -7,16 +7,20 @@
     - href: concepts/how-it-works.md
     - href: concepts/guarantees.md
     - href: concepts/terminology.md
-- name: Messaging
+- name: A service
+  items:
+    - href: guides/consumer-groups.md
+    - href: guides/outbox.md
+    - href: guides/scheduling.md
+    - href: guides/change-an-event.md
+    - href: guides/incidents.md
+    - href: guides/dead-letters.md
+- name: More messaging
   items:
     - href: guides/publish-subscribe.md
     - href: guides/validators.md
     - href: guides/replicated-maps.md
     - href: guides/durable-subscriptions.md
-    - href: guides/consumer-groups.md
-    - href: guides/dead-letters.md
-    - href: guides/outbox.md
-    - href: guides/scheduling.md
     - href: guides/singletons.md
     - href: guides/presence-and-queries.md
 - name: Integration
@@ -69,6 +73,8 @@
     - href: internals/consumer-groups.md
     - href: internals/lifecycle.md
     - href: internals/adapters.md
+    - href: internals/resuming.md
+    - href: internals/serialization.md
     - href: internals/json-codec.md
     - href: internals/cli.md
     - href: internals/settings.md

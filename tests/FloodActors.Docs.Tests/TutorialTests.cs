@@ -6,7 +6,8 @@ namespace FloodActors.Docs.Tests;
 
 /// <summary>
 /// Follows the tutorial with real processes: pastes its code, runs its commands, and obeys or checks the comments in
-/// its shell blocks. A text block is the output of the preceding command.
+/// its shell blocks. A text block is the output of the preceding command. The incident guide then repairs the
+/// tutorial's dead letter.
 /// </summary>
 [Trait("Tier", "Integration")]
 public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetime
@@ -18,6 +19,7 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
     private readonly List<TutorialTerminal> _started = [];
     private readonly SortedDictionary<string, (string Command, TutorialTerminal Terminal)> _instances = [];
     private readonly List<string> _expectedLines = [];
+    private bool _isFixed;
     private string _lastCommand = "";
     private string _lastOutput = "";
 
@@ -39,6 +41,7 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
             else foreach (var line in block.Text.TrimEnd().Split('\n')) await FollowAsync(line);
         }
 
+        await FollowIncidentGuideAsync(ports["4053"]);
         await StopBothAsync();
         // No restart and no other instance may have repeated a line.
         Assert.NotEmpty(_expectedLines);
@@ -56,6 +59,23 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
             log.WriteLine($"----\n{terminal.Output}");
         }
         _workspace.Dispose();
+    }
+
+    private async Task FollowIncidentGuideAsync(int node)
+    {
+        var commands = MarkdownPageReader.Blocks("docs/guides/incidents.md")
+            .SelectMany(block => block.Text.TrimEnd().Split('\n')).Select(line => line.Split('#')[0]);
+        foreach (var command in commands)
+        {
+            if (command.StartsWith("flood retry", StringComparison.Ordinal))
+            {
+                _isFixed = true;
+                await FollowAsync("# Stop both instances, and start them again");
+            }
+            Assert.DoesNotContain(_started, terminal => terminal.Count("Invoiced order 4") > 0);
+            await FollowAsync($"{command} --node {node}");
+        }
+        await FollowAsync("# One instance prints: Invoiced order 4");
     }
 
     private async Task FollowAsync(string line)
@@ -94,10 +114,6 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
                 _expectedLines.Add(expected);
                 await _instances[number].Terminal.WaitForAsync(expected);
                 break;
-            case ["#", "Each", "instance", "prints:", ..]:
-                _expectedLines.AddRange(Enumerable.Repeat(expected, _instances.Count));
-                foreach (var (_, terminal) in _instances.Values) await terminal.WaitForAsync(expected);
-                break;
             case ["#", "One", "instance", "prints:", ..]:
                 _expectedLines.Add(expected);
                 await Eventually.Holds(() => _started.Exists(terminal => terminal.Count(expected) > 0), line);
@@ -110,7 +126,8 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
 
     private async Task StartAsync(string number, string command)
     {
-        if (!command.Contains("--no-build")) _workspace.BuildService(_program.Source);
+        var source = _isFixed ? _program.Source.Replace("Customer == \"\"", "Customer is null") : _program.Source;
+        if (!command.Contains("--no-build")) _workspace.BuildService(source);
         var terminal = _workspace.Start($"dotnet bin/Orders.dll {command.Split(" -- ")[1]}");
         _started.Add(terminal);
         _instances[number] = (command, terminal);

@@ -27,6 +27,7 @@ internal sealed class TutorialWorkspace : IDisposable
     public void BuildTest(string test) => Build("Orders.Tests", [test, """
         global using System;
         global using System.Collections.Generic;
+        global using System.IO;
         global using System.Linq;
         global using System.Threading.Tasks;
         global using Xunit;

@@ -3,7 +3,7 @@ using FloodActors.AspNetCore;
 using FloodActors.Hosting;
 using Microsoft.AspNetCore.Builder;
 
-/// <summary>The service of docs/getting-started.md, without its console output, for the screenshots.</summary>
+/// <summary>An order service with a map and a singleton task, for the screenshots.</summary>
 internal static class TutorialService
 {
     public static WebApplication Build(WebApplicationBuilder builder)
