@@ -79,7 +79,7 @@
     - href: internals/cli.md
     - href: internals/settings.md
     - href: internals/defences.md
-    - href: internals/akka-assumptions.md
+    - href: internals/library-internals.md
     - href: internals/simulator.md
     - href: internals/deployment-checker.md
     - href: internals/benchmarking.md
