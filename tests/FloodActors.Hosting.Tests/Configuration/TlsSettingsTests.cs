@@ -109,7 +109,7 @@ public sealed partial class TlsSettingsTests : InFolder, IAsyncLifetime
         using var client = await ConnectAsync(await StartAsync("node"));
         await using var tls = new SslStream(client.GetStream());
         var error = await Assert.ThrowsAsync<AuthenticationException>(() => tls.AuthenticateAsClientAsync("node"));
-        Assert.Contains("Chain", error.Message);
+        Assert.Contains("Chain", error.GetBaseException().Message);
     }
 
     [UnixFact]
