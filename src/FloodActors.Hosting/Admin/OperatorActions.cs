@@ -58,11 +58,11 @@ internal static class OperatorActions
 
     /// <summary>
     /// Cancels a scheduled message, and returns false if there is none. A node without a store, such as the CLI's,
-    /// refuses to cancel an unknown id, so such a node first checks that the message is scheduled.
+    /// refuses cancellations until it has received a schedule, so it first checks that the message is scheduled.
     /// </summary>
     private static async Task<bool> CancelAsync(Flood flood, string topic, string id) =>
         (flood.Settings.StorePath.Length > 0
-            || (await flood.GetScheduledAsync().ConfigureAwait(false)).Any(one => one.Id == id && one.Topic == topic))
+            || (await flood.GetScheduledAsync(topic, id).ConfigureAwait(false)).Count > 0)
         && await flood.CancelScheduledAsync(topic, id).ConfigureAwait(false);
 
     /// <summary>Rejects unknown fields, because a misspelt duration or topic would widen a pause.</summary>

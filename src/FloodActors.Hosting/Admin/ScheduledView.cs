@@ -14,8 +14,7 @@ internal static class ScheduledView
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var (topic, id, find, limit, after) = (query.Topic, query["id"], query.Find, query.Limit, query.After);
-        var all = (await flood.GetScheduledAsync(cancellation).ConfigureAwait(false))
-            .Where(one => (topic is null || one.Topic == topic) && (id is null || one.Id == id)).ToList();
+        var all = await flood.GetScheduledAsync(topic, id, cancellation).ConfigureAwait(false);
         var start = all.TakeWhile(one => string.CompareOrdinal(KeyOf(one), after) <= 0).Count();
         var maxBytes = id is null ? ListQuery.MaxPayloadBytes : int.MaxValue;
         List<ScheduledJson> found = [];

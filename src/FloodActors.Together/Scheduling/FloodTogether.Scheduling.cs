@@ -53,13 +53,14 @@ public static partial class FloodTogether
         return wasWaiting;
     }
 
-    /// <summary>Returns the waiting messages, ordered by due time, topic and id.</summary>
+    /// <summary>Returns the waiting messages, ordered by due time, topic and id. Null matches any name.</summary>
     internal static async Task<IReadOnlyList<ScheduledMessage>> GetScheduledAsync(
-        this Flood flood, CancellationToken cancellation = default)
+        this Flood flood, string? topic = null, string? id = null, CancellationToken cancellation = default)
     {
         var messages = await flood.Invoke(node => node.State.Keys.Schedule.Messages.ToArray())
             .WaitAsync(cancellation).ConfigureAwait(false);
-        return [.. messages.OrderBy(message => message.DueTicks)
+        return [.. messages.Where(one => (id is null || one.Id == id) && (topic is null || one.Topic == topic))
+            .OrderBy(message => message.DueTicks)
             .ThenBy(message => message.Topic, StringComparer.Ordinal)
             .ThenBy(message => message.Id, StringComparer.Ordinal)];
     }
