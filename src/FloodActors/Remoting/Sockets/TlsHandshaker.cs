@@ -97,7 +97,7 @@ internal sealed class TlsHandshaker
     {
         var own = _setup.RequireMutualAuthentication ? Credentials : null;
         var tls = new SslStream(connection);
-        await tls.AuthenticateAsClientAsync(
+        var handshake = tls.AuthenticateAsClientAsync(
             new SslClientAuthenticationOptions
             {
                 TargetHost = remote.Host.Trim('[', ']'),
@@ -108,7 +108,8 @@ internal sealed class TlsHandshaker
                 RemoteCertificateValidationCallback = (_, certificate, chain, errors) =>
                     _validate(certificate as X509Certificate2, chain, remote.ToString(), errors, _log),
             },
-            cancel).ConfigureAwait(false);
+            cancel);
+        await UnwrapRefusal(handshake).ConfigureAwait(false);
         return tls;
     }
 
@@ -137,7 +138,7 @@ internal sealed class TlsHandshaker
         }
         try
         {
-            await tls.AuthenticateAsServerAsync(options).ConfigureAwait(false);
+            await UnwrapRefusal(tls.AuthenticateAsServerAsync(options)).ConfigureAwait(false);
         }
         // A failed TLS negotiation has an inner exception. Without one, the remote side did not send TLS at all.
         catch (AuthenticationException e) when (!hasReachedValidation && e.InnerException is null)
@@ -147,6 +148,19 @@ internal sealed class TlsHandshaker
             throw new AuthenticationException($"{e.Message} {MismatchHint}");
         }
         return tls;
+    }
+
+    /// <summary>Throws a validator's refusal itself, which .NET 11 wraps in an exception without the reason.</summary>
+    private static async Task UnwrapRefusal(Task handshake)
+    {
+        try
+        {
+            await handshake.ConfigureAwait(false);
+        }
+        catch (AuthenticationException e) when (e.InnerException is AuthenticationException refusal)
+        {
+            throw refusal;
+        }
     }
 
     private static CertificateValidationCallback Validator(DotNettySslSetup setup) =>
