@@ -93,7 +93,7 @@ public static class ConsumerActorHosting
     /// <summary>Returns a function that tells how much of the host's shutdown time is left for draining.</summary>
     private static Func<TimeSpan> DrainTime(ActorSystem system, Flood flood)
     {
-        var total = RunningHandlers.HostOptionsOf(HostedFloodRegistry.ServicesOf(system)).ShutdownTimeout;
+        var total = HostOptionsReader.ShutdownTimeout(HostedFloodRegistry.ServicesOf(system));
         if (total < TimeSpan.Zero || total > LongestDrain) total = LongestDrain;
         var reserve = TimeSpan.FromTicks(Math.Min((flood.Settings.LeaveTimeout + StopMargin).Ticks, total.Ticks / 2));
         // Measure the time since shutdown began, because hosted services that stop earlier use up part of the timeout.

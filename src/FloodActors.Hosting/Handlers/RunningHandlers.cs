@@ -6,7 +6,6 @@ using Akka.Hosting;
 using FloodActors.Together.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Options;
 
 namespace FloodActors.Hosting;
 
@@ -70,7 +69,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     /// <summary>The host that <see cref="HandlerStoppingHost"/> decorates, or else the registered one.</summary>
     public IHost? Host { get => field ?? services.GetService<IHost>(); set; }
 
-    public bool ServicesStopConcurrently => HostOptionsOf(services).ServicesStopConcurrently;
+    public bool ServicesStopConcurrently => HostOptionsReader.ServicesStopConcurrently(services);
 
     public IHostedService? WebServer =>
         HostedServices.LastOrDefault(service => service.GetType().Name == OrderedHostedService.WebServerTypeName);
@@ -88,9 +87,6 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         .FirstOrDefault(each => each is IHostedLifecycleService && NeedsTimeToStop(each));
 
     private IHostedService[] HostedServices => field ??= [.. services.GetServices<IHostedService>()];
-
-    public static HostOptions HostOptionsOf(IServiceProvider provider) =>
-        provider.GetService<IOptions<HostOptions>>()?.Value ?? new HostOptions();
 
     public static void AddTo(IServiceCollection services)
     {
@@ -178,7 +174,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     public async Task DrainWithReserveAsync(StopHandler drain, CancellationToken hostDeadline)
     {
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(hostDeadline);
-        var left = HostOptionsOf(services).ShutdownTimeout - _sinceStop.Elapsed; // negative if there is no timeout
+        var left = HostOptionsReader.ShutdownTimeout(services) - _sinceStop.Elapsed; // negative if there is no timeout
         if (left > TimeSpan.Zero) deadline.CancelAfter(left > 2 * ServiceReserve ? left - ServiceReserve : left / 2);
         await drain(deadline.Token).ConfigureAwait(false);
     }
