@@ -14,14 +14,31 @@ namespace FloodActors.Hosting;
 /// public options are found by reflection, because this package does not depend on ASP.NET Core.
 /// </remarks>
 [UnconditionalSuppressMessage("AOT", "IL3050", Justification = "Native AOT is not supported.")]
-internal sealed class AnswersJsonSetup : JsonConverterFactory
+internal sealed class AnswersJsonSetup : JsonConverterFactory, IPostConfigureOptions<object>
 {
-    private const string EndpointOptions = "Microsoft.AspNetCore.Http.Json.JsonOptions";
-    private const string ControllerOptions = "Microsoft.AspNetCore.Mvc.JsonOptions";
+    private static readonly PropertyInfo?[] SerializerOptions =
+    [
+        Type.GetType("Microsoft.AspNetCore.Http.Json.JsonOptions, Microsoft.AspNetCore.Http.Extensions")
+            ?.GetProperty("SerializerOptions"),
+        Type.GetType("Microsoft.AspNetCore.Mvc.JsonOptions, Microsoft.AspNetCore.Mvc.Core")
+            ?.GetProperty("JsonSerializerOptions"),
+    ];
 
-    /// <summary>Registers an open generic service, because naming the options would load their assemblies.</summary>
-    public static void AddTo(IServiceCollection services) =>
-        services.TryAddEnumerable(ServiceDescriptor.Singleton(typeof(IPostConfigureOptions<>), typeof(Installer<>)));
+    public static void AddTo(IServiceCollection services)
+    {
+        foreach (var options in SerializerOptions.Select(property => property?.DeclaringType).OfType<Type>())
+            services.TryAddEnumerable(ServiceDescriptor.Singleton(
+                typeof(IPostConfigureOptions<>).MakeGenericType(options), new AnswersJsonSetup()));
+    }
+
+    public void PostConfigure(string? name, object options)
+    {
+        var property = SerializerOptions.First(one => one?.DeclaringType?.IsInstanceOfType(options) == true)!;
+        // An application that has its own converter for nodes keeps its own keys.
+        if (property.GetValue(options) is JsonSerializerOptions { IsReadOnly: false, Converters: var converters }
+            && !converters.Any(converter => converter.CanConvert(typeof(FloodNode))))
+            converters.Add(this);
+    }
 
     public override bool CanConvert(Type typeToConvert) =>
         typeToConvert.GenericTypeArguments is [var key, _] && key == typeof(FloodNode)
@@ -31,30 +48,6 @@ internal sealed class AnswersJsonSetup : JsonConverterFactory
     public override JsonConverter CreateConverter(Type typeToConvert, JsonSerializerOptions options) =>
         (JsonConverter)Activator.CreateInstance(
             typeof(AnswersWriter<>).MakeGenericType(typeToConvert.GenericTypeArguments[1]))!;
-
-    /// <summary>Returns the property with the serializer's options, or null for any other class of options.</summary>
-    /// <remarks>The constant type names tell the trimmer which properties to keep.</remarks>
-    private static PropertyInfo? SerializerOptionsOf(Type options) => options.FullName switch
-    {
-        EndpointOptions =>
-            Type.GetType($"{EndpointOptions}, Microsoft.AspNetCore.Http.Extensions")?.GetProperty("SerializerOptions"),
-        ControllerOptions =>
-            Type.GetType($"{ControllerOptions}, Microsoft.AspNetCore.Mvc.Core")?.GetProperty("JsonSerializerOptions"),
-        _ => null,
-    };
-
-    private sealed class Installer<TOptions> : IPostConfigureOptions<TOptions>
-        where TOptions : class
-    {
-        public void PostConfigure(string? name, TOptions options)
-        {
-            // If the application has a converter for FloodNode, that converter writes the keys of the dictionaries.
-            if (SerializerOptionsOf(typeof(TOptions))?.GetValue(options)
-                    is JsonSerializerOptions { IsReadOnly: false, Converters: var converters }
-                && !converters.Any(converter => converter.CanConvert(typeof(FloodNode))))
-                converters.Add(new AnswersJsonSetup());
-        }
-    }
 
     /// <summary>Writes each key as <c>NAME (ADDRESS)</c>, because names need not be unique.</summary>
     private sealed class AnswersWriter<T> : JsonConverter<IReadOnlyDictionary<FloodNode, T>>

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace Guides;
 
-/// <summary>A worker service that delivers one message, and then prints the assemblies that it has loaded.</summary>
+/// <summary>A worker service that delivers one message.</summary>
 internal static class FirstDeliveryProgram
 {
     public const string Name = "first-delivery";
@@ -22,7 +22,6 @@ internal static class FirstDeliveryProgram
         await host.Services.GetRequiredService<IFloodPublisher>().PublishAsync("greetings", "hello");
 
         Console.WriteLine($"Delivered {await delivered.Task}; dynamic code: {RuntimeFeature.IsDynamicCodeSupported}");
-        foreach (var assembly in AppDomain.CurrentDomain.GetAssemblies()) Console.WriteLine($"Loaded {assembly}");
         await host.StopAsync();
     }
 
