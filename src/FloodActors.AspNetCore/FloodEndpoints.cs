@@ -50,8 +50,7 @@ public static class FloodEndpoints
             if (page.IsValueCreated) _ = page.Value.DisposeAsync().AsTask();
         });
         var group = endpoints.MapGroup(path);
-        var isAtRoot = endpoints is not RouteGroupBuilder && path is "" or "/";
-        NodeHttpEndpoints.Map(group, () => page.Value, LocalOnlyAccessPolicy.Guard, sharesApiPath: isAtRoot);
+        NodeHttpEndpoints.Map(group, () => page.Value, LocalOnlyAccessPolicy.Guard);
         return group;
     }
 

@@ -38,10 +38,8 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
     /// <param name="routes">The route builder.</param>
     /// <param name="page">Returns the endpoints' state; called for each request.</param>
     /// <param name="guard">Runs before each handler, and may write a response instead of calling the handler.</param>
-    /// <param name="sharesApiPath">Whether <c>/api</c> is the application's own, and not below a prefix.</param>
     public static void Map(
-        IEndpointRouteBuilder routes, Func<NodeHttpEndpoints> page, Func<HttpContext, Func<Task>, Task> guard,
-        bool sharesApiPath = false)
+        IEndpointRouteBuilder routes, Func<NodeHttpEndpoints> page, Func<HttpContext, Func<Task>, Task> guard)
     {
         var allowed = new Dictionary<string, string>(StringComparer.OrdinalIgnoreCase);
         MapRead("/", (here, context) => here.ShowAsync(context));
@@ -62,8 +60,14 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         MapRoute("/api/events", (here, context) => here._api.Events(context), HttpMethods.Get);
         MapRoute("/api/page", (here, context) => here._api.Page(context), HttpMethods.Get);
         MapRoute("/api/messages", (here, context) => here._api.Append(context), HttpMethods.Post);
-        // Earlier releases left the following paths to the application, so its routes take precedence.
-        if (sharesApiPath) routes = routes.MapGroup("").WithOrder(int.MaxValue - 1);
+        // Earlier releases left the following paths to the application. Its routes therefore take precedence, unless
+        // the dashboard has a prefix. Only the final pattern shows that, because any enclosing group can add one.
+        routes = routes.MapGroup("");
+        ((IEndpointConventionBuilder)routes).Add(endpoint =>
+        {
+            if (endpoint is RouteEndpointBuilder { RoutePattern.RawText: { } path } route && allowed.ContainsKey(path))
+                route.Order = int.MaxValue - 1;
+        });
         // This POST changes nothing. If the application or a proxy denies it, the dashboard hides its actions.
         MapRoute(
             "/api/page/access",

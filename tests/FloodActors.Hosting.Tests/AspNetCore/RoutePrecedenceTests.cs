@@ -9,6 +9,7 @@ public sealed class RoutePrecedenceTests
 {
     [Theory]
     [InlineData("/", "/api/history"), InlineData("/flood/", "/{**rest}"), InlineData("/ops/", "/{**rest}", true)]
+    [InlineData("/", "/api/history", true)]
     public async Task Application_and_dashboard_both_answer(string dashboard, string route, bool isGroup = false)
     {
         var builder = WebApplication.CreateSlimBuilder().OnLoopback();
