@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Reflection;
+using System.Reflection.Emit;
 using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -16,11 +17,13 @@ internal delegate T JsonBodyReader<out T>(ReadOnlySpan<byte> json);
 /// <see cref="JsonSerializer"/> accepts any order, and spends much of its time on finding and buffering the members.
 /// Unknown members, which a newer version of the type may add at any position, are skipped.
 /// </summary>
-[RequiresDynamicCode("Instantiates a generic reader for each type.")]
+[RequiresDynamicCode("Emits a method for each type.")]
 internal sealed class OrderedJsonReader(JsonSerializerOptions options)
 {
     // A type's entry is null while its reader is being created, so a recursive type is left to the serializer.
     private readonly Dictionary<Type, ValueReader?> _readers = [];
+
+    private delegate object Constructor(ref Utf8JsonReader reader);
 
     /// <summary>Returns null unless the contract is an object of scalars, lists and other such objects.</summary>
     /// <param name="type">A contract that its options have cached, and that has only built-in converters.</param>
@@ -85,11 +88,13 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
                     && parameter.Position == index && parameters[index].ParameterType == property.PropertyType
                 : property is { AssociatedParameter: null, Set: not null };
             if (!isBound || !IsPlain(type, property) || ReaderOf(property.PropertyType) is not { } value) return null;
-            members.Add(new Member(property, unknown, value));
+            members.Add(value.CreateMember(property, unknown));
         }
-        return members.Count < parameters.Length ? null : Create(
-            typeof(ObjectReader<>).MakeGenericType(type.Type), type, members[..parameters.Length],
-            members[parameters.Length..], unknown);
+        if (members.Count < parameters.Length) return null;
+        var construct = constructor is null
+            ? (ref _) => type.CreateObject!() : Compile(constructor, [.. members[..parameters.Length]]);
+        return Create(
+            typeof(ObjectReader<>).MakeGenericType(type.Type), construct, members[parameters.Length..], unknown);
     }
 
     /// <summary>
@@ -107,6 +112,30 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] Type reader,
         params object[] arguments) => (ValueReader)Activator.CreateInstance(reader, arguments)!;
 
+    /// <summary>Emits a method that reads each argument, and then calls the constructor.</summary>
+    private static Constructor Compile(ConstructorInfo constructor, Member[] arguments)
+    {
+        var type = constructor.DeclaringType!;
+        var method = new DynamicMethod(
+            $"Read{type.Name}", typeof(object), [typeof(Member[]), typeof(Utf8JsonReader).MakeByRefType()],
+            typeof(OrderedJsonReader).Module, skipVisibility: true);
+        var il = method.GetILGenerator();
+        foreach (var parameter in constructor.GetParameters())
+        {
+            var member = typeof(Member<>).MakeGenericType(parameter.ParameterType);
+            il.Emit(OpCodes.Ldarg_0);
+            il.Emit(OpCodes.Ldc_I4, parameter.Position);
+            il.Emit(OpCodes.Ldelem_Ref);
+            il.Emit(OpCodes.Castclass, member);
+            il.Emit(OpCodes.Ldarg_1);
+            il.Emit(OpCodes.Call, member.GetMethod(nameof(Member<>.Read))!);
+        }
+        il.Emit(OpCodes.Newobj, constructor);
+        if (type.IsValueType) il.Emit(OpCodes.Box, type);
+        il.Emit(OpCodes.Ret);
+        return method.CreateDelegate<Constructor>(arguments);
+    }
+
     private sealed class UnknownMemberSkipper(JsonTypeInfo type)
     {
         private readonly HashSet<string> _knownNames =
@@ -120,23 +149,36 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         }
     }
 
-    private sealed class Member(JsonPropertyInfo property, UnknownMemberSkipper unknown, ValueReader value)
+    private abstract class Member(JsonPropertyInfo property, UnknownMemberSkipper unknown)
     {
         private readonly byte[] _name = Encoding.UTF8.GetBytes(property.Name);
 
-        public object? Read(ref Utf8JsonReader reader)
+        public abstract void ReadInto(object owner, ref Utf8JsonReader reader);
+
+        protected void MoveToValue(ref Utf8JsonReader reader)
         {
             while (MoveToName(ref reader) && !reader.ValueTextEquals(_name)) unknown.Skip(ref reader);
             Expect(reader.TokenType == JsonTokenType.PropertyName && reader.Read());
-            return value.ReadBoxed(ref reader);
+        }
+    }
+
+    private sealed class Member<T>(JsonPropertyInfo property, UnknownMemberSkipper unknown, ValueReader<T> value)
+        : Member(property, unknown)
+    {
+        private readonly Action<object, object?>? _set = property.Set;
+
+        public T? Read(ref Utf8JsonReader reader)
+        {
+            MoveToValue(ref reader);
+            return value.Read(ref reader);
         }
 
-        public void ReadInto(object owner, ref Utf8JsonReader reader) => property.Set!(owner, Read(ref reader));
+        public override void ReadInto(object owner, ref Utf8JsonReader reader) => _set!(owner, Read(ref reader));
     }
 
     private abstract class ValueReader
     {
-        public abstract object? ReadBoxed(ref Utf8JsonReader reader);
+        public abstract Member CreateMember(JsonPropertyInfo property, UnknownMemberSkipper unknown);
     }
 
     private abstract class ValueReader<T> : ValueReader
@@ -144,7 +186,8 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         /// <summary>Reads the value that begins at the current token.</summary>
         public abstract T? Read(ref Utf8JsonReader reader);
 
-        public sealed override object? ReadBoxed(ref Utf8JsonReader reader) => Read(ref reader);
+        public sealed override Member CreateMember(JsonPropertyInfo property, UnknownMemberSkipper unknown) =>
+            new Member<T>(property, unknown, this);
     }
 
     private sealed class ScalarReader<T>(JsonTypeInfo type) : ValueReader<T>
@@ -169,20 +212,14 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         }
     }
 
-    private sealed class ObjectReader<T>(
-        JsonTypeInfo type, List<Member> parameters, List<Member> settable, UnknownMemberSkipper unknown)
+    private sealed class ObjectReader<T>(Constructor construct, List<Member> settable, UnknownMemberSkipper unknown)
         : ValueReader<T>
     {
-        private readonly ConstructorInvoker? _constructor = parameters.Count == 0
-            ? null : ConstructorInvoker.Create((ConstructorInfo)type.ConstructorAttributeProvider!);
-
         public override T? Read(ref Utf8JsonReader reader)
         {
             if (reader.TokenType == JsonTokenType.Null && !typeof(T).IsValueType) return default;
             Expect(reader.TokenType == JsonTokenType.StartObject);
-            Span<object?> arguments = parameters.Count == 0 ? [] : new object?[parameters.Count];
-            for (var i = 0; i < arguments.Length; i++) arguments[i] = parameters[i].Read(ref reader);
-            var value = _constructor?.Invoke(arguments) ?? type.CreateObject!();
+            var value = construct(ref reader);
             foreach (var member in settable) member.ReadInto(value, ref reader);
             while (MoveToName(ref reader)) unknown.Skip(ref reader);
             return (T)value;
