@@ -61,7 +61,7 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
         return _readers[type] = contract switch
         {
             not { PolymorphismOptions: null, OnDeserializing: null, OnDeserialized: null } => null,
-            { NumberHandling: not null } => null,
+            _ when IsStricterThanOptions(contract.NumberHandling) => null,
             { Kind: JsonTypeInfoKind.None } when type.IsValueType || type == typeof(string) =>
                 Create(typeof(ScalarReader<>).MakeGenericType(type), contract),
             { Kind: JsonTypeInfoKind.Enumerable, ElementType: { } element }
@@ -97,12 +97,13 @@ internal sealed class OrderedJsonReader(JsonSerializerOptions options)
             typeof(ObjectReader<>).MakeGenericType(type.Type), construct, members[parameters.Length..], unknown);
     }
 
-    /// <summary>
-    /// True if reading the member only replaces its value, and writers normally include it. Only the serializer applies
-    /// the number handling of a member or a type, because a converter sees just the options.
-    /// </summary>
+    /// <summary>A converter sees only the options, so it may accept a number that such a handling forbids.</summary>
+    private bool IsStricterThanOptions(JsonNumberHandling? handling) =>
+        handling?.HasFlag(options.NumberHandling) == false;
+
+    /// <summary>True if reading the member only replaces its value, and writers normally include it.</summary>
     private bool IsPlain(JsonTypeInfo type, JsonPropertyInfo property) =>
-        property is { Get: not null, CustomConverter: null, NumberHandling: null }
+        property is { Get: not null, CustomConverter: null } && !IsStricterThanOptions(property.NumberHandling)
         && (property.AssociatedParameter is not null || options.DefaultIgnoreCondition == JsonIgnoreCondition.Never)
         && property.AttributeProvider?.IsDefined(typeof(JsonIgnoreAttribute), inherit: true) == false
         && (property.ObjectCreationHandling ?? type.PreferredPropertyObjectCreationHandling
