@@ -65,7 +65,8 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         routes = routes.MapGroup("");
         ((IEndpointConventionBuilder)routes).Add(endpoint =>
         {
-            if (endpoint is RouteEndpointBuilder { RoutePattern.RawText: { } path } route && allowed.ContainsKey(path))
+            if (endpoint is RouteEndpointBuilder { RoutePattern.RawText: { } path } route
+                && allowed.ContainsKey(path.TrimStart('~')))
                 route.Order = int.MaxValue - 1;
         });
         // This POST changes nothing. If the application or a proxy denies it, the dashboard hides its actions.

@@ -9,7 +9,7 @@ public sealed class RoutePrecedenceTests
 {
     [Theory]
     [InlineData("/", "/api/history"), InlineData("/flood/", "/{**rest}"), InlineData("/ops/", "/{**rest}", true)]
-    [InlineData("/", "/api/history", true)]
+    [InlineData("/", "/api/history", true), InlineData("~/", "/api/history")]
     public async Task Application_and_dashboard_both_answer(string dashboard, string route, bool isGroup = false)
     {
         var builder = WebApplication.CreateSlimBuilder().OnLoopback();
@@ -21,7 +21,7 @@ public sealed class RoutePrecedenceTests
         using var http = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };
 
         Assert.Equal("application", await http.GetStringAsync("/api/history"));
-        Assert.Contains("\"maps\"", await http.GetStringAsync($"{dashboard}api/maps"));
+        Assert.Contains("\"maps\"", await http.GetStringAsync($"{dashboard.TrimStart('~')}api/maps"));
         await app.StopAsync();
     }
 }
