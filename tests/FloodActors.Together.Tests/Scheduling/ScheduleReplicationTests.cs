@@ -35,7 +35,8 @@ public sealed class ScheduleReplicationTests : InFolder
         }.Start();
         await PauseSchedulerAsync(node);
         await node.Orders.ScheduleAsync(new Order(1, "ann"), DateTimeOffset.UtcNow);
-        await node.Orders.PublishAsync(new Order(2, "ann"));
+        // A small message would share its row with later ones, and expire only with them.
+        await node.Orders.PublishAsync(new Order(2, new string('x', 100_000)));
         await node.WhenRetentionHasDeletedOrdersAsync();
         await node.DisposeAsync();
 
