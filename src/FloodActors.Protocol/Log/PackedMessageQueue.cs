@@ -94,13 +94,14 @@ internal sealed class PackedMessageQueue
         while (SpareBytes > Math.Max(0, maxBytes)) PopSpare();
     }
 
-    // Chunks grow with the queue, so that a quiet node stays small. A chunk has room for at least 12 messages of the
-    // current length, which limits the unused space at its end. A new chunk is a quarter larger than necessary, so that
-    // it can still be reused if the queue grows a little.
+    // New chunks grow with the queue, so that a quiet node stays small. A chunk has room for at least 12 messages of
+    // the current length, which limits the unused space at its end. A new chunk is a quarter larger than necessary, so
+    // that it can be reused for somewhat longer messages.
     private void AddChunk(int messageLength)
     {
-        var size = (int)Math.Clamp(Math.Max(_usedBytes / 64, 12 * messageLength), MinChunkBytes, MaxChunkBytes);
-        while (_spares.TryPeek(out var spare) && spare.Bytes.Length < size) PopSpare();
+        var minSize = Math.Clamp(12 * messageLength, MinChunkBytes, MaxChunkBytes);
+        var size = (int)Math.Clamp(_usedBytes / 64, minSize, MaxChunkBytes);
+        while (_spares.TryPeek(out var spare) && spare.Bytes.Length < minSize) PopSpare();
         if (_spares.Count > 0) _chunks.Add(PopSpare());
         else LargeAllocation.Run(() => _chunks.Add(new Chunk(size * 5 / 4 / messageLength * messageLength)));
     }

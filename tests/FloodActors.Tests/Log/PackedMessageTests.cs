@@ -27,6 +27,30 @@ public sealed class PackedMessageTests
         Assert.Equal(0, log.SpareBytes);
     }
 
+    [Fact]
+    public void Refilled_window_reuses_its_chunks_of_every_size()
+    {
+        var queue = new PackedMessageQueue();
+        FillAndEmpty(queue, count: 4000, payloadBytes: 200);
+
+        var before = GC.GetAllocatedBytesForCurrentThread();
+        FillAndEmpty(queue, count: 4000, payloadBytes: 200);
+
+        Assert.InRange(GC.GetAllocatedBytesForCurrentThread() - before, 0, queue.SpareBytes / 100);
+    }
+
+    [Fact]
+    public void Chunks_that_are_too_small_for_longer_messages_are_replaced()
+    {
+        PackedMessageQueue used = new(), fresh = new();
+        FillAndEmpty(used, count: 4000, payloadBytes: 200);
+
+        FillAndEmpty(used, count: 10, payloadBytes: 10_000);
+        FillAndEmpty(fresh, count: 10, payloadBytes: 10_000);
+
+        Assert.Equal(fresh.SpareBytes, used.SpareBytes);
+    }
+
     [Theory, InlineData(1), InlineData(2), InlineData(3)]
     public void Log_returns_equal_messages_however_packing_and_removal_interleave(int seed)
     {
@@ -78,6 +102,15 @@ public sealed class PackedMessageTests
         var first = new WeakReference(node.State.Log[0]);
         for (var i = 1; i < 200; i++) node.Append($"{i}");
         return first;
+    }
+
+    private static void FillAndEmpty(PackedMessageQueue queue, int count, int payloadBytes)
+    {
+        var message = new FloodMessage(
+            default, PayloadKind.Bytes, new byte[payloadBytes], new Origin(1, "a", ""), position: 0, receivedTicks: 0,
+            from: null, hops: 0, decoder: null);
+        for (var i = 0; i < count; i++) queue.Enqueue(message);
+        for (var i = 0; i < count; i++) queue.Dequeue();
     }
 
     private static object? ValueOf(FieldInfo field, FloodMessage message) =>
