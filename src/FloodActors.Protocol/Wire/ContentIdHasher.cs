@@ -1,6 +1,5 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
-using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 
 namespace FloodActors.Wire;
@@ -39,7 +38,6 @@ internal static class ContentIdHasher
         return header.IsEmpty ? id : WithTopic(hash, id, header);
     }
 
-    [SkipLocalsInit]
     private static MessageId WithTopic(ContentIdHash hash, in MessageId id, ReadOnlySpan<byte> header)
     {
         var topic = MessageHeader.TopicOf(header);
