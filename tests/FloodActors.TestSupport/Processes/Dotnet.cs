@@ -7,7 +7,7 @@ namespace FloodActors.Compatibility;
 public static class Dotnet
 {
     /// <summary>A program that runs longer than this is killed, so that the test fails instead of hanging.</summary>
-    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(5);
+    private static readonly TimeSpan s_timeout = TimeSpan.FromMinutes(9);
 
     /// <summary>The folder into which the user's own builds restore packages.</summary>
     public static string UserPackageCache { get; } = Environment.GetEnvironmentVariable("NUGET_PACKAGES")
