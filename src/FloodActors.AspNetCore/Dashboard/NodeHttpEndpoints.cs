@@ -65,6 +65,7 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         routes = routes.MapGroup("");
         ((IEndpointConventionBuilder)routes).Add(endpoint =>
         {
+            // ASP.NET Core accepts "~/" as another spelling of the root.
             if (endpoint is RouteEndpointBuilder { RoutePattern.RawText: { } path } route
                 && allowed.ContainsKey(path.TrimStart('~')))
                 route.Order = int.MaxValue - 1;

@@ -95,8 +95,8 @@ internal sealed class PackedMessageQueue
     }
 
     // New chunks grow with the queue, so that a quiet node stays small. A chunk has room for at least 12 messages of
-    // the current length, which limits the unused space at its end. A new chunk is a quarter larger than necessary, so
-    // that it can be reused for somewhat longer messages.
+    // the current length, which limits the unused space at its end. Every spare with that much room is reused. A new
+    // chunk is a quarter larger than necessary, so that it can be reused for somewhat longer messages.
     private void AddChunk(int messageLength)
     {
         var minSize = Math.Clamp(12 * messageLength, MinChunkBytes, MaxChunkBytes);

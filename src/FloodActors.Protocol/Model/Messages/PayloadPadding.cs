@@ -14,7 +14,7 @@ internal static class PayloadPadding
     /// <summary>The padding length: one byte for each bit of a 64-bit number.</summary>
     public const int Count = 64;
 
-    /// <summary>The binary digits 0 and 1.</summary>
+    /// <summary>A space stands for 0, and a tab for 1.</summary>
     private static ReadOnlySpan<byte> Digits => " \t"u8;
 
     /// <summary>True if trailing white space can be added to this kind of payload.</summary>
