@@ -44,7 +44,7 @@ public sealed class TrimmedConsoleTests(NuGetFeedFixture packages)
     [Fact]
     public async Task Trimmed_application_links_two_nodes_and_consumes_a_stored_message()
     {
-        var folder = packages.NewFolder("trimmed");
+        var folder = packages.NewFolder("trimmed-console");
         File.WriteAllText(Path.Combine(folder, "Program.cs"), Program);
         File.WriteAllText(Path.Combine(folder, "App.csproj"), $"""
             <Project Sdk="Microsoft.NET.Sdk">
