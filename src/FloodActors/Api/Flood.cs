@@ -241,7 +241,8 @@ public sealed partial class Flood : EarlierFlood, IExtension
     /// Waits until the flood's actor has stopped and its name can be reused.
     /// <para>
     /// <c>Terminated</c> alone is not enough, because it can arrive before the parent has released the name. So this
-    /// method then sends <c>Identify</c> to the parent, which replies only after it has handled the termination.
+    /// method then sends <c>Identify</c> to the parent until the name is free. One reply is no proof, because a
+    /// mailbox that is already running can take the request before the notice of the termination.
     /// </para>
     /// </summary>
     private async Task WhenNameIsFreeAsync(ExtendedActorSystem system)
@@ -249,8 +250,9 @@ public sealed partial class Flood : EarlierFlood, IExtension
         await _terminated.ConfigureAwait(false);
         try
         {
-            await system.Provider.SystemGuardian.Ask<ActorIdentity>(
-                new Identify(null), Settings.LeaveTimeout + TimeSpan.FromSeconds(1)).ConfigureAwait(false);
+            var (parent, timeout) = (system.Provider.SystemGuardian, Settings.LeaveTimeout + TimeSpan.FromSeconds(1));
+            do await parent.Ask<ActorIdentity>(new Identify(null), timeout).ConfigureAwait(false);
+            while (Actor.Equals(parent.GetSingleChild(Actor.Path.Name)));
         }
         catch (AskTimeoutException)
         {
