@@ -79,19 +79,29 @@ public sealed class FloodExtension : IExtension
 
     internal Flood GetOrStart(string name)
     {
-        lock (_gate) return _floods.TryGetValue(name, out var flood) ? flood : StartLocked(name, null, null);
+        lock (_gate) return FindLocked(name) ?? StartLocked(name, null, null);
     }
 
     internal Flood Start(string name, FloodCallbacks? callbacks, Func<FloodSettings, FloodSettings>? configure)
     {
         lock (_gate)
         {
-            if (_floods.ContainsKey(name))
+            if (FindLocked(name) is not null)
                 throw new InvalidOperationException(
                     $"The flood '{name}' of system '{_system.Name}' "
                     + (_leaveTask.HasBegun ? "cannot restart during shutdown." : "is already running; use Flood.Get."));
             return StartLocked(name, callbacks, configure);
         }
+    }
+
+    /// <summary>
+    /// Returns the registered flood with this name, or null. A flood that has terminated is unregistered first, because
+    /// the caller of <c>LeaveAsync</c> can resume before the continuation that calls <see cref="Remove"/>.
+    /// </summary>
+    private Flood? FindLocked(string name)
+    {
+        if (_floods.GetValueOrDefault(name) is { Released.IsCompleted: true } terminated) Remove(name, terminated);
+        return _floods.GetValueOrDefault(name);
     }
 
     private Flood StartLocked(string name, FloodCallbacks? callbacks, Func<FloodSettings, FloodSettings>? configure)

@@ -24,6 +24,28 @@ public sealed class ActorNameReleaseTests
         Assert.Equal(flood.Actor.Path.Name, Flood.Start(local.System).Actor.Path.Name);
     }
 
+    [Theory]
+    [InlineData(true), InlineData(false)]
+    public async Task Flood_starts_again_after_a_leave_while_another_flood_is_starting(bool usesGet)
+    {
+        await using var local = new LocalOnlyActorSystem();
+        var left = Flood.Start(local.System);
+        Flood? restarted = null;
+
+        // The callback holds the extension's lock, so no other thread can unregister the flood that has left.
+        Flood.Start(local.System, name: "other", configure: settings =>
+        {
+            _ = left.LeaveAsync();
+            Assert.True(SpinWait.SpinUntil(() => left.LeaveAsync().IsCompleted, Eventually.DefaultTimeout));
+            restarted = usesGet ? Flood.Get(local.System) : Flood.Start(local.System);
+            return settings;
+        });
+
+        Assert.NotSame(left, restarted);
+        await restarted!.StatsAsync().Soon();
+        Assert.Same(restarted, Flood.Get(local.System));
+    }
+
     public sealed class StallingMailbox(Akka.Actor.Settings settings, Config config)
         : MailboxType(settings, config), IProducesMessageQueue<UnboundedMessageQueue>
     {
