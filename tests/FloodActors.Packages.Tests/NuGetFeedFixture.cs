@@ -64,6 +64,14 @@ public sealed class NuGetFeedFixture : InFolder, IAsyncLifetime
         string folder, string program, params string[] arguments) =>
         Dotnet.TryRunAsync(folder, Cache, program, arguments);
 
+    /// <summary>Publishes a folder's <c>App.csproj</c>, checks that it is trimmed, and runs it.</summary>
+    internal async Task<string> RunTrimmedAsync(string folder)
+    {
+        await RunAsync(folder, "dotnet", "publish", "--use-current-runtime", "-o", "out", "--nologo", "-v", "q");
+        Assert.False(File.Exists(Path.Combine(folder, "out", "System.Formats.Tar.dll")), "Nothing was trimmed.");
+        return await RunAsync(folder, Path.Combine(folder, "out", "App"));
+    }
+
     /// <summary>
     /// Builds all projects under a folder in one MSBuild run, which is several times faster than separate runs.
     /// </summary>

@@ -62,12 +62,9 @@ public sealed class TrimmedConsoleTests(NuGetFeedFixture packages)
               </ItemGroup>
             </Project>
             """);
-        await packages.RunAsync(
-            folder, "dotnet", "publish", "--use-current-runtime", "-o", "out", "--nologo", "-v", "q");
 
-        var output = await packages.RunAsync(folder, Path.Combine(folder, "out", "App"));
+        var output = await packages.RunTrimmedAsync(folder);
 
         Assert.Contains("Order { Id = 17, Customer = Ann }", output, StringComparison.Ordinal);
-        Assert.False(File.Exists(Path.Combine(folder, "out", "System.Formats.Tar.dll")), "Nothing was trimmed.");
     }
 }

@@ -31,13 +31,10 @@ public sealed class TrimmingTests(NuGetFeedFixture packages)
               </ItemGroup>
             </Project>
             """);
-        await packages.RunAsync(
-            folder, "dotnet", "publish", "--use-current-runtime", "-o", "out", "--nologo", "-v", "q");
 
-        var output = await packages.RunAsync(folder, Path.Combine(folder, "out", "App"));
+        var output = await packages.RunTrimmedAsync(folder);
 
         Assert.Contains("The service has stopped.", output, StringComparison.Ordinal);
         Assert.DoesNotContain("fail: ", output, StringComparison.Ordinal);
-        Assert.False(File.Exists(Path.Combine(folder, "out", "System.Formats.Tar.dll")), "Nothing was trimmed.");
     }
 }
