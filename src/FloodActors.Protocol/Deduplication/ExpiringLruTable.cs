@@ -104,13 +104,6 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
     }
 
     /// <summary>
-    /// Returns the slot of a key that was added after the entry in a given slot. That is usually the next slot, which
-    /// saves a cache miss in the index.
-    /// </summary>
-    public int FindAddedAfter(int slot, in MessageId key) =>
-        slot < _used && IsPinned(slot + 1) && KeyOf(slot + 1) == key ? slot + 1 : Find(key);
-
-    /// <summary>
     /// Adds an entry for a new key and returns its slot. The entry starts pinned, so it cannot expire.
     /// </summary>
     /// <param name="key">The key.</param>
@@ -147,7 +140,7 @@ internal sealed class ExpiringLruTable(long maxAgeMs, ulong salt)
         ref var entry = ref At(slot);
         _index.Remove(entry.Hash, slot);
         // Append the slot to the end of the free list. Reusing slots in FIFO order keeps entries of similar age
-        // adjacent in the array, which FindAddedAfter relies on.
+        // adjacent in the array, which saves cache misses.
         (entry.Next, entry.Previous) = (None, Free);
         if (_firstFree == None) _firstFree = slot;
         else At(_lastFree).Next = slot;

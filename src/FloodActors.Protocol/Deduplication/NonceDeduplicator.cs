@@ -21,7 +21,6 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
     private readonly NonceIntervals _nonces = new(maxCount + (2L * recentCount), salt);
     private Queue<ReleasableId> _releasable = new(); // the messages whose nonces are in _nonces, in log order
     private long _releasedUpToTicks = -1; // the latest append time of a message whose id has been released
-    private int _lastSlot; // of the newest id in _releasable
 
     /// <inheritdoc/>
     public override long AllocatedBytes => base.AllocatedBytes + (_releasable.Capacity * BytesPerReleasableId);
@@ -42,8 +41,7 @@ internal sealed class NonceDeduplicator(int maxCount, long maxAgeMs, ulong salt,
             || !_nonces.TryAdd(message.Author.Incarnation, nonce)) return;
         if (_releasable.Count == _releasable.Capacity)
             LargeAllocation.Run(() => _releasable.EnsureCapacity(_releasable.Count + 1));
-        _lastSlot = Ids.FindAddedAfter(_lastSlot, message.Id);
-        _releasable.Enqueue(new ReleasableId(_lastSlot, (uint)message.Id.Low, appendedTicks));
+        _releasable.Enqueue(new ReleasableId(Ids.Find(message.Id), (uint)message.Id.Low, appendedTicks));
         if (_releasable.Count > recentCount) Release(_releasable.Dequeue(), message.ReceivedTicks);
     }
 
