@@ -95,8 +95,8 @@ public sealed class FloodExtension : IExtension
     }
 
     /// <summary>
-    /// Returns the registered flood with this name, or null. A flood that has terminated is unregistered first, because
-    /// the caller of <c>LeaveAsync</c> can resume before the continuation that calls <see cref="Remove"/>.
+    /// Returns the registered flood with this name, or null. <c>LeaveAsync</c> can complete before the continuation in
+    /// <see cref="StartLocked"/> has called <see cref="Remove"/>, so this method calls it too.
     /// </summary>
     private Flood? FindLocked(string name)
     {

@@ -32,7 +32,7 @@ public sealed class ActorNameReleaseTests
         var left = Flood.Start(local.System);
         Flood? restarted = null;
 
-        // The callback holds the extension's lock, so no other thread can unregister the flood that has left.
+        // This callback runs under the extension's lock, which delays the continuation that unregisters the old flood.
         Flood.Start(local.System, name: "other", configure: settings =>
         {
             _ = left.LeaveAsync();
