@@ -125,8 +125,7 @@ public sealed class FloodExtension : IExtension
             EscapingLogger.For(_system, typeof(Flood))
                 .Warning("flood.store.path = {Path}: {Reason}", settings.StorePath, mistake);
         shared.Codec.PrepareForForwarding(_system);
-        shared.OpenStore();
-        var actor = _system.SystemActorOf(FloodActor.Props(shared), actorName);
+        var actor = StartActor(shared, actorName);
         AddressChecks.WarnAboutOwnAddress(_system, name);
         DeprecatedSettings.Warn(_system, name, settings);
         TopicRuleWarnings.Warn(EscapingLogger.For(_system, typeof(Flood)), name, settings.Topics);
@@ -144,6 +143,22 @@ public sealed class FloodExtension : IExtension
             _ => Remove(name, flood), CancellationToken.None, TaskContinuationOptions.ExecuteSynchronously,
             TaskScheduler.Default);
         return flood;
+    }
+
+    /// <summary>Opens the store, so that the caller gets any error, and then starts the actor.</summary>
+    private IActorRef StartActor(FloodFacadeState shared, string actorName)
+    {
+        shared.OpenStore();
+        try
+        {
+            return _system.SystemActorOf(FloodActor.Props(shared), actorName);
+        }
+        catch
+        {
+            // Release the store's file lock, because no actor exists that could close the store.
+            shared.Store?.Dispose();
+            throw;
+        }
     }
 
     /// <summary>
