@@ -145,7 +145,10 @@ public sealed class FloodExtension : IExtension
         return flood;
     }
 
-    /// <summary>Opens the store, so that the caller gets any error, and then starts the actor.</summary>
+    /// <summary>
+    /// Opens the store and starts the actor. The store is opened here, not in the actor, so that an error reaches the
+    /// caller.
+    /// </summary>
     private IActorRef StartActor(FloodFacadeState shared, string actorName)
     {
         shared.OpenStore();
