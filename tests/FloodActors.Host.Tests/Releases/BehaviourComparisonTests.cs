@@ -12,7 +12,7 @@ public sealed class BehaviourComparisonTests : InFolder
 {
     private static readonly string Seed = Environment.GetEnvironmentVariable("FLOOD_SHAPE_SEED") ?? "1";
 
-    public static TheoryData<string> LastReleases => [.. Release.All.TakeLast(3).Select(release => release.Version)];
+    public static TheoryData<string> LastReleases => [.. Release.All.TakeLast(4).Select(release => release.Version)];
 
     [ReleaseTheory]
     [MemberData(nameof(LastReleases))]

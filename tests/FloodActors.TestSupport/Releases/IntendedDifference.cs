@@ -15,7 +15,7 @@ public sealed partial record IntendedDifference(string[] Releases, string Probes
     private const string Main8 = "0.2.0-main.8";
     private const string Main9 = "0.2.0-main.9";
 
-    /// <summary>Remove the entries of a release when it is no longer one of the last three.</summary>
+    /// <summary>Remove the entries of a release when it is no longer one of the last four.</summary>
     public static IReadOnlyList<IntendedDifference> All { get; } = [];
 
     public bool Covers(string probe) => Regex.IsMatch(probe, $"^({Probes})");

@@ -36,13 +36,13 @@ public sealed class Release
         All.Where(release => !release.Version.Contains('-', StringComparison.Ordinal)).ToList();
 
     /// <summary>
-    /// The releases whose nodes and programs the slower tests run: the first and the last three, or every release if
+    /// The releases whose nodes and programs the slower tests run: the first and the last four, or every release if
     /// <c>FLOOD_RELEASES</c> is <c>all</c>. Checks of the API and of stores use <see cref="All"/>.
     /// </summary>
     public static IReadOnlyList<Release> Selected { get; } =
         Environment.GetEnvironmentVariable("FLOOD_RELEASES") switch
         {
-            null or "" => [All[0], .. All.TakeLast(3)],
+            null or "" => [All[0], .. All.TakeLast(4)],
             "all" => All,
             var other => throw new InvalidOperationException($"FLOOD_RELEASES is '{other}'. Use 'all', or unset it."),
         };
