@@ -19,6 +19,22 @@ internal sealed partial class KeyMap
         return new ScheduleChange(self, header, body);
     }
 
+    /// <summary>Returns a copy of a change with a new version, which this node issues above the given one.</summary>
+    public ScheduleChange Reissue(ScheduleChange change, long above, MonotonicAndWallTime at)
+    {
+        byte[] header = [.. change.Header];
+        MessageHeader.SetVersion(header, _table.Versions.Next(above, at));
+        return new ScheduleChange(self, header, change.Body);
+    }
+
+    /// <summary>Returns the latest version of a change's key, or null if the key is unknown.</summary>
+    public ScheduleVersion? FindLatest(ScheduleChange change) =>
+        _table.Find(change.Header) is { Message: var latest } entry
+            ? new(entry.Version, latest.Author.Incarnation, MessageHeader.OutboxRowOf(latest.Header))
+        : _table.FindSupersedingTombstone(change.Header, 0, 0) is { } evicted
+            ? new(evicted.Version, evicted.Author.Incarnation, null) { IsEvicted = true }
+        : null;
+
     /// <summary>Returns why a change is refused, or null. A full schedule accepts replacements and removals.</summary>
     public FloodRejection? Check(ScheduleChange change)
     {

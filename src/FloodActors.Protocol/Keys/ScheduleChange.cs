@@ -21,6 +21,8 @@ internal sealed record ScheduleChange(Origin Author, byte[] Header, ReadOnlyMemo
 
     public long Version => MessageHeader.VersionOf(Header, out _);
 
+    public string Key => Encoding.UTF8.GetString(MessageHeader.KeyOf(Header));
+
     /// <summary>Creates a header without a version. The key is a hash, because a topic and an id may not fit.</summary>
     public static byte[] CreateHeader(ReadOnlySpan<byte> topic, ReadOnlySpan<byte> id, bool removes)
     {
@@ -37,11 +39,11 @@ internal sealed record ScheduleChange(Origin Author, byte[] Header, ReadOnlyMemo
         MessageHeader.CreateTombstone(message.Record.Header, MessageHeader.VersionOf(message.Record.Header, out _) + 1),
         default);
 
-    /// <summary>Reverses <see cref="EncodeAuthorAndBody"/>. Returns null if the bytes are damaged.</summary>
+    /// <summary>Reverses <see cref="EncodeAuthorAndBody"/>. Returns null for damaged or other rows.</summary>
     public static ScheduleChange? TryDecode(byte[] header, byte[] bytes)
     {
-        if (MessageHeader.Validate(header) is not null || MessageHeader.KeyOf(header).IsEmpty
-            || bytes.Length < NameOffset) return null;
+        if (!ReservedTopics.IsScheduled(header) || MessageHeader.Validate(header) is not null
+            || MessageHeader.KeyOf(header).IsEmpty || bytes.Length < NameOffset) return null;
         var nameEnd = NameOffset + BinaryPrimitives.ReadUInt16BigEndian(bytes.AsSpan(sizeof(ulong)));
         if (nameEnd > bytes.Length) return null;
         var name = Encoding.UTF8.GetString(bytes.AsSpan(NameOffset..nameEnd));

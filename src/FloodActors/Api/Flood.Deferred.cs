@@ -34,7 +34,7 @@ public sealed partial class Flood
         // Concurrent appends keep their order, and share one fsync.
         foreach (var (kind, header, body) in messages)
         {
-            var append = ReservedTopics.IsScheduled(header) && ScheduleChange.TryDecode(header, body) is { } change
+            var append = ScheduleChange.TryDecode(header, body) is { } change
                 ? ChangeScheduleAsync(change) : AppendDeferredAsync(kind, header, body, until);
             appends.Add(append);
             // Stop if the append queue is full, because a later message might find room and overtake this one.

@@ -31,6 +31,8 @@ namespace FloodActors;
 ///            15 headers  extension, instead of 12: each name and each value in UTF-8, followed by a zero byte
 ///            16 baggage  extension: the whole baggage, if 13 lacks members
 ///            17 type     only with a codec: see MessageTypeName; not part of the message's identity
+///            18 row      16, only in a change of the schedule: big-endian identity of an outbox (8), and id of a row
+///            19 writer   8, the last field of an outbox row: big-endian incarnation that wrote the row
 /// </code>
 /// Of these fields, only the subject is part of the message's identity.
 /// </summary>

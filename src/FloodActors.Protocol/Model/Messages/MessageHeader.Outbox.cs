@@ -1,0 +1,49 @@
+using System.Buffers.Binary;
+
+namespace FloodActors;
+
+/// <summary>Identifies a row by the identity of its outbox and by its key.</summary>
+internal readonly record struct OutboxRowId(long Outbox, long Id);
+
+/// <content>The fields that a transactional outbox adds.</content>
+internal static partial class MessageHeader
+{
+    private const byte OutboxRowTag = 18;
+    private const byte OutboxWriterTag = 19;
+    private const int OutboxWriterField = 2 + sizeof(ulong);
+
+    /// <summary>Names the row that a change of the schedule comes from.</summary>
+    public static byte[] WithOutboxRow(byte[] header, OutboxRowId row)
+    {
+        Span<byte> field = stackalloc byte[16];
+        BinaryPrimitives.WriteInt64BigEndian(field, row.Outbox);
+        BinaryPrimitives.WriteInt64BigEndian(field[8..], row.Id);
+        return WithField(header, OutboxRowTag, field);
+    }
+
+    /// <summary>The row that a change of the schedule comes from; null for a direct call.</summary>
+    public static OutboxRowId? OutboxRowOf(ReadOnlySpan<byte> header) =>
+        Field(header, OutboxRowTag) is { Length: 16 } field
+            ? new(BinaryPrimitives.ReadInt64BigEndian(field), BinaryPrimitives.ReadInt64BigEndian(field[8..]))
+            : null;
+
+    /// <summary>
+    /// Names the incarnation that writes a row, in the last field. The relay of an earlier release publishes the field,
+    /// so a header that has no room for it stays unchanged.
+    /// </summary>
+    public static byte[] WithOutboxWriter(byte[] header, ulong incarnation)
+    {
+        byte[] named = [.. header, OutboxWriterTag, sizeof(ulong), .. new byte[sizeof(ulong)]];
+        BinaryPrimitives.WriteUInt64BigEndian(named.AsSpan(^sizeof(ulong)), incarnation);
+        return BaseLength(named) <= MaxLength && named.Length <= MaxExtensionLength ? named : header;
+    }
+
+    /// <summary>The incarnation that has written a row, or null.</summary>
+    public static ulong? OutboxWriterOf(ReadOnlySpan<byte> header) =>
+        Field(header, OutboxWriterTag) is { Length: sizeof(ulong) } field
+            ? BinaryPrimitives.ReadUInt64BigEndian(field) : null;
+
+    /// <summary>Reverses <see cref="WithOutboxWriter"/>.</summary>
+    public static byte[] WithoutOutboxWriter(byte[] header) =>
+        OutboxWriterOf(header) is null ? header : header[..^OutboxWriterField];
+}
