@@ -32,7 +32,7 @@ public class FloodOutboxMessage
 
     /// <summary>
     /// 0 for a new row. Otherwise, the random id of the relay run that has kept the row, because the message was
-    /// rejected or is not yet replicated. Set it to 0 to retry a rejected row.
+    /// rejected, is not yet replicated, or belongs to another flood. Set it to 0 to retry a rejected row.
     /// </summary>
     public long KeptBy { get; set; }
 

@@ -16,6 +16,19 @@ internal static partial class OutboxLog
 
     [LoggerMessage(
         LogLevel.Warning,
+        "The outbox of {Context} cannot count its rows, so a backlog is not reported. The relay continues. See the "
+            + "exception, and check the database's load and its statement timeout")]
+    public static partial void MeasurementFailed(this ILogger logger, Exception exception, string context);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "Another flood uses the database of {Context}, such as a developer's copy of the service, or instances that "
+            + "cannot reach this one. Each relay publishes messages of the other flood too. Give each flood its own "
+            + "database, or connect the instances")]
+    public static partial void Contested(this ILogger logger, string context);
+
+    [LoggerMessage(
+        LogLevel.Warning,
         "The outbox of {Context} keeps row {Id}, because its message was rejected. Further such rows are marked only "
             + "in the Error column. To retry them, set their KeptBy column to 0. The reason: {Reason}")]
     public static partial void RowRejected(this ILogger logger, string context, long id, string reason);
@@ -29,13 +42,14 @@ internal static partial class OutboxLog
     [LoggerMessage(
         LogLevel.Warning,
         "A scope has ended without saving the messages in its outbox, so they are not published. Unless the work was "
-            + "abandoned on purpose, call SaveChangesAsync after PublishAsync, on the instance that the scope "
-            + "resolves as {Context}. A context from a factory or from a second registration is another instance")]
+            + "abandoned on purpose, call SaveChangesAsync after PublishAsync, on the instance that was passed to For "
+            + "or that the scope resolves as {Context}. A SavedChanges interceptor runs too late to publish. If the "
+            + "save fails on a property that every other entity has, add that property after AddFloodOutbox()")]
     public static partial void RowsNotSaved(this ILogger logger, string context);
 
     [LoggerMessage(
         LogLevel.Warning,
-        "A {Context} publishes with another connection string than the relay's. If that string selects another "
-            + "database or schema, the rows are never published: give each one its own context type and outbox")]
+        "A {Context} publishes with another connection string or schema than the relay's. If that selects another "
+            + "table, the rows are never published: give each database or schema its own context type and outbox")]
     public static partial void OtherConnection(this ILogger logger, string context);
 }

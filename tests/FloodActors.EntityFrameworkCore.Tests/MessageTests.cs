@@ -4,7 +4,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace FloodActors.EntityFrameworkCore.Tests;
 
 /// <summary>Each row becomes the message that a direct publish would have sent, in order, or is reported.</summary>
-public sealed class MessageTests : OutboxTest
+public class MessageTests : OutboxTest
 {
     [Fact]
     public async Task Each_handler_gets_only_its_event_type()

@@ -52,11 +52,59 @@ public sealed class RegistrationTests : OutboxTest
         await shop.ExpectAsync("note");
     }
 
+    [Fact]
+    public Task Context_that_needs_a_request_fails_the_start() => ThrowsAsync<FloodConfigurationException>(
+        "The outbox of ShopDb cannot create its context. The relay resolves ShopDb outside any request",
+        Build(configure: services => services.AddScoped<ShopDb>(_ => throw new InvalidOperationException("No tenant.")))
+            .StartAsync);
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Required_columns_on_every_entity_work_or_the_warning_names_them(bool refusesDefaults)
+    {
+        var shop = Build(configure: services =>
+            services.AddFloodOutbox<StampedDb>().AddDbContext<StampedDb>(options => Use(options, "stamped")));
+        await using var scope = shop.Services.CreateAsyncScope();
+        var db = scope.ServiceProvider.GetRequiredService<StampedDb>();
+        await db.Database.EnsureCreatedAsync();
+        if (refusesDefaults)
+            await db.Database.ExecuteSqlRawAsync(
+                "CREATE TRIGGER refuse BEFORE INSERT ON FloodOutboxIdentity BEGIN SELECT RAISE(FAIL, 'No'); END");
+        await shop.StartAsync();
+        await scope.ServiceProvider.GetRequiredService<IFloodOutbox<StampedDb>>().PublishAsync("notes", "note");
+        await db.SaveChangesAsync();
+        if (!refusesDefaults) await shop.ExpectAsync("note");
+        else
+            Assert.Contains(
+                "Author, Changed, Stamp. Make these properties optional",
+                (await shop.Log.WaitForAsync("cannot relay")).Exception?.Message, StringComparison.Ordinal);
+    }
+
     private static async Task ThrowsAsync<T>(string text, Func<Task> action)
         where T : Exception =>
         Assert.Contains(text, (await Assert.ThrowsAsync<T>(action)).Message, StringComparison.Ordinal);
 
     private sealed class PlainDb(DbContextOptions<PlainDb> options) : DbContext(options);
+
+    private sealed class StampedDb(DbContextOptions<StampedDb> options) : DbContext(options)
+    {
+        public override Task<int> SaveChangesAsync(CancellationToken cancellationToken = default)
+        {
+            foreach (var entry in ChangeTracker.Entries()) entry.Property("Author").CurrentValue = "someone";
+            return base.SaveChangesAsync(cancellationToken);
+        }
+
+        protected override void OnModelCreating(ModelBuilder modelBuilder)
+        {
+            foreach (var type in modelBuilder.AddFloodOutbox().Model.GetEntityTypes().ToList())
+            {
+                var entity = modelBuilder.Entity(type.ClrType);
+                entity.Property<string>("Author").IsRequired();
+                entity.Property<DateTime>("Changed");
+                entity.Property<Guid>("Stamp");
+            }
+        }
+    }
 
     private sealed class EagerDb : DbContext
     {

@@ -1,11 +1,9 @@
-using System.Diagnostics.Metrics;
-using FloodActors.Diagnostics;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
 namespace FloodActors.EntityFrameworkCore.Tests;
 
 /// <summary>Tests the relay with several instances, and with faults of the database.</summary>
-public sealed class RelayTests : OutboxTest
+public class RelayTests : OutboxTest
 {
     [Fact]
     public async Task Row_that_was_published_but_not_deleted_is_one_message_also_after_a_restart()
@@ -62,13 +60,13 @@ public sealed class RelayTests : OutboxTest
         await shop.StartAsync();
         await Eventually.Holds(() => shop.Faults.Count >= 4, "the relay has retried");
         await shop.WaitForHealthAsync(HealthStatus.Degraded, "The database does not answer");
-        Assert.Equal(1, ReadGauges(shop)["flood.outbox.failing"]);
+        Assert.Equal(1, shop.ReadGauges()["flood.outbox.failing"]);
         Assert.Single(shop.Log.With("cannot relay"));
         Assert.Empty(shop.Log.With("iterating over the results"));
         shop.Faults.FailingText = null;
         await shop.ExpectAsync("waiting");
         await shop.WaitForHealthAsync(HealthStatus.Healthy);
-        Assert.Equal(0, ReadGauges(shop)["flood.outbox.failing"]);
+        Assert.Equal(0, shop.ReadGauges()["flood.outbox.failing"]);
     }
 
     [Fact]
@@ -82,29 +80,10 @@ public sealed class RelayTests : OutboxTest
                 .ExecuteUpdateAsync(set => set.SetProperty(row => row.CreatedAtUnixMs, hourAgo));
         await shop.StartAsync();
         await shop.WaitForHealthAsync(HealthStatus.Degraded, "2 waiting rows");
-        var gauges = ReadGauges(shop);
+        var gauges = shop.ReadGauges();
         Assert.Equal((2, 0), (gauges["flood.outbox.waiting"], gauges["flood.outbox.rejected"]));
         Assert.InRange(gauges["flood.outbox.age"], 3600, 7000);
         var error = await Assert.ThrowsAsync<TimeoutException>(() => shop.Services.WhenFloodIdleAsync(TimeSpan.Zero));
         Assert.Contains("outbox of ShopDb", error.Message, StringComparison.Ordinal);
-    }
-
-    private static Dictionary<string, double> ReadGauges(Instance instance)
-    {
-        var values = new Dictionary<string, double>();
-        using var listener = new MeterListener();
-        listener.InstrumentPublished = (instrument, subscriber) =>
-        {
-            if (instrument.Meter.Name == FloodDiagnostics.MeterName) subscriber.EnableMeasurementEvents(instrument);
-        };
-        listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) =>
-        {
-            if (tags is [_, { Value: string node }, { Key: "flood.outbox" }]
-                && node.EndsWith($":{instance.Port}", StringComparison.Ordinal))
-                values[instrument.Name] = value;
-        });
-        listener.Start();
-        listener.RecordObservableInstruments();
-        return values;
     }
 }

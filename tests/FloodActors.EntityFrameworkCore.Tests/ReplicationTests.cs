@@ -1,7 +1,7 @@
 namespace FloodActors.EntityFrameworkCore.Tests;
 
 /// <summary>A row stays until a second store has its message, and holds up no later row meanwhile.</summary>
-public sealed class ReplicationTests : OutboxTest
+public class ReplicationTests : OutboxTest
 {
     [Theory]
     [InlineData(true), InlineData(false)]

@@ -9,7 +9,7 @@ public sealed class SchedulingTests : OutboxTest
     private static readonly DateTimeOffset Start = new(2000, 1, 1, 0, 0, 0, TimeSpan.Zero);
     private static readonly DateTimeOffset Due = Start.AddDays(30);
 
-    private readonly WallClock _clock = new();
+    private readonly WallClock _clock = new(Start);
 
     [Fact]
     public async Task Message_is_published_at_its_due_time_and_not_a_tick_earlier()
@@ -69,7 +69,7 @@ public sealed class SchedulingTests : OutboxTest
             .AddSingleton<Recorder<Shipped>>().AddFloodConsumer<Recorder<Shipped>, Shipped>("orders", "billing"));
         var options = new ScheduleOptions { Headers = new Dictionary<string, string> { ["a"] = new('x', 2000) } };
         using var request = new Activity("request").Start();
-        if (usesOutbox) await CommitAsync(shop, outbox => outbox.ScheduleAsync("orders", new Paid(1), Due, options));
+        if (usesOutbox) await shop.SaveAsync(outbox => outbox.ScheduleAsync("orders", new Paid(1), Due, options));
         else await publisher.ScheduleAsync("orders", new Paid(1), Due, options);
         await shop.WhenIdleAsync();
         Assert.Equal(0, shop.Flood.GetLocalGroups().Single(group => group.Name == "billing").Lag);
@@ -94,7 +94,7 @@ public sealed class SchedulingTests : OutboxTest
             await outbox.CancelScheduledAsync("notes", kept);
             await db.SaveChangesAsync();
         });
-        await CommitAsync(shop, async outbox =>
+        await shop.SaveAsync(async outbox =>
         {
             await outbox.CancelScheduledAsync("notes", await outbox.ScheduleAsync("notes", "cancelled", Due));
             await outbox.ScheduleAsync("notes", "committed", Due);
@@ -110,7 +110,7 @@ public sealed class SchedulingTests : OutboxTest
         await Eventually.Holds(() => shop.IsRelaying, "the relay runs");
         var relay = shop.Relay!.Name;
         await shop.Flood.PauseGroupAsync(relay);
-        await CommitAsync(shop, async outbox =>
+        await shop.SaveAsync(async outbox =>
         {
             await outbox.ScheduleAsync("notes", "cancelled", Due, new() { Id = "a" });
             await outbox.CancelScheduledAsync("notes", "b");
@@ -170,13 +170,6 @@ public sealed class SchedulingTests : OutboxTest
         await shop.WaitForHealthAsync(HealthStatus.Healthy);
     }
 
-    private static Task CommitAsync(Instance shop, Func<IFloodOutbox, Task> work) =>
-        shop.InScopeAsync(async (db, outbox) =>
-        {
-            await work(outbox);
-            await db.SaveChangesAsync();
-        });
-
     private async Task<(Instance, IFloodPublisher)> StartAsync(Action<IServiceCollection>? configure = null)
     {
         var shop = await Build(["Isolated=true", "Trace=on"], services =>
@@ -201,14 +194,5 @@ public sealed class SchedulingTests : OutboxTest
             context.Headers["tenant"] = "acme";
             return Task.CompletedTask;
         }
-    }
-
-    private sealed class WallClock : TimeProvider
-    {
-        private long _ticks = Start.UtcTicks;
-
-        public void Set(DateTimeOffset now) => Volatile.Write(ref _ticks, now.UtcTicks);
-
-        public override DateTimeOffset GetUtcNow() => new(Volatile.Read(ref _ticks), TimeSpan.Zero);
     }
 }

@@ -35,13 +35,20 @@ public sealed class SqlServerTests : OutboxTest
     {
         var shop = BuildShop();
         await using var table = await OutboxTable.OpenAsync<ShopDb>(shop.Services);
-        var relay = new OutboxRelay(shop.Flood, "shop", NullLogger.Instance);
-        long[] batch = [.. Enumerable.Sequence(1L, OutboxRelay.MaxBatchRows, 1)];
+        // The relay needs its sequencer and its detector only after the first statement.
+        var relay = new OutboxRelay(shop.Flood, "shop", null!, null!, NullLogger.Instance);
+        var batch = Enumerable.Range(1, OutboxRelay.MaxBatchRows)
+            .Select(id => new FloodOutboxMessage { Id = id, CreatedAtUnixMs = id }).ToList();
         await MatchesAsync(
             @"^SELECT TOP\(@\w+\) .* WHERE \[f\].\[KeptBy\] <> @\w+ ORDER BY \[f\].\[Id\]$",
             relay.RelayAsync(table, default));
-        await MatchesAsync(@"^DELETE FROM .* WHERE \[f\].\[Id\] IN \(", table.DeleteAsync(batch, default));
-        await MatchesAsync(@"^UPDATE .*KeptBy.*Error.* IN \(", table.KeepAsync(batch, 1, "error", default));
+        await MatchesAsync(
+            @"^DELETE FROM .* WITH \(FORCESEEK\) WHERE \[f\].\[Id\] IN \(", table.DeleteAsync(batch, default));
+        await MatchesAsync(
+            @"^UPDATE .*KeptBy.*Error.* WITH \(FORCESEEK\) WHERE .* IN \(",
+            table.KeepAsync(batch, 1, "error", default));
+        await MatchesAsync(
+            @"^UPDATE .*Header.* WHERE \[f\].\[Id\] = @", table.TryRewriteAsync(batch[0], [], [], default));
         await MatchesAsync(@"COUNT_BIG.*MIN\(.* GROUP BY \[\w+\].\[Key\]$", table.MeasureAsync(default));
         await MatchesAsync(@"^SELECT .* FROM \[FloodOutboxIdentity\]", table.GetIdentityAsync(default));
 

@@ -17,35 +17,43 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
 
     private string? _failure;
     private int _failureCount;
+    private string? _measurementFailure;
+    private OutboxBacklog? _backlog; // the latest measurement; null before the first, and after a failed one
 
     static OutboxMonitor()
     {
-        Gauge("waiting", "{row}", "Outbox rows that wait to be published or replicated.", one => one.Backlog?.Waiting);
-        Gauge("age", "s", "The age of the oldest waiting outbox row.", one => one.Backlog?.Age.TotalSeconds);
-        Gauge("rejected", "{row}", "Outbox rows whose messages the node has rejected.", one => one.Backlog?.Rejected);
+        Gauge("waiting", "{row}", "Outbox rows that wait to be published or replicated.", one => one._backlog?.Waiting);
+        Gauge("age", "s", "The age of the oldest waiting outbox row.", one => one._backlog?.Age.TotalSeconds);
+        Gauge("rejected", "{row}", "Outbox rows whose messages the node has rejected.", one => one._backlog?.Rejected);
         Gauge("failing", null, "1 while this instance cannot relay the outbox.", one => one._failure is null ? 0 : 1);
+        Gauge("contested", null, "1 while another flood uses the outbox's database.", one => one.IsContested ? 1 : 0);
     }
 
     public ILogger Logger => logger;
 
-    /// <summary>The latest measurement; null before the first.</summary>
-    public OutboxBacklog? Backlog { get; set; }
+    /// <summary>The relay's detector; null while the relay does not run on this instance.</summary>
+    public ForeignRowDetector? ForeignRows { get; set; }
 
-    public string? FindProblem(bool isPaused) => (_failure, Backlog) switch
+    private bool IsContested => ForeignRows?.IsContested == true;
+
+    public string? FindProblem(bool isPaused) => (_failure, _measurementFailure, _backlog) switch
     {
-        ({ } failure, _) => $"the outbox of {name} is failing: {failure}",
-        (_, { } rows) when rows.Age >= StallThreshold && !isPaused =>
-            $"the outbox of {name} has {Plural.Count(rows.Waiting, "waiting row")}, and the oldest is "
-            + $"{rows.Age.TotalSeconds:F0} s old"
+        ({ } failure, _, _) => $"the outbox of {name} is failing: {failure}",
+        _ when IsContested =>
+            $"the outbox of {name} has rows of another flood that uses the same database; give each flood its own",
+        (_, { } failure, _) => $"the outbox of {name} cannot be measured: {failure}",
+        (_, _, { } rows) when rows.Age >= StallThreshold && !isPaused =>
+            $"the outbox of {name} has {(rows.IsPartial ? "at least " : "")}"
+            + $"{Plural.Count(rows.Waiting, "waiting row")}, and the oldest is {rows.Age.TotalSeconds:F0} s old"
             + (rows.Unreplicated > 0 ? $"; published, but not yet in two stores: {rows.Unreplicated}" : ""),
-        (_, { Rejected: > 0 } rows) =>
+        (_, _, { Rejected: > 0 } rows) =>
             $"the outbox of {name} has {Plural.Count(rows.Rejected, "rejected row")}; see the table's Error column",
         _ => null,
     };
 
     public void AddHealthData(Dictionary<string, object> data)
     {
-        if (Backlog is not { } rows) return;
+        if (_backlog is not { } rows) return;
         data[$"outbox-{name}-waiting"] = rows.Waiting;
         data[$"outbox-{name}-age-seconds"] = (long)rows.Age.TotalSeconds;
         data[$"outbox-{name}-rejected"] = rows.Rejected;
@@ -59,7 +67,7 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
     /// <summary>Logs the first failure of an outage. Returns the number of consecutive failures.</summary>
     public int OnFailure(Exception exception)
     {
-        _failure = UntrustedTextSanitizer.EscapeMessage(exception.GetBaseException().Message);
+        _failure = Describe(exception);
         var count = Interlocked.Increment(ref _failureCount);
         if (count == 1) logger.Failing(exception, name);
         return count;
@@ -70,6 +78,18 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
         _failure = null;
         if (Interlocked.Exchange(ref _failureCount, 0) > 0) logger.Recovered(name);
     }
+
+    public void OnMeasured(OutboxBacklog backlog) => (_backlog, _measurementFailure) = (backlog, null);
+
+    /// <summary>Logs the first of consecutive failed measurements.</summary>
+    public void OnMeasurementFailed(Exception exception)
+    {
+        if (_measurementFailure is null) logger.MeasurementFailed(exception, name);
+        (_backlog, _measurementFailure) = (null, Describe(exception));
+    }
+
+    private static string Describe(Exception exception) =>
+        UntrustedTextSanitizer.EscapeMessage(exception.GetBaseException().Message);
 
     private static void Gauge(string suffix, string? unit, string description, Func<OutboxMonitor, double?> read) =>
         Meter.CreateObservableGauge(

@@ -10,7 +10,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// deleted yet gets this run's id in <see cref="FloodOutboxMessage.KeptBy"/>, and then blocks no others. The next run
 /// has another id, and publishes the row again; deduplication makes that harmless.
 /// </remarks>
-internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
+internal sealed class OutboxRelay(
+    Flood flood, string name, ScheduleRowSequencer sequencer, ForeignRowDetector foreignRows, ILogger logger)
 {
     internal const int MaxBatchRows = 1000;
     private const int MaxBatchBytes = 1 << 20;
@@ -46,6 +47,8 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
             ? table.Rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay)
             : table.Rows.Where(row => row.KeptBy != id);
         var (rows, hasMore) = await ReadAsync(query, cancellation).ConfigureAwait(false);
+        foreignRows.ObserveNodes();
+        if (_hasTakenOver) foreignRows.CheckNewRows(rows);
         var (published, _) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
         hasMore |= published < rows.Count;
         if (published == 0 && rows.Count > 0) await Task.Delay(ThrottledPause, cancellation).ConfigureAwait(false);
@@ -102,28 +105,29 @@ internal sealed class OutboxRelay(Flood flood, string name, ILogger logger)
     private async Task<(int Published, int Deleted)> PublishAsync(
         OutboxTable table, List<FloodOutboxMessage> rows, PeerStoreState stores, CancellationToken cancellation)
     {
+        var count = await sequencer.SequenceAsync(table, rows, cancellation).ConfigureAwait(false);
+        var messages = rows.Take(count).Select(row => (row.Kind, sequencer.HeaderOf(row), row.Body));
         var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = DurabilityTimeout };
-        var results = await flood.AppendDeferredAsync(rows.Select(row => (row.Kind, row.Header, row.Body)), level)
-            .WaitAsync(cancellation).ConfigureAwait(false);
+        var results = await flood.AppendDeferredAsync(messages, level).WaitAsync(cancellation).ConfigureAwait(false);
         var requiredPeers = stores == PeerStoreState.None ? 0 : 1;
         var outcomes = rows.Zip(results).ToLookup(
-            pair => (
-                IsDurable: pair.Second is Appended { IsOnDisk: true } appended && appended.PeerDisks >= requiredPeers,
-                (pair.Second as Rejected)?.Rejection),
-            pair => pair.First.Id);
-        foreach (var ids in outcomes)
+            pair => (IsFinished: IsFinished(pair.First, pair.Second), (pair.Second as Rejected)?.Rejection),
+            pair => pair.First);
+        // Mark before deleting. After a crash, an unmarked row would seem to have committed after the deleted ones.
+        foreach (var kept in outcomes.Where(outcome => !outcome.Key.IsFinished))
         {
-            var (isDurable, rejection) = ids.Key;
-            if (isDurable)
-            {
-                await table.DeleteAsync([.. ids], cancellation).ConfigureAwait(false);
-                continue;
-            }
+            var rejection = kept.Key.Rejection;
             if (rejection is null) _confirmAt ??= Environment.TickCount64;
             else if (_loggedReasons.Add(rejection.Reason))
-                logger.RowRejected(name, ids.First(), UntrustedTextSanitizer.EscapeMessage(rejection.Message));
-            await table.KeepAsync([.. ids], _id, rejection?.Message, cancellation).ConfigureAwait(false);
+                logger.RowRejected(name, kept.First().Id, UntrustedTextSanitizer.EscapeMessage(rejection.Message));
+            await table.KeepAsync([.. kept], _id, rejection?.Message, cancellation).ConfigureAwait(false);
         }
-        return (results.Length, outcomes[(IsDurable: true, null)].Count());
+        FloodOutboxMessage[] finished = [.. outcomes[(IsFinished: true, null)]];
+        if (finished.Length > 0) await table.DeleteAsync(finished, cancellation).ConfigureAwait(false);
+        return (results.Length, finished.Length);
+
+        bool IsFinished(FloodOutboxMessage row, AppendResult result) =>
+            result is Appended { IsOnDisk: true } appended && appended.PeerDisks >= requiredPeers
+            && (_hasWaivedReplication || !foreignRows.MustLeave(row));
     }
 }

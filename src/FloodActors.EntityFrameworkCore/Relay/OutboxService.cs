@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using FloodActors.Hosting;
+using FloodActors.Together.Presence;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Logging;
@@ -25,8 +26,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     private static readonly RetryBackoff Backoff = new() { Max = TimeSpan.FromSeconds(5) };
 
     private readonly OutboxMonitor _monitor = new(Name, root.GetRequiredService<ILogger<IFloodOutbox>>());
-    private DatabaseAddress? _relayed;
-    private bool _hasWarnedOfConnection;
+    private readonly OutboxUsageChecker _usage = new(Name, root.GetRequiredService<ILogger<IFloodOutbox>>());
+    private volatile Origin? _writer;
 
     public static string Description => $"The outbox of {Name}";
 
@@ -38,7 +39,13 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
 
     public PublishFilterRunner Filters { get; } = root.GetRequiredService<PublishFilterRunner>();
 
-    public ILogger Logger => _monitor.Logger;
+    public OutboxUsageChecker Usage => _usage;
+
+    /// <summary>
+    /// The node that new rows name as their writer. It is null until this instance is a member of the relay's task,
+    /// because only then is the relay certain to know the node.
+    /// </summary>
+    public Origin? Writer => _writer;
 
     /// <summary>The flood, which starts on the first access.</summary>
     public Flood Flood => field ??=
@@ -49,12 +56,14 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
                 $"{Description} needs flood.message-id = content, because sequence ids cannot recognize a row that is "
                 + "published again. Change the setting on all nodes, or give the outbox its own named flood.");
 
+    private ILogger Logger => _monitor.Logger;
+
     private GroupStatus? Relay => Flood.GetLocalGroups().FirstOrDefault(group => group.Name == Waker.RelayName);
 
     /// <summary>Checks the settings and the model. The host starts without waiting for the database.</summary>
     public async Task<StopHandler> StartAsync()
     {
-        _relayed = await UseTableAsync(table => Task.FromResult(table.Address)).ConfigureAwait(false);
+        _usage.Configured = await ReadConfiguredAddressAsync().ConfigureAwait(false);
         Waker.Start(Flood);
         var (stopping, abandoning) = (new CancellationTokenSource(), new CancellationTokenSource());
         var running = Task.Run(() => RunAsync(stopping.Token, abandoning.Token));
@@ -70,23 +79,6 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         };
     }
 
-    /// <summary>
-    /// Refuses a context that has selected another database, where no relay would find the row. Another connection
-    /// string only gets a warning, because it may differ in nothing but its credentials.
-    /// </summary>
-    public void CheckDatabase(TContext context)
-    {
-        if (_relayed is not { } relayed) return;
-        var used = new DatabaseAddress(context);
-        if (relayed.Name != "" && used.Name != ""
-            && !used.Name.Equals(relayed.Name, StringComparison.OrdinalIgnoreCase))
-            throw new InvalidOperationException(
-                $"{Description} relays the database '{relayed.Name}', but this context uses '{used.Name}'. Give each "
-                + "database its own context type and outbox.");
-        if (!used.HasConnectionOf(relayed) && !Interlocked.Exchange(ref _hasWarnedOfConnection, true))
-            Logger.OtherConnection(Name);
-    }
-
     public void AddHealthData(Dictionary<string, object> data) => _monitor.AddHealthData(data);
 
     public async Task<string?> FindUnfinishedWorkAsync(CancellationToken cancellation)
@@ -95,6 +87,21 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         var hasNewRows = await UseTableAsync(table =>
             table.Rows.AnyAsync(row => row.KeptBy == FloodOutboxMessage.NoRelay, cancellation)).ConfigureAwait(false);
         return hasNewRows ? Problem ?? $"the outbox of {Name} has unpublished rows" : null;
+    }
+
+    private async Task<DatabaseAddress> ReadConfiguredAddressAsync()
+    {
+        try
+        {
+            return await UseTableAsync(table => Task.FromResult(table.ConfiguredAddress)).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not (FloodConfigurationException or OutOfMemoryException))
+        {
+            throw new FloodConfigurationException(
+                $"{Description} cannot create its context. The relay resolves {Name} outside any request, so register "
+                + $"it, and let it work without a current user or tenant. The cause: {e.Message}",
+                e);
+        }
     }
 
     private async Task RunAsync(CancellationToken stopping, CancellationToken abandoning)
@@ -121,17 +128,20 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     /// <summary>Takes part in the singleton task, and throws when the host stops or anything fails.</summary>
     private async Task ParticipateAsync(CancellationToken stopping, CancellationToken abandoning)
     {
-        var identity = await QueryAsync(table => table.GetIdentityAsync(stopping)).ConfigureAwait(false);
+        var identity = await QueryAsync(GetIdentityAsync).ConfigureAwait(false);
+        var self = await Flood.Invoke(node => node.State.Self).ConfigureAwait(false);
         var task = Waker.RelayName = $"outbox-{Name[..Math.Min(Name.Length, 64)]}-{identity:x16}";
         var relayFailure = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
         var leave = await ConsumerGroupStarter.StartSingletonAsync(
-            joining => Flood.RunSingletonAsync(task, run => RelayAsync(relayFailure, run.Cancellation), null, joining),
+            joining => Flood.RunSingletonAsync(
+                task, run => RelayAsync(identity, self, relayFailure, run.Cancellation), null, joining),
             task, Logger).ConfigureAwait(false);
         try
         {
             while (true)
             {
-                _monitor.Backlog = await QueryAsync(table => table.MeasureAsync(stopping)).ConfigureAwait(false);
+                await MeasureAsync().ConfigureAwait(false);
+                if (Relay?.State == GroupState.Active) _writer = self;
                 var pause = Task.Delay(Math.Max(1, Relay?.Members.Count ?? 1) * MeasureIntervalPerMember, stopping);
                 await Task.WhenAny(relayFailure.Task, pause).Unwrap().ConfigureAwait(false);
                 if (relayFailure.Task.IsCompleted)
@@ -146,9 +156,31 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         }
 
         Task<T> QueryAsync<T>(Func<OutboxTable, Task<T>> query) => UseTableAsync(query).WaitAsync(abandoning);
+
+        async Task<long> GetIdentityAsync(OutboxTable table)
+        {
+            var value = await table.GetIdentityAsync(stopping).ConfigureAwait(false);
+            _usage.Connected = table.ConnectedAddress;
+            return value;
+        }
+
+        async Task MeasureAsync()
+        {
+            try
+            {
+                _monitor.OnMeasured(await QueryAsync(table => table.MeasureAsync(stopping)).ConfigureAwait(false));
+            }
+            catch (Exception e) when (e is not OutOfMemoryException && !stopping.IsCancellationRequested)
+            {
+                // The instance leaves the task only if the database fails the cheapest query too.
+                await QueryAsync(GetIdentityAsync).ConfigureAwait(false);
+                _monitor.OnMeasurementFailed(e);
+            }
+        }
     }
 
-    private async Task RelayAsync(TaskCompletionSource<Exception> failure, CancellationToken cancellation)
+    private async Task RelayAsync(
+        long identity, Origin self, TaskCompletionSource<Exception> failure, CancellationToken cancellation)
     {
         // Keep the statements out of the singleton task's span, whose trace would otherwise grow for days.
         Activity.Current = null;
@@ -157,9 +189,13 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             await using var listening = (await Waker.ListenAsync(Flood).ConfigureAwait(false)).ConfigureAwait(false);
             var table = await OutboxTable.OpenAsync<TContext>(root).ConfigureAwait(false);
             await using var closing = table.ConfigureAwait(false);
-            var relay = new OutboxRelay(Flood, Name, Logger);
+            var presence = await PresenceService.OfAsync(Flood).ConfigureAwait(false);
+            var foreignRows = _monitor.ForeignRows = new ForeignRowDetector(
+                presence, self.Incarnation, Flood.TestClock ?? TimeProvider.System, Name, Logger);
+            var relay = new OutboxRelay(Flood, Name, new ScheduleRowSequencer(Flood, identity), foreignRows, Logger);
             while (true)
             {
+                using var unsampled = OutboxTable.StartUnsampledActivity();
                 var hasMore = await relay.RelayAsync(table, cancellation).ConfigureAwait(false);
                 _monitor.OnSuccess();
                 if (!hasMore) await Waker.WaitAsync(PollInterval, cancellation).ConfigureAwait(false);
@@ -172,10 +208,15 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             // Returning would start another run before this instance has left the task.
             await Task.Delay(Timeout.Infinite, cancellation).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
+        finally
+        {
+            _monitor.ForeignRows = null;
+        }
     }
 
     private async Task<T> UseTableAsync<T>(Func<OutboxTable, Task<T>> use)
     {
+        using var unsampled = OutboxTable.StartUnsampledActivity();
         var table = await OutboxTable.OpenAsync<TContext>(root).ConfigureAwait(false);
         await using (table.ConfigureAwait(false)) return await use(table).ConfigureAwait(false);
     }

@@ -1,4 +1,6 @@
 using System.Data.Common;
+using System.Diagnostics;
+using System.Text;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -14,12 +16,30 @@ namespace FloodActors.EntityFrameworkCore;
 /// </remarks>
 internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application, DbContext? quiet) : IAsyncDisposable
 {
+    /// <summary>A measurement reads only this many of the oldest rows, so that a large backlog adds no cost.</summary>
+    internal const int MaxMeasuredRows = 100_000;
+
     private readonly DbContext _context = quiet ?? application;
 
     public IQueryable<FloodOutboxMessage> Rows =>
         _context.Set<FloodOutboxMessage>().IgnoreQueryFilters().AsNoTracking();
 
-    public DatabaseAddress Address => new(application);
+    public DatabaseAddress ConfiguredAddress => DatabaseAddress.Configured(application);
+
+    public DatabaseAddress ConnectedAddress => DatabaseAddress.Connected(application);
+
+    private OutboxSql Sql => field ??= new OutboxSql(_context);
+
+    /// <summary>
+    /// Starts an activity that is not sampled. A parent-based sampler, which is OpenTelemetry's default, then drops the
+    /// spans of the statements, instead of starting a trace for each poll.
+    /// </summary>
+    public static Activity StartUnsampledActivity()
+    {
+        var activity = new Activity("FloodActors.Outbox").Start();
+        activity.ActivityTraceFlags = ActivityTraceFlags.None;
+        return activity;
+    }
 
     /// <summary>Resolves the application's context. The call does not connect to the database.</summary>
     public static async ValueTask<OutboxTable> OpenAsync<TContext>(IServiceProvider root)
@@ -58,20 +78,25 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         var identity = Random.Shared.NextInt64();
         try
         {
-            await _context.Database.ExecuteSqlRawAsync(InsertIdentitySql(identity), cancellation).ConfigureAwait(false);
+            await Sql.InsertIdentityAsync(identity, cancellation).ConfigureAwait(false);
             return identity;
         }
-        catch (DbException)
+        catch (DbException e)
         {
             // Another instance may have inserted the row first.
             if (await stored.SingleOrDefaultAsync(cancellation).ConfigureAwait(false) is { } other) return other;
-            throw;
+            if (!Sql.AddedIdentityProperties.Any()) throw;
+            throw new FloodConfigurationException(
+                $"The outbox cannot insert the row of {nameof(FloodOutboxIdentity)} with default values for "
+                + $"{string.Join(", ", Sql.AddedIdentityProperties.Select(property => property.Name))}. Make these "
+                + "properties optional, or insert a row with the Id 1 and a random Value in a migration.",
+                e);
         }
     }
 
     public async Task<OutboxBacklog> MeasureAsync(CancellationToken cancellation)
     {
-        var counts = await Rows.GroupBy(_ => 1).Select(all => new
+        var counts = await Rows.OrderBy(row => row.Id).Take(MaxMeasuredRows).GroupBy(_ => 1).Select(all => new
         {
             Total = all.LongCount(),
             Rejected = all.LongCount(row => row.Error != null),
@@ -84,14 +109,48 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
             counts.Total - counts.Rejected, counts.Unreplicated, counts.Rejected, TimeSpan.FromMilliseconds(ageMs));
     }
 
-    public Task DeleteAsync(long[] ids, CancellationToken cancellation) =>
-        Rows.Where(row => ids.Contains(row.Id)).ExecuteDeleteAsync(cancellation);
+    public Task<bool> ContainsAsync(long id, CancellationToken cancellation) =>
+        Rows.AnyAsync(row => row.Id == id, cancellation);
 
-    public Task KeepAsync(long[] ids, long relay, string? error, CancellationToken cancellation)
+    public Task DeleteAsync(IReadOnlyList<FloodOutboxMessage> rows, CancellationToken cancellation) =>
+        Sql.NeedsIndexHint ? Sql.DeleteAsync(rows, cancellation) : Matching(rows).ExecuteDeleteAsync(cancellation);
+
+    /// <summary>Marks rows with a run of the relay, and with as much of an error as the database can store.</summary>
+    public async Task KeepAsync(
+        IReadOnlyList<FloodOutboxMessage> rows, long relay, string? error, CancellationToken cancellation)
     {
-        error = error?[..Math.Min(error.Length, FloodOutboxMessage.MaxErrorLength)];
-        return Rows.Where(row => ids.Contains(row.Id)).ExecuteUpdateAsync(
-            set => set.SetProperty(row => row.KeptBy, relay).SetProperty(row => row.Error, error), cancellation);
+        var cut = error?[..Math.Min(error.Length, FloodOutboxMessage.MaxErrorLength)].Replace('\0', '?');
+        try
+        {
+            await MarkAsync(Encoding.UTF8).ConfigureAwait(false);
+        }
+        catch (DbException) when (!Ascii.IsValid(cut))
+        {
+            // The database's character set may lack a character. Any other fault recurs.
+            await MarkAsync(Encoding.ASCII).ConfigureAwait(false);
+        }
+
+        Task MarkAsync(Encoding encoding)
+        {
+            // The round trip replaces what the encoding lacks, such as half of a surrogate pair.
+            var text = cut is null ? null : encoding.GetString(encoding.GetBytes(cut));
+            return Sql.NeedsIndexHint ? Sql.KeepAsync(rows, relay, text, cancellation)
+                : Matching(rows).ExecuteUpdateAsync(
+                    set => set.SetProperty(row => row.KeptBy, relay).SetProperty(row => row.Error, text), cancellation);
+        }
+    }
+
+    /// <summary>Replaces a row's message. Returns false if the row has changed or gone since it was read.</summary>
+    public async Task<bool> TryRewriteAsync(
+        FloodOutboxMessage read, byte[] header, byte[] body, CancellationToken cancellation)
+    {
+        var count = await Rows.Where(row => row.Id == read.Id && row.KeptBy == read.KeptBy && row.Header == read.Header)
+            .ExecuteUpdateAsync(
+                set => set.SetProperty(row => row.Header, header).SetProperty(row => row.Body, body), cancellation)
+            .ConfigureAwait(false);
+        if (count == 0) return false;
+        (read.Header, read.Body) = (header, body);
+        return true;
     }
 
     public async ValueTask DisposeAsync()
@@ -129,22 +188,24 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         }
     }
 
-    /// <summary>Avoids <c>SaveChanges</c>, whose overrides and interceptors may need a current user.</summary>
-    private string InsertIdentitySql(long value)
+    /// <summary>
+    /// Selects rows that have been read. Their ids alone could select new rows, because a database that is reset or
+    /// restored assigns the ids again.
+    /// </summary>
+    private IQueryable<FloodOutboxMessage> Matching(IReadOnlyList<FloodOutboxMessage> read)
     {
-        var sql = _context.GetService<ISqlGenerationHelper>();
-        var entity = _context.Set<FloodOutboxIdentity>().EntityType;
-        return $"INSERT INTO {sql.DelimitIdentifier(entity.GetTableName()!, entity.GetSchema())} "
-            + $"({Column(nameof(FloodOutboxIdentity.Id))}, {Column(nameof(FloodOutboxIdentity.Value))}) "
-            + $"VALUES (1, {value})";
-
-        string Column(string property) => sql.DelimitIdentifier(entity.GetProperty(property).GetColumnName());
+        long[] ids = [.. read.Select(row => row.Id)], times = [.. read.Select(row => row.CreatedAtUnixMs).Distinct()];
+        return Rows.Where(row => ids.Contains(row.Id) && times.Contains(row.CreatedAtUnixMs));
     }
 }
 
-/// <summary>The rows of an outbox at one moment.</summary>
+/// <summary>The rows of an outbox at one moment, up to <see cref="OutboxTable.MaxMeasuredRows"/>.</summary>
 /// <param name="Waiting">The rows that are not rejected.</param>
 /// <param name="Unreplicated">The waiting rows whose messages are published, but not confirmed as durable.</param>
 /// <param name="Rejected">The rows whose messages the node has rejected.</param>
 /// <param name="Age">The age of the oldest waiting row, or zero.</param>
-internal sealed record OutboxBacklog(long Waiting, long Unreplicated, long Rejected, TimeSpan Age);
+internal sealed record OutboxBacklog(long Waiting, long Unreplicated, long Rejected, TimeSpan Age)
+{
+    /// <summary>True if the table may have further rows.</summary>
+    public bool IsPartial => Waiting + Rejected >= OutboxTable.MaxMeasuredRows;
+}

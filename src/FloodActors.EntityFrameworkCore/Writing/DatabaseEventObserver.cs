@@ -9,13 +9,14 @@ using Microsoft.EntityFrameworkCore.Storage;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Wakes a relay when a transaction has committed, and reports failed statements to <see cref="UnsavedRowTracker"/>.
-/// The class observes EF Core's diagnostic events, because an interceptor would have to be part of the options with
-/// which the application creates its context.
+/// Wakes a relay when a transaction has committed, and reports failed statements and disposed contexts to
+/// <see cref="UnsavedRowTracker"/>. The class observes EF Core's diagnostic events, because an interceptor would have
+/// to be part of the options with which the application creates its context.
 /// </summary>
 internal sealed class DatabaseEventObserver : IObserver<DiagnosticListener>, IObserver<KeyValuePair<string, object?>>
 {
     private static readonly string? Committed = RelationalEventId.TransactionCommitted.Name;
+    private static readonly string? Disposed = CoreEventId.ContextDisposed.Name;
     private static readonly HashSet<string?> Failures =
         [RelationalEventId.CommandError.Name, RelationalEventId.ConnectionError.Name];
 
@@ -39,7 +40,7 @@ internal sealed class DatabaseEventObserver : IObserver<DiagnosticListener>, IOb
     public void OnNext(DiagnosticListener value)
     {
         if (value.Name == DbLoggerCategory.Name)
-            value.Subscribe(this, static name => name == Committed || Failures.Contains(name));
+            value.Subscribe(this, static name => name == Committed || name == Disposed || Failures.Contains(name));
     }
 
     public void OnNext(KeyValuePair<string, object?> value)
@@ -47,8 +48,9 @@ internal sealed class DatabaseEventObserver : IObserver<DiagnosticListener>, IOb
         if (value.Key == Committed && value.Value is TransactionEndEventData commit
             && Waiting.Remove(commit.Transaction, out var wakers))
             foreach (var waker in wakers) waker.Wake();
-        if (Failures.Contains(value.Key) && value.Value is DbContextEventData { Context: { } context })
-            UnsavedRowTracker.OnStatementFailed(context);
+        if (value.Value is not DbContextEventData { Context: { } context }) return;
+        if (value.Key == Disposed) UnsavedRowTracker.OnContextDisposed(context);
+        else if (Failures.Contains(value.Key)) UnsavedRowTracker.OnStatementFailed(context);
     }
 
     public void OnCompleted()

@@ -51,17 +51,17 @@ internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxSer
 
     protected UnsavedRowTracker TrackerOf(TContext context)
     {
-        service.CheckDatabase(context);
-        return UnsavedRowTracker.Of(context, service.Waker);
+        service.Usage.CheckBeforePublish(context);
+        return UnsavedRowTracker.Of(context, service.Waker, service.Usage);
     }
 
-    private static FloodOutboxMessage CreateRow(string topic, ScheduleChange change) =>
+    private FloodOutboxMessage CreateRow(string topic, ScheduleChange change) =>
         CreateRow(topic, PayloadKind.Bytes, change.Header, change.EncodeAuthorAndBody());
 
-    private static FloodOutboxMessage CreateRow(string topic, PayloadKind kind, byte[] header, byte[] body) => new()
+    private FloodOutboxMessage CreateRow(string topic, PayloadKind kind, byte[] header, byte[] body) => new()
     {
-        Topic = topic, CreatedAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), Kind = kind, Header = header,
-        Body = body,
+        Topic = topic, CreatedAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), Kind = kind, Body = body,
+        Header = service.Writer is { } writer ? MessageHeader.WithOutboxWriter(header, writer.Incarnation) : header,
     };
 
     [RequiresUnreferencedCode(FloodCodec.Reflects)]

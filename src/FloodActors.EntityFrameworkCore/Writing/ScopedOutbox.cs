@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 
@@ -13,6 +14,9 @@ internal sealed class ScopedOutbox<TContext>(IServiceProvider scope, OutboxServi
 {
     private UnsavedRowTracker? _scopeRows;
 
+    // The trackers of the contexts passed to For. The references are weak, because a scope can outlive many contexts.
+    private ConditionalWeakTable<UnsavedRowTracker, object?>? _otherRows;
+
     public IFloodOutbox For(TContext context)
     {
         ArgumentNullException.ThrowIfNull(context);
@@ -21,8 +25,10 @@ internal sealed class ScopedOutbox<TContext>(IServiceProvider scope, OutboxServi
 
     public void Dispose()
     {
-        if (_scopeRows?.AwaitsFirstSave == true) Service.Logger.RowsNotSaved(typeof(TContext).Name);
-        _scopeRows = null;
+        _scopeRows?.ReportIfUnsaved();
+        foreach (var (rows, _) in _otherRows ?? Enumerable.Empty<KeyValuePair<UnsavedRowTracker, object?>>())
+            rows.ReportIfUnsaved();
+        (_scopeRows, _otherRows) = (null, null);
     }
 
     protected override UnsavedRowTracker GetRows() => _scopeRows ??= TrackerOf(ResolveContext());
@@ -38,6 +44,11 @@ internal sealed class ScopedOutbox<TContext>(IServiceProvider scope, OutboxServi
     private sealed class ContextOutbox(ScopedOutbox<TContext> owner, TContext context)
         : OutboxWriter<TContext>(owner.Scope, owner.Service)
     {
-        protected override UnsavedRowTracker GetRows() => TrackerOf(context);
+        protected override UnsavedRowTracker GetRows()
+        {
+            var rows = TrackerOf(context);
+            LazyInitializer.EnsureInitialized(ref owner._otherRows, () => []).TryAdd(rows, null);
+            return rows;
+        }
     }
 }

@@ -19,28 +19,33 @@ internal sealed class UnsavedRowTracker
     private readonly DbContext _context;
     private readonly DbContextId _lease;
     private readonly RelayWaker _waker;
+    private readonly OutboxUsageChecker _usage;
     private readonly List<OutboxCall> _thisAttempt = [];
     private readonly List<OutboxCall> _failedAttempts = [];
     private object? _transaction; // the explicit or ambient transaction of the latest publish
+    private bool _awaitsFirstSave; // whether the caller has not tried to save since the latest publish
 
-    private UnsavedRowTracker(DbContext context, RelayWaker waker)
+    private UnsavedRowTracker(DbContext context, RelayWaker waker, OutboxUsageChecker usage)
     {
         OutboxTable.ThrowIfMissing(context);
-        (_context, _lease, _waker) = (context, context.ContextId, waker);
+        (_context, _lease, _waker, _usage) = (context, context.ContextId, waker, usage);
         DatabaseEventObserver.EnsureSubscribed();
         context.SavedChanges += (_, _) => OnSaved();
         context.SaveChangesFailed += (_, _) => EndAttempt();
     }
 
-    /// <summary>True if the caller has not tried to save since the latest publish.</summary>
-    public bool AwaitsFirstSave { get; private set; }
-
     /// <summary>A pooled context needs a tracker for each lease, because the pool removes event handlers.</summary>
-    public static UnsavedRowTracker Of(DbContext context, RelayWaker waker)
+    public static UnsavedRowTracker Of(DbContext context, RelayWaker waker, OutboxUsageChecker usage)
     {
-        if (!Trackers.TryGetValue(context, out var tracker) || tracker._lease != context.ContextId)
-            Trackers.AddOrUpdate(context, tracker = new UnsavedRowTracker(context, waker));
+        if (Trackers.TryGetValue(context, out var tracker) && tracker._lease == context.ContextId) return tracker;
+        tracker?.ReportIfUnsaved();
+        Trackers.AddOrUpdate(context, tracker = new UnsavedRowTracker(context, waker, usage));
         return tracker;
+    }
+
+    public static void OnContextDisposed(DbContext context)
+    {
+        if (Trackers.TryGetValue(context, out var tracker)) tracker.ReportIfUnsaved();
     }
 
     public static void OnStatementFailed(DbContext context)
@@ -63,7 +68,13 @@ internal sealed class UnsavedRowTracker
         }
         if (ExecutionStrategy.Current is not null) RemoveEarlierAttemptOf(call);
         _thisAttempt.Add(call);
-        AwaitsFirstSave = true;
+        _awaitsFirstSave = true;
+    }
+
+    /// <summary>Called when the context, its lease or its scope ends. Only the first of these calls warns.</summary>
+    public void ReportIfUnsaved()
+    {
+        if (Interlocked.Exchange(ref _awaitsFirstSave, false)) _usage.ReportUnsavedRows();
     }
 
     private void RemoveEarlierAttemptOf(OutboxCall call)
@@ -78,13 +89,16 @@ internal sealed class UnsavedRowTracker
     {
         _failedAttempts.AddRange(_thisAttempt);
         _thisAttempt.Clear();
-        AwaitsFirstSave = false;
+        _awaitsFirstSave = false;
     }
 
     private void OnSaved()
     {
-        AwaitsFirstSave = false;
         if (_thisAttempt.Count + _failedAttempts.Count == 0) return;
+        // A SavedChanges interceptor runs before this handler, and may have added a row after the save.
+        _awaitsFirstSave = _thisAttempt is [.., var latest] && _context.Entry(latest.Row) is
+            { State: EntityState.Added } entry && entry.Property(row => row.Id).IsTemporary;
+        if (!_awaitsFirstSave) _usage.CheckAfterSave(_context);
         DatabaseEventObserver.WakeAfterCommit(_context, _waker);
         _thisAttempt.RemoveAll(DetachIfSaved);
         _failedAttempts.RemoveAll(DetachIfSaved);

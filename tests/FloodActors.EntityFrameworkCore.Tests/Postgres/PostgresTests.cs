@@ -89,6 +89,37 @@ public sealed class PostgresTests(PostgresFixture postgres) : OutboxTest, IClass
         await second.ExpectAsync([.. notes, "healed"]);
     }
 
+    [PostgresFact]
+    public async Task Rows_that_the_two_sides_of_a_partition_relay_take_effect_in_their_order()
+    {
+        var port = FreePort.Next();
+        using var network = new TcpProxy(port);
+        var first = await StartAsync([$"Port={port}", $"PublicPort={network.Port}", "PeerTimeout=5s"]);
+        var second = await StartAsync([$"Peers:0=127.0.0.1:{network.Port}", "PeerTimeout=5s"]);
+        await Eventually.Holds(() => second.Relay is { Members.Count: 2, State: GroupState.Active }, "both take part");
+        network.Cut();
+        await Eventually.Holds(() => first.IsRelaying && second.IsRelaying, "both relay");
+
+        foreach (var id in Numbers(10))
+        {
+            var (scheduling, cancelling) = id[0] % 2 == 0 ? (first, second) : (second, first);
+            // The cancellation has the lower version, as if its instance's clock were behind.
+            await cancelling.SaveAsync(async outbox =>
+            {
+                await outbox.CancelScheduledAsync("notes", id);
+                await scheduling.SaveAsync(
+                    other => other.ScheduleAsync("notes", id, DateTimeOffset.MaxValue, new() { Id = id }));
+                await scheduling.WhenIdleAsync();
+            });
+            await cancelling.WhenIdleAsync();
+        }
+
+        network.Heal();
+        await WaitUntilEmptyAsync(first);
+        foreach (var id in Numbers(10)) Assert.False(await first.Flood.CancelScheduledAsync("notes", id), id);
+        Assert.Empty(first.Log.With("Another flood").Concat(second.Log.With("Another flood")));
+    }
+
     private static Task WaitUntilEmptyAsync(Instance shop) => shop.InScopeAsync(
         (db, _) => Eventually.HoldsAsync(async () => !await db.Outbox.AnyAsync(), "the outbox is empty"));
 

@@ -22,7 +22,7 @@ internal sealed class RelayGate(Action<HoldPoint>? onHold = null) : DbCommandInt
         DbCommand command, CommandEventData eventData, InterceptionResult<int> result,
         CancellationToken cancellationToken = default)
     {
-        if (eventData.CommandSource is CommandSource.ExecuteDelete or CommandSource.ExecuteUpdate)
+        if (command.CommandText.Split(' ')[0] is "DELETE" or "UPDATE")
             await PassAsync(HoldPoint.AfterPublish, cancellationToken);
         return result;
     }

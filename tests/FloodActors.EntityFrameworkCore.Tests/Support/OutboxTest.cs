@@ -1,15 +1,18 @@
+using System.Diagnostics.Metrics;
+using FloodActors.Diagnostics;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.EntityFrameworkCore.Tests;
 
-/// <summary>Runs instances of a service that share an SQLite database, and record the topic <c>notes</c>.</summary>
+/// <summary>Runs instances of a service that share a database, and record the topic <c>notes</c>.</summary>
 public abstract class OutboxTest : InFolder, IAsyncLifetime
 {
     private readonly List<Instance> _instances = [];
+    private readonly Guid _id = Guid.NewGuid();
 
-    public Task InitializeAsync() => Task.CompletedTask;
+    public virtual Task InitializeAsync() => Task.CompletedTask;
 
     public async Task DisposeAsync()
     {
@@ -20,8 +23,14 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
 
     protected string ConnectionString(string database = "shop") => $"Data Source={Folder}/{database}.db;Pooling=false";
 
+    /// <summary>Returns a database's name on a server that several tests share.</summary>
+    protected string UniqueName(string database) => $"{database}{_id:N}";
+
+    protected virtual DbContextOptionsBuilder Use(DbContextOptionsBuilder options, string database = "shop") =>
+        options.UseSqlite(ConnectionString(database));
+
     protected ShopDb Open(string database = "shop") =>
-        new(new DbContextOptionsBuilder<ShopDb>().UseSqlite(ConnectionString(database)).Options);
+        new((DbContextOptions<ShopDb>)Use(new DbContextOptionsBuilder<ShopDb>(), database).Options);
 
     protected async Task<List<FloodOutboxMessage>> RowsAsync()
     {
@@ -47,8 +56,7 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
             .AddFloodSubscriber<Recorder<string>, string>("notes").AddFloodOutbox<ShopDb>().AddHealthChecks();
         configure?.Invoke(builder.Services);
         if (builder.Services.All(service => service.ServiceType != typeof(ShopDb)))
-            builder.Services.AddDbContext<ShopDb>(
-                options => options.UseSqlite(ConnectionString(database)).AddInterceptors(faults));
+            builder.Services.AddDbContext<ShopDb>(options => Use(options, database).AddInterceptors(faults));
         _instances.Add(new Instance(builder.Build(), port, log, faults));
         return _instances[^1];
     }
@@ -91,10 +99,15 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
             await work(services.GetRequiredService<ShopDb>(), services.GetRequiredService<IFloodOutbox>());
         }
 
-        public Task CommitAsync(params string[] notes) => InScopeAsync(async (db, outbox) =>
+        public Task SaveAsync(Func<IFloodOutbox, Task> work) => InScopeAsync(async (db, outbox) =>
+        {
+            await work(outbox);
+            await db.SaveChangesAsync();
+        });
+
+        public Task CommitAsync(params string[] notes) => SaveAsync(async outbox =>
         {
             foreach (var note in notes) await outbox.PublishAsync("notes", note);
-            await db.SaveChangesAsync();
         });
 
         public Task WhenIdleAsync() => Services.WhenFloodIdleAsync(Eventually.DefaultTimeout);
@@ -119,6 +132,25 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
                 live = report.Entries["flood-live"];
                 return live.Status == status && live.Description!.Contains(text, StringComparison.Ordinal);
             }
+        }
+
+        public Dictionary<string, double> ReadGauges()
+        {
+            var values = new Dictionary<string, double>();
+            using var listener = new MeterListener();
+            listener.InstrumentPublished = (instrument, subscriber) =>
+            {
+                if (instrument.Meter.Name == FloodDiagnostics.MeterName) subscriber.EnableMeasurementEvents(instrument);
+            };
+            listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) =>
+            {
+                if (tags is [_, { Value: string node }, { Key: "flood.outbox" }]
+                    && (node == Flood.Settings.NodeName || node.EndsWith($":{port}", StringComparison.Ordinal)))
+                    values[instrument.Name] = value;
+            });
+            listener.Start();
+            listener.RecordObservableInstruments();
+            return values;
         }
 
         public async ValueTask DisposeAsync()

@@ -15,9 +15,18 @@ public sealed record Shipped(int Id) : OrderEvent;
 
 public sealed record Order(int Id);
 
+public sealed class Booking
+{
+    public int Id { get; set; }
+
+    public string Slot { get; set; } = "";
+}
+
 public sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(options)
 {
     public DbSet<Order> Orders => Set<Order>();
+
+    public DbSet<Booking> Bookings => Set<Booking>();
 
     public DbSet<FloodOutboxMessage> Outbox => Set<FloodOutboxMessage>();
 
