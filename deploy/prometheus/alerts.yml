@@ -1,5 +1,7 @@
 # Alert rules for FloodActors metrics, from the CLI's /metrics endpoint or the OpenTelemetry Prometheus exporter.
 # docs/reference/metrics.md explains each metric. Adapt the thresholds to your traffic.
+# Every rule keeps jobs apart. A rule about shared work combines the instances of a job, so that a pause which any of
+# them reports applies to all.
 groups:
   - name: flood
     rules:
@@ -114,8 +116,9 @@ groups:
       - alert: FloodSubscriberFallsBehind
         # FloodGroupPauseForgotten covers a paused group, whose subscriber is NAME or $group:NAME.
         expr: >-
-          flood_subscriber_age_seconds > 900 unless on (flood_name, flood_subscriber, flood_topic)
-          (label_replace(flood_group_paused_seconds > 0, "flood_subscriber", "$1", "flood_group", "(.*)")
+          flood_subscriber_age_seconds > 900 unless on (job, flood_name, flood_subscriber, flood_topic)
+          (label_replace(flood_group_paused_seconds{flood_topic!=""} > 0,
+          "flood_subscriber", "$1", "flood_group", "(.*)")
           or label_replace(flood_group_paused_seconds > 0, "flood_subscriber", "$$group:$1", "flood_group", "(.*)"))
         labels:
           severity: warning
@@ -140,7 +143,7 @@ groups:
             flood.seen.max-origins."
       - alert: FloodDeliverySlow
         # `for` exceeds the window, because a node that starts receives old messages.
-        expr: histogram_quantile(0.99, sum by (le, flood_name, flood_node)
+        expr: histogram_quantile(0.99, sum by (le, job, instance, flood_name, flood_node)
           (rate(flood_delivery_duration_seconds_bucket[5m]))) > 5
         for: 10m
         labels:
@@ -190,8 +193,9 @@ groups:
           description: "The group stops when it loses the majority of its voters. `flood groups` names the missing
             voters."
       - alert: FloodGroupFallsBehind
-        expr: max by (flood_name, flood_group, flood_topic) (flood_group_lag > 1000 and deriv(flood_group_lag[5m]) > 0)
-          unless on (flood_name, flood_group, flood_topic) flood_group_paused_seconds > 0
+        expr: max by (job, flood_name, flood_group, flood_topic)
+          (flood_group_lag > 1000 and deriv(flood_group_lag[5m]) > 0)
+          unless on (job, flood_name, flood_group, flood_topic) flood_group_paused_seconds > 0
         for: 5m
         labels:
           severity: warning
@@ -200,7 +204,7 @@ groups:
             growing."
           description: "The handlers are too slow for the traffic. Add members, or raise MaxConcurrency."
       - alert: FloodGroupPauseForgotten
-        expr: max by (flood_name, flood_group, flood_topic) (flood_group_paused_seconds) > 3600
+        expr: max by (job, flood_name, flood_group, flood_topic) (flood_group_paused_seconds) > 3600
         labels:
           severity: warning
         annotations:
@@ -208,7 +212,7 @@ groups:
           description: "The stores keep the backlog only within flood.store.keep-unhandled and flood.store.keep-bytes.
             End the pause in the dashboard, or with `flood resume`."
       - alert: FloodGroupDeadLetters
-        expr: max by (flood_name, flood_group, flood_topic) (flood_group_dead_letters) > 0
+        expr: max by (job, flood_name, flood_group, flood_topic) (flood_group_dead_letters) > 0
         for: 5m
         labels:
           severity: warning
@@ -226,8 +230,13 @@ groups:
           description: "A keyed value is state, which a group does not handle. Publish without a key, and set
             OrderingKey."
       - alert: FloodOutboxStalled
+        # FloodGroupPauseForgotten covers a paused relay, whose name has the first 64 characters of the outbox's.
         expr: >-
-          max by (job, flood_name, flood_outbox) (flood_outbox_waiting and flood_outbox_age_seconds > 60)
+          max by (job, flood_name, flood_outbox) (
+          label_replace(flood_outbox_waiting and flood_outbox_age_seconds > 60,
+          "relay", "$1", "flood_outbox", "(.{1,64}).*")
+          unless on (job, flood_name, relay) label_replace(flood_group_paused_seconds{flood_topic=""} > 0,
+          "relay", "$1", "flood_group", "outbox-(.+)-[0-9a-f]{16}"))
         for: 1m
         labels:
           severity: warning
@@ -251,3 +260,41 @@ groups:
         annotations:
           summary: "{{ $labels.flood_node }} cannot relay the outbox of {{ $labels.flood_outbox }}."
           description: "The log and the flood-live health check have the error. Check the database."
+      - alert: FloodOutboxContested
+        expr: max by (job, flood_name, flood_outbox) (flood_outbox_contested) > 0
+        labels:
+          severity: critical
+        annotations:
+          summary: "The relay of another flood uses the database of the outbox of {{ $labels.flood_outbox }}."
+          description: "Each relay publishes rows of the other flood, whose consumers never receive them. Give each
+            flood its own database."
+      - alert: FloodScheduleNearlyFull
+        expr: max by (job, flood_name) (flood_schedule_usage) > 0.9
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "The schedule of {{ $labels.flood_name }} is {{ $value | humanizePercentage }} full."
+          description: "At the limit, ScheduleAsync refuses messages. `flood scheduled` lists the waiting messages.
+            Cancel those that are not needed, or raise the schedule's limits on all nodes."
+      - alert: FloodScheduleOverdue
+        # FloodGroupPauseForgotten covers a paused scheduler.
+        expr: >-
+          max by (job, flood_name) (flood_schedule_overdue_seconds) > 60 unless on (job, flood_name)
+          flood_group_paused_seconds{flood_group="flood-scheduler", flood_topic=""} > 0
+        for: 1m
+        labels:
+          severity: warning
+        annotations:
+          summary: "A scheduled message of {{ $labels.flood_name }} was due {{ $value | humanizeDuration }} ago."
+          description: "The message was rejected, or the task flood-scheduler is not running or is behind.
+            `flood scheduled` and the flood-live health check name the cause."
+      - alert: FloodScheduleUnreplicated
+        expr: flood_schedule_unreplicated > 0
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: "Only {{ $labels.flood_node }} has stored {{ printf \"%.0f\" $value }} scheduled messages."
+          description: "The messages are lost if this node loses its store. Check that a peer has a store, and that its
+            release supports scheduled messages."

@@ -27,6 +27,7 @@ public static class ExternalProgramLocator
         ["node"] = "Node.js 20 or later, with npm",
         ["nginx"] = "nginx (Debian: nginx-light)",
         ["openssl"] = "openssl",
+        ["promtool"] = "promtool (Debian: prometheus)",
         ["redis-server"] = "redis-server",
         ["sqlite3"] = "sqlite3",
     };
