@@ -1,3 +1,5 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
@@ -32,6 +34,10 @@ internal static class JsonReadingContracts
     public static JsonTypeInfo? WithoutMissingMembers(JsonTypeInfo type, bool ignoreCase, bool keepsDeclaredCase) =>
         DeriveStrict(type, RequireMembers, ignoreCase, keepsDeclaredCase);
 
+    /// <summary>Returns a contract that calls the converters, but no constructor, setter or callback.</summary>
+    public static JsonTypeInfo? WithOnlyConverters(JsonTypeInfo type) =>
+        Derive(type.Type, SkipObjectCode, new JsonSerializerOptions(type.Options));
+
     private static JsonTypeInfo? DeriveStrict(
         JsonTypeInfo type, Action<JsonTypeInfo> restrict, bool ignoreCase, bool keepsDeclaredCase)
     {
@@ -62,6 +68,28 @@ internal static class JsonReadingContracts
         {
             return null;
         }
+    }
+
+    private static void SkipObjectCode(JsonTypeInfo type)
+    {
+        if (type.Kind != JsonTypeInfoKind.Object || Nullable.GetUnderlyingType(type.Type) is not null) return;
+        foreach (var member in type.Properties.Where(member => JsonMemberScanner.MayBeRead(type, member)))
+        {
+            member.Set = static (_, _) => { };
+            member.ObjectCreationHandling = JsonObjectCreationHandling.Replace;
+            if (member.IsExtensionData) member.Get = static _ => null;
+        }
+        (type.OnDeserializing, type.OnDeserialized) = (null, null);
+        if (!type.Type.IsAbstract) type.CreateObject = () => CreateUninitialized(type.Type);
+    }
+
+    [UnconditionalSuppressMessage("Trimming", "IL2067", Justification = "The type's own contract constructs it.")]
+    [SuppressMessage("Usage", "CA1816", Justification = "A finalizer expects that a constructor has run.")]
+    private static object CreateUninitialized(Type type)
+    {
+        var value = RuntimeHelpers.GetUninitializedObject(type);
+        GC.SuppressFinalize(value);
+        return value;
     }
 
     private static void DisallowUnknownNames(JsonTypeInfo type) =>

@@ -54,6 +54,9 @@ internal sealed class JsonValueReader<T>
     /// <summary>Reads a message that has been scanned.</summary>
     private JsonBodyReader<T> Deserialize => field ??= ReaderOf(Scanner.Contract);
 
+    /// <summary>The contract of <see cref="FindConverterError"/>, or null if it cannot be created.</summary>
+    private JsonTypeInfo? ConvertersOnly => field ??= JsonReadingContracts.WithOnlyConverters(Scanner.Contract);
+
     /// <summary>
     /// The fast paths, cheapest first. A scan matters only if an object has competing names, or both an unknown and a
     /// missing member, and every path throws for such a message. A path that throws is skipped for a while, because
@@ -99,6 +102,25 @@ internal sealed class JsonValueReader<T>
         var value = reader.Deserialize(scan.Rewritten ?? json);
         reader.ReadRenamed(json, ref value, ref scan, default);
         return scan.BindsNoMember ? throw new JsonException("it has none of the type's members.") : value;
+    }
+
+    /// <summary>
+    /// Reads a value again without its constructors, setters and callbacks, and returns the exception, or null. A stack
+    /// trace cannot show whether a converter has thrown, because the JIT compiler inlines converters.
+    /// </summary>
+    public Exception? FindConverterError(ReadOnlySpan<byte> json, in TypeDecision decision)
+    {
+        try
+        {
+            var reader = ReaderFor(ref json, decision);
+            if (reader.ConvertersOnly is { } contract)
+                _ = JsonSerializer.Deserialize(reader.Scan(json).Rewritten ?? json, contract);
+            return null;
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            return e;
+        }
     }
 
     /// <summary>

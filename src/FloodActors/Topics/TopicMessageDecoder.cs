@@ -107,7 +107,8 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
             if (writer != codec && !isRefused) value = fallback.WithoutRemovedMembers(message, value, reporter);
             else if (fallback.TryRead(message, isRefused, value, reporter, out var earlier)) return earlier;
         }
-        if (refusal is not null) throw Unreadable(refusal.Message, refusal, IsFailure(writer, refusal));
+        if (refusal is not null)
+            throw Unreadable(refusal.Message, refusal, CodecFailures.IsFailure(writer, refusal, body.Span, decision));
         if (scan.MayNeedRenaming) (codec as JsonCodec<T>)?.Reader.ReadRenamed(body.Span, ref value, ref scan, decision);
         if (scan.Mismatch is { } mismatch) flood?.NodeDiagnostics?.OnSchemaMismatch(message, typeof(T), mismatch);
         return value is not null || AllowsNull ? value : throw Unreadable("it is null");
@@ -135,15 +136,6 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
             return e;
         }
     }
-
-    /// <summary>
-    /// True if the application's code may have failed for another reason than the bytes. A built-in codec runs such
-    /// code in converters, but also throws many kinds of exceptions itself, so only a failure of I/O counts there.
-    /// </summary>
-    private static bool IsFailure(IFloodCodec<T> writer, Exception error) =>
-        writer.GetType().Assembly == typeof(FloodCodec).Assembly
-            ? error is (IOException and not EndOfStreamException) or HttpRequestException or TimeoutException
-            : error is not (JsonException or FormatException or InvalidDataException);
 
     private TypeDecision DecideForValue(FloodMessage message) => TypeRouter.Decide(
         _router, MessageTypeName.Parse(MessageHeader.TypeOf(message.Header)),
@@ -173,7 +165,8 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             throw OtherCodec(
-                message, $" The text is not JSON for {typeof(T)}: {UntrustedTextSanitizer.EscapeMessage(e.Message)}");
+                message, $" The text is not JSON for {typeof(T)}: {UntrustedTextSanitizer.EscapeMessage(e.Message)}",
+                CodecFailures.IsFailure(codec, e, message.Body.Span, decision));
         }
     }
 
@@ -183,9 +176,9 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         Ascii.Equals(NonceEnvelope.Utf8CodecOf(message.Header, message.Kind, message.Encoded.Span), codec.Name)
         || message.Codec == codec.Name;
 
-    private UnreadableMessageException OtherCodec(FloodMessage message, string? details) =>
+    private UnreadableMessageException OtherCodec(FloodMessage message, string? details, bool isFailure = false) =>
         new($"{message.Origin} encoded it with the codec '{message.Codec}', and this subscriber of "
-            + $"'{message.Topic}' reads '{codec.Name}'.{details}");
+            + $"'{message.Topic}' reads '{codec.Name}'.{details}") { IsCodecFailure = isFailure };
 
     private UnreadableMessageException Unreadable(string why, Exception? inner = null, bool isFailure = false) =>
         new($"The codec '{codec.Name}' cannot read it as {typeof(T)}: {UntrustedTextSanitizer.EscapeMessage(why)}",
