@@ -101,7 +101,9 @@ function queueButtons(queue, target, { suffix = "", size, subject } = {}) {
 async function requestChange(queue, verb, target) {
   const { ids, find, cause } = target, change = () => changeDeadLetters(queue, verb, target);
   if (verb === "Retry" && ids?.length === 1) return change();
-  const counts = !ids && await callApi(withQuery("api/dead-letters", { ...queue.selector, find, cause, limit: "0" }));
+  // A search is bounded, so the count must start at the same end of the queue as the change.
+  const counts = !ids
+    && await callApi(withQuery("api/dead-letters", { ...queue.selector, find, cause, order: "newest", limit: "0" }));
   const size = ids ? ids.length : find || cause ? counts.matches : counts.total;
   if (size === 0) return "The queue no longer has such messages.";
   const content = [
@@ -119,7 +121,9 @@ async function changeDeadLetters(queue, verb, target) {
   const { ids, find, cause } = target;
   // Earlier releases know only `id`.
   const messages = ids?.length === 1 ? { id: ids[0] } : ids || find || cause ? target : { all: true };
-  const result = await callApi("api/dead-letters/" + verb.toLowerCase(), { ...queue.selector, ...messages });
+  // Behind a load balancer, `strict` makes an earlier release refuse a search that would match too much there.
+  const result = await callApi("api/dead-letters/" + verb.toLowerCase(),
+    { ...queue.selector, ...messages, strict: find ? true : undefined });
   deadLetterList.select(deadLetterList.selection, false);
   return result.count === 0 ? "The queue no longer has such messages."
     : `${verb === "Retry" ? "Requested a retry of" : "Discarded"} ${count(result.count, "message")}.`;

@@ -30,14 +30,16 @@ internal static class ListVerbs
         new CliSubcommand(
             "scheduled", "Lists or searches the scheduled messages, soonest first.", "flood scheduled",
             "flood scheduled reminders --find acme"),
-        "Only the messages of this topic.", _ => AdminQueryNames.Scheduled, LinesOfScheduled, hasIds: true);
+        "Only the messages of this topic.", _ => AdminQueryNames.Scheduled, LinesOfScheduled, hasIds: true,
+        "Only messages with this text in their id, topic, payload or headers, or with this whole trace id.");
 
     private static Command WithPaging(
         Command command, string topicDescription, Func<string?, string> routeOf,
-        Func<JsonElement, bool, IEnumerable<string>> linesOf, bool hasIds)
+        Func<JsonElement, bool, IEnumerable<string>> linesOf, bool hasIds,
+        string findDescription = "Only the rows that contain this text, ignoring case.")
     {
         var topic = command.AddArgument<string?>("TOPIC", ArgumentArity.ZeroOrOne, topicDescription);
-        var find = command.AddText("--find", "TEXT", "Only the rows that contain this text, ignoring case.");
+        var find = command.AddText("--find", "TEXT", findDescription);
         var id = hasIds ? command.AddText("--message", "ID", "Only the message with this id, in full.") : null;
         var limit = command.AddNumber(
             "--limit", 1, ListQuery.MaxLimit, "N", $"The most rows to print. Default: {ListQuery.DefaultLimit}.");

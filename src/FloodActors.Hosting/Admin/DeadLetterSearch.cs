@@ -8,7 +8,7 @@ internal sealed record DeadLetterSearch
     /// <summary>The ids of the messages; null for any.</summary>
     public HashSet<MessageId>? Ids { get; init; }
 
-    /// <summary>A text that the error or the message must contain, in any case; null for any.</summary>
+    /// <summary>A text for the error or <see cref="MessageSearch.MatchesContent"/>; null for any.</summary>
     public string? Find { get; init; }
 
     /// <summary>The <see cref="DeadLetterGrouping.IdOf"/> of a cause; null for any.</summary>
@@ -90,6 +90,6 @@ internal sealed record DeadLetterSearch
             dead => dead.StoredReason.Split("\n   at ", 2)[0].Contains(text, StringComparison.OrdinalIgnoreCase));
         var others = await queue.ReadAsync([.. byError[false]], int.MaxValue, cancellation).ConfigureAwait(false);
         return byError[true].Concat(
-            others.Where(dead => MessageSearch.Matches(dead.Message, text)).Select(dead => dead.Summary));
+            others.Where(dead => MessageSearch.MatchesContent(dead.Message, text)).Select(dead => dead.Summary));
     }
 }

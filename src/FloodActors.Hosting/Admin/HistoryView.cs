@@ -49,7 +49,7 @@ internal static class HistoryView
         };
 
         bool Matches(FloodMessage message) => !ReservedTopics.Has(message.Header)
-            && (id is null ? MessageSearch.Matches(message, find) : message.Id == id);
+            && (id is null ? MessageSearch.MatchesAnyPart(message, find) : message.Id == id);
 
         async Task<FloodMessage?> FirstFromAsync(long position) => position >= end ? null
             : (await reader.ReadPageAsync(new(position, end) { MaxBytes = 1 }, cancellation).ConfigureAwait(false))

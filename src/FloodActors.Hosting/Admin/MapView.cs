@@ -37,7 +37,7 @@ internal static class MapView
         var all = topic.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal) ? []
             : await flood.Invoke(node => node.State.Keys.Latest(topic)).WaitAsync(cancellation).ConfigureAwait(false);
         var found = Array.FindAll(all, value => (key is null || value.Key == key)
-            && (!onlyUndecodable || ErrorOf(value) is not null) && MessageSearch.Matches(value, find));
+            && (!onlyUndecodable || ErrorOf(value) is not null) && MessageSearch.MatchesAnyPart(value, find));
         var (values, next) = query.PageOf(found, value => value.Key!);
         return json =>
         {

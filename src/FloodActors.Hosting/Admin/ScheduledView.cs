@@ -24,8 +24,9 @@ internal static class ScheduledView
             var one = all[end];
             var message = flood.Preview(one.Kind, one.Header.ToArray(), one.Body);
             bytes += one.Header.Length + one.Body.Length;
-            if (!one.Id.Contains(find, StringComparison.OrdinalIgnoreCase) && !MessageSearch.Matches(message, find))
-                continue;
+            // The preview's origin is this node, whoever has scheduled the message.
+            if (!one.Id.Contains(find, StringComparison.OrdinalIgnoreCase)
+                && !MessageSearch.MatchesExceptOrigin(message, find)) continue;
             var payload = new PayloadJson(message, maxBytes);
             found.Add(new ScheduledJson(one.Topic, one.Id, AdminJson.Time(one.DueAt), one.Error, new(
                 payload, payload.FullSize, NodeStateJsonWriter.KindOf(message),

@@ -65,6 +65,31 @@ public sealed class DeadLetterSearchTests : IAsyncLifetime
     }
 
     [Theory, MemberData(nameof(Kinds))]
+    public async Task Search_lists_and_changes_only_matches_in_the_payload_or_the_error(string kind)
+    {
+        await StartAsync(kind);
+        var headers = new Dictionary<string, string> { ["tenant"] = "acme-53" };
+        // JSON escapes this character as \u5361.
+        var other = await Jobs.PublishAsync(new Job(1, "卡"), new() { Headers = headers });
+        await Jobs.PublishAsync(new Job(2, "room 53"));
+        await Jobs.PublishAsync(new Job(53));
+        await WhenTotalIs(3);
+        var origin = RowsOf(await Get(""))[0].GetProperty("message").Text("origin")!;
+
+        foreach (var text in (string[])[origin, "jobs", "tenant", "acme", "u5361", $"{other}"[..31]])
+        {
+            Assert.Equal((text, 0), (text, RowsOf(await Get($"find={Uri.EscapeDataString(text)}")).Count));
+            Assert.Equal((0, 0), (await Change("retry", "find", text), await Change("discard", "find", text)));
+        }
+        foreach (var text in (string[])["卡", "1,\"note\":\"卡", "\\u5361", "order 1 is", $"{other}"])
+            Assert.Equal([1], IdsOf(await Get($"find={Uri.EscapeDataString(text)}")));
+        Assert.Equal([2, 53], IdsOf(await Get("find=53")).Order());
+        Assert.Equal(2, await Change("discard", "find", "53"));
+        await WhenTotalIs(1);
+        Assert.Equal([1], IdsOf(await Get("")));
+    }
+
+    [Theory, MemberData(nameof(Kinds))]
     public async Task Cursor_continues_after_its_page_is_discarded_and_another_job_fails(string kind)
     {
         await StartAsync(kind, jobs: 4);

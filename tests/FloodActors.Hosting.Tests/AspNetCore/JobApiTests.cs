@@ -92,6 +92,22 @@ public sealed class JobApiTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Search_of_scheduled_messages_matches_their_own_fields_and_not_the_node()
+    {
+        var headers = new Dictionary<string, string> { ["tenant"] = "acme" };
+        await _node.Flood.Topic<string[]>("reminders")
+            .ScheduleAsync(["卡"], DateTimeOffset.UtcNow.AddDays(1), new() { Id = "order-7", Headers = headers });
+        await _node.Flood.Topic<int>("numbers").PublishAsync(1);
+        var origin = Assert.Single(await _node.ListAsync("history?find=NUMBERS", "messages")).Text("origin");
+
+        Assert.Single(await _node.ListAsync($"history?find={origin}", "messages"));
+        foreach (var text in (string?[])[origin, "5361"])
+            Assert.Empty(await _node.ListAsync($"scheduled?find={text}", "scheduled"));
+        foreach (var text in (string[])["der-7", "remind", "卡", "acme"])
+            Assert.Single(await _node.ListAsync($"scheduled?find={text}", "scheduled"));
+    }
+
+    [Fact]
     public async Task Damaged_scheduled_message_is_reported_as_a_problem()
     {
         Assert.Null((await _node.PageEventAsync("status")).Text("scheduleProblem"));

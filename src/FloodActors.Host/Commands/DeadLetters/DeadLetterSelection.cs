@@ -91,12 +91,28 @@ internal sealed record DeadLetterSelection(
             // Earlier releases know only "id".
             if (ids is [var id]) request["id"] = $"{id}";
             else if (ids.Length > 0) request["ids"] = new JsonArray([.. ids.Select(one => (JsonNode)$"{one}")]);
-            using var answer = await NodeClient.QueryAsync(
-                Node, discards ? "dead-letters/discard" : "dead-letters/retry", request.ToJsonString());
+            using var answer = await PostAsync(discards ? "dead-letters/discard" : "dead-letters/retry", request);
             count += answer.RootElement.GetProperty("count").GetInt32();
             if (answer.RootElement.TryGetProperty("unsearched", out var rest)) unsearched = rest.GetInt32();
         }
         return (count, unsearched);
+    }
+
+    private async Task<JsonDocument> PostAsync(string route, JsonObject request)
+    {
+        const string Strict = DeadLetterRequest.StrictField;
+        if (Search.Find is not null) request[Strict] = true;
+        try
+        {
+            return await NodeClient.QueryAsync(Node, route, request.ToJsonString());
+        }
+        catch (HostException e) when (e.Message.Contains($"\"{Strict}\" is unknown", StringComparison.Ordinal))
+        {
+            throw HostException.Failed(
+                "nothing was changed, because the node runs an earlier release, whose search also matches the topic, "
+                + "the origin and the headers. Upgrade it, use --message or --cause, or run this command on its "
+                + "machine without a URL.");
+        }
     }
 
     /// <summary>Searches the queue once. The result is split into pages to limit the size of a JSON document.</summary>

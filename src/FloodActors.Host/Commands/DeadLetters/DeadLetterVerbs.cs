@@ -95,7 +95,9 @@ internal static class DeadLetterVerbs
         Require(
             message, text => DeadLetterRequest.TryParseId(text) is not null,
             "an id of 32 hexadecimal digits, as listed by flood dead-letters");
-        var find = command.AddText("--find", "TEXT", "Only messages with this text in their payload, key or error.");
+        var find = command.AddText(
+            "--find", "TEXT",
+            "Only messages with this text in their payload, key or error, or with this whole id or trace id.");
         Require(find, text => text.Length > 0, "at least one character");
         var cause = command.AddText("--cause", "ID", "Only messages with this cause; see flood dead-letters --causes.");
         Require(cause, DeadLetterGrouping.IsId, "16 hexadecimal digits, as listed by flood dead-letters NAME --causes");
