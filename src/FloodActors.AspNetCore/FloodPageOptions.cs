@@ -23,8 +23,19 @@ public sealed record FloodPageOptions
     /// </summary>
     public int MaxFollowers { get; set; } = 32;
 
+    /// <summary>
+    /// Whether clients may list and search the stored and the scheduled messages. The default is true. If false,
+    /// <c>api/history</c> and <c>api/scheduled</c> answer with HTTP status 403. The newest messages, the maps and the
+    /// dead letters stay readable.
+    /// </summary>
+    public bool AllowMessageSearch { get; set; } = true;
+
     /// <summary>The setting names that error responses mention when a request exceeds one of these limits.</summary>
     internal HttpSettingNames Names { get; init; } = HttpSettingNames.Cli;
+
+    /// <summary>The reason that clients get if <see cref="AllowMessageSearch"/> is false; otherwise null.</summary>
+    internal string? SearchRefusal => AllowMessageSearch
+        ? null : $"This node does not list or search stored and scheduled messages ({Names.NoMessageSearch}).";
 
     /// <summary>
     /// Returns the size limit of one request body. The limit fits the largest message with every byte JSON-escaped (six

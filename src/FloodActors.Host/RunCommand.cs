@@ -11,7 +11,7 @@ namespace FloodActors.Host;
 /// </summary>
 internal static class RunCommand
 {
-    public static async Task<int> Run(NodeOptions options, string? http, bool json, bool isQuiet)
+    public static async Task<int> Run(NodeOptions options, string? http, bool allowsSearch, bool json, bool isQuiet)
     {
         if (StandardOutput.IsClosed)
             throw HostException.Usage(
@@ -28,6 +28,7 @@ internal static class RunCommand
             await Run(
                 options,
                 at,
+                allowsSearch,
                 signals,
                 screen,
                 sink,
@@ -47,6 +48,7 @@ internal static class RunCommand
     private static async Task Run(
         NodeOptions options,
         HostPort? at,
+        bool allowsSearch,
         ShutdownSignalHandler signals,
         PromptRenderer? screen,
         BufferedLineWriter sink,
@@ -57,6 +59,9 @@ internal static class RunCommand
         var config = options.ToConfig();
         var settings = HttpSettings.Read(config);
         if (settings.Listen is { } listen) at ??= ParseHttp(listen);
+        if (at is null && !allowsSearch)
+            throw HostException.Usage("--http-no-search needs --http or flood-http.listen.");
+        settings.Page.AllowMessageSearch = allowsSearch;
         var node = await NodeActorSystem.Start(
             config,
             new FloodCallbacks { OnEvent = e => Tell(e, output, listening.Task, isQuiet) },

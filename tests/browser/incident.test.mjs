@@ -306,6 +306,24 @@ async function overdueMessageNeedsAttention() {
   await page.reload();
 }
 
+async function searchThatIsOffIsExplained() {
+  const status = await page.evaluate(() => state), searchRefusal = "This node does not search.";
+  assert.equal(status.searchRefusal, null);
+  const body = `event: status\ndata: ${JSON.stringify({ ...status, searchRefusal })}\n\n`, searches = [];
+  await page.route("**/api/page", route => route.fulfill({ contentType: "text/event-stream", body }));
+  await page.reload();
+  await page.route(/api\/(history|scheduled)/, route => searches.push(route.request().url()));
+  for (const place of ["messages?topic=orders", "scheduled", "messages?view=history"]) {
+    await page.goto(`${url}#/${place}`);
+    await page.locator("#" + place.split("?")[0]).getByText(searchRefusal).waitFor();
+  }
+  assert.equal(await page.getByLabel("Live view or history").isVisible(), false);
+  assert.deepEqual(searches, []);
+  await page.unrouteAll();
+  await page.goto(`${url}#/overview`);
+  await page.reload();
+}
+
 async function failuresAreShown() {
   await visit(page, "Dead letters");
   await page.route(/api\/dead-letters/, route => route.fulfill({ status: 503, json: { reason: "The disk is full." } }));
@@ -358,6 +376,7 @@ await withNodes(280, async () => {
   await pauseCancelsASingletonTask();
   await scheduledMessageIsFoundAndCancelled();
   await overdueMessageNeedsAttention();
+  await searchThatIsOffIsExplained();
   assert.deepEqual(problems, []);
 
   // These steps provoke error responses, which the browser logs.

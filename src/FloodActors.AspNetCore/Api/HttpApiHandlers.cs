@@ -17,7 +17,7 @@ internal sealed class HttpApiHandlers(
     /// <summary>The number of bytes that a response buffers before flushing to the client.</summary>
     private const int FlushThresholdBytes = 32 << 10;
 
-    private readonly DashboardUpdateStream _page = new(node, history);
+    private readonly DashboardUpdateStream _page = new(node, history, settings.SearchRefusal);
     private readonly PostMessageEndpoint _posts = new(node.Flood, settings, new CrossSiteGuard(settings, names));
 
     /// <summary>
@@ -115,8 +115,14 @@ internal sealed class HttpApiHandlers(
     }
 
     /// <summary>Serves one of the <see cref="PagedLists"/>.</summary>
-    public Task List(HttpContext context, PageReader read) => ApiRequests.ReportErrors(context, async () =>
+    public Task List(HttpContext context, string name) => ApiRequests.ReportErrors(context, async () =>
     {
+        if (name is AdminQueryNames.History or AdminQueryNames.Scheduled && settings.SearchRefusal is { } refusal)
+        {
+            await HttpResponses.Error(context, StatusCodes.Status403Forbidden, refusal);
+            return;
+        }
+        var read = PagedLists.ByName[name];
         Action<Utf8JsonWriter> write;
         await _listLock.WaitAsync(context.RequestAborted);
         try

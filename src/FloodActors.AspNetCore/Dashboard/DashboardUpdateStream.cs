@@ -15,7 +15,8 @@ namespace FloodActors.AspNetCore;
 /// slow client, and waits for at most one batch.
 /// </para>
 /// </summary>
-internal sealed class DashboardUpdateStream(LocalNodeDescription node, ThroughputHistorySampler history)
+internal sealed class DashboardUpdateStream(
+    LocalNodeDescription node, ThroughputHistorySampler history, string? searchRefusal)
 {
     /// <summary>The maximum number of bytes of a payload that the dashboard shows.</summary>
     public const int MaxPayloadBytes = ListQuery.MaxPayloadBytes;
@@ -155,6 +156,7 @@ internal sealed class DashboardUpdateStream(LocalNodeDescription node, Throughpu
         json.WriteNumber("others", others);
         AdminJson.WriteUndecodable(json, undecodable);
         json.WriteString("scheduleProblem", scheduleProblem);
+        json.WriteString("searchRefusal", searchRefusal);
         End(context, json);
     }
 

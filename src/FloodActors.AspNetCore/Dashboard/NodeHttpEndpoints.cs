@@ -76,8 +76,8 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
             (_, context) => HttpResponses.Json(context, json => json.WriteBoolean("mayChange", true)),
             HttpMethods.Post);
         MapRoute("/api/maps/edit", (here, context) => here._api.EditMap(context), HttpMethods.Post);
-        foreach (var (name, read) in PagedLists.ByName)
-            MapRead($"/api/{name}", (here, context) => here._api.List(context, read));
+        foreach (var name in PagedLists.ByName.Keys)
+            MapRead($"/api/{name}", (here, context) => here._api.List(context, name));
         foreach (var action in OperatorActions.Fields.Keys)
             MapRoute($"/api/{action}", (here, context) => here._api.Act(context, action), HttpMethods.Post);
         // Unknown API paths get a JSON error instead of a bare status code.

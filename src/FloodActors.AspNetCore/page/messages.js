@@ -39,7 +39,9 @@ function matchesFilters(line) {
 function showMessages() {
   // The rows also stand still during a click and behind the details, so that the user keeps their place.
   if (!feed.isPaused && !byId("details").open && !byId("log").matches(":active")) feed.listed = feed.lines;
-  const view = route.parameters.view || (route.parameters.topic ? "history" : "live"), isLive = view === "live";
+  const view = state.searchRefusal ? "live" : route.parameters.view || (route.parameters.topic ? "history" : "live");
+  const isLive = view === "live";
+  byId("view").hidden = Boolean(state.searchRefusal);
   if (byId("view").value !== view) byId("view").value = view;
   render(byId("pause"), !feed.isPaused ? "Pause"
     : isLive && feed.sincePause ? `Resume (${number(feed.sincePause)} new)` : "Resume");
@@ -54,10 +56,10 @@ function showMessages() {
 }
 
 function liveView() {
-  const { find, topic } = route.parameters;
+  const { find, topic, view } = route.parameters;
   return [
-    (find || topic) && note(["The live view has only the last messages. ",
-      link(urlOf("messages", { view: "history", topic, find }), "Search the history")]),
+    (find || topic || view === "history") && note(["The live view has only the last messages. ",
+      state.searchRefusal || link(urlOf("messages", { view: "history", topic, find }), "Search the history")]),
     h("div", { key: "live", class: "scroll" }, messageTable(feed.listed.filter(matchesFilters).slice(0, shownMessages))
       || placeholder(feed.listed.length > 0 ? "No recent message matches." : "No messages yet.")),
   ];

@@ -4,6 +4,11 @@ const dueText = time => new Date(time) > Date.now() ? "in " + duration(new Date(
   : toned("warn", age(time) + " ago");
 
 function showScheduled() {
+  byId("scheduled").querySelector("input").hidden = Boolean(state.searchRefusal);
+  if (state.searchRefusal) {
+    render(byId("scheduled-list"), note(state.scheduleProblem, "bad"), placeholder(state.searchRefusal));
+    return;
+  }
   const find = searchText(), page = scheduledList.read({}, { find });
   const columns = {
     Message: "whole", Topic: "name", Id: "id", "Due at": "date optional soft", Due: "time age",

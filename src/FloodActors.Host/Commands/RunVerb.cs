@@ -55,6 +55,8 @@ internal static class RunVerb
             "--http", "HOST:PORT",
             "Where to serve the dashboard, /metrics, /healthz and /api. Anyone who reaches it can read and "
                 + "append: keep it on 127.0.0.1.");
+        var noSearch = command.AddFlag(
+            "--http-no-search", "Do not let the clients of --http list or search stored and scheduled messages.");
         var json = command.AddFlag("--json", "Write one JSON object per line to standard output, and nothing else.");
         var quiet = command.AddFlag(
             "--quiet", "Do not print the flood's messages, so that a service's log contains no payloads.");
@@ -83,7 +85,8 @@ internal static class RunVerb
                 Discover = parsed.GetValue(discover),
             };
             return RunCommand.Run(
-                tls.Apply(parsed, options), parsed.GetValue(http), parsed.GetValue(json), parsed.GetValue(quiet));
+                tls.Apply(parsed, options), parsed.GetValue(http), allowsSearch: !parsed.GetValue(noSearch),
+                parsed.GetValue(json), parsed.GetValue(quiet));
         });
         return command;
     }

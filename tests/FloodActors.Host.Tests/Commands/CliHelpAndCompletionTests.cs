@@ -90,6 +90,7 @@ public sealed class CliHelpAndCompletionTests
     [InlineData("run --message-id name", "'content', 'sequence'.")]
     [InlineData("run --message-id sequence --listen-json 127.0.0.1:0",
         "--message-id sequence cannot be combined with --listen-json")]
+    [InlineData("run --http-no-search", "--http-no-search needs --http")]
     [InlineData("completion tcsh", "'bash', 'zsh', 'fish', 'powershell'.")]
     public async Task Invalid_usage_error_suggests_the_correction(string arguments, string expected)
     {

@@ -14,7 +14,7 @@ internal sealed class DashboardTestApp : IAsyncDisposable
 {
     private readonly TempFolder _folder = new();
 
-    private DashboardTestApp(string name, bool hasStore, MessageIdMode ids)
+    private DashboardTestApp(string name, bool hasStore, MessageIdMode ids, Action<FloodPageOptions>? configure)
     {
         var builder = WebApplication.CreateSlimBuilder().OnLoopback();
         builder.Services.AddAuthentication("none")
@@ -31,7 +31,7 @@ internal sealed class DashboardTestApp : IAsyncDisposable
             }));
         builder.Services.AddFlood();
         App = builder.Build();
-        App.MapFlood("/flood").RequireAuthorization(policy => policy.RequireAssertion(
+        App.MapFlood("/flood", configure).RequireAuthorization(policy => policy.RequireAssertion(
             asked => ((HttpContext)asked.Resource!).Request.Headers.ContainsKey("Operator")));
     }
 
@@ -43,9 +43,10 @@ internal sealed class DashboardTestApp : IAsyncDisposable
     public HttpClient Http { get; } = new() { DefaultRequestHeaders = { { "Operator", "yes" } } };
 
     public static async Task<DashboardTestApp> StartAsync(
-        string name = "north", bool hasStore = true, MessageIdMode ids = MessageIdMode.Sequence)
+        string name = "north", bool hasStore = true, MessageIdMode ids = MessageIdMode.Sequence,
+        Action<FloodPageOptions>? configure = null)
     {
-        var node = new DashboardTestApp(name, hasStore, ids);
+        var node = new DashboardTestApp(name, hasStore, ids, configure);
         await node.App.StartAsync();
         node.Http.BaseAddress = new Uri($"{node.App.Urls.Single()}/flood/api/");
         return node;
