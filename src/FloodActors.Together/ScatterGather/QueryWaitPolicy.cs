@@ -15,9 +15,10 @@ internal sealed class QueryWaitPolicy(int concurrency, Func<double> clock)
 {
     /// <summary>
     /// An overload expires this many timeouts after its last miss, because the short limit hides whether a standing
-    /// queue would now meet its timeouts. If it does not, the next miss begins a new overload.
+    /// queue would now meet its timeouts. If it does not, the next miss begins a new overload. Each such trial costs
+    /// answers: with three timeouts, a responder whose calls vary widely delivers less than 90% of its capacity.
     /// </summary>
-    private const int OverloadTimeouts = 10;
+    private const int OverloadTimeouts = 5;
 
     private readonly Lock _gate = new();
 

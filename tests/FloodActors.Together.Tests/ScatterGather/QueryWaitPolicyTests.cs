@@ -105,12 +105,12 @@ public sealed class QueryWaitPolicyTests
     }
 
     [Fact]
-    public void Standing_queue_is_answered_again_after_a_spike()
+    public void Standing_queue_is_answered_again_five_timeouts_after_a_spike()
     {
         for (var i = 0; i < 220; i++) AskInLoop();
         for (var i = 0; i < 250; i++) Ask(new(At: 4000, CallMs: 1000, TimeoutMs: 3000));
         var refusedEarly = 0;
-        _events.Enqueue(() => refusedEarly = _refusedAfter.Count, 45_000);
+        _events.Enqueue(() => refusedEarly = _refusedAfter.Count, 25_000);
 
         Run();
 
