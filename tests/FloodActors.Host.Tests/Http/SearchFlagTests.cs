@@ -10,7 +10,8 @@ public sealed class SearchFlagTests
     {
         using var cli = new InProcessCli();
         await using var node = await NodeProcess.StartIn(
-            cli.Folder, new Dictionary<string, string>(), "--name", "hub", "--http", "127.0.0.1:0", "--http-no-search");
+            cli.Folder, new() { ["XDG_DATA_HOME"] = cli.Folder },
+            "--name", "hub", "--http", "127.0.0.1:0", "--http-no-search");
         using var http = await NodeHttpApiHelpers.Client(node);
 
         Assert.Contains("(--http-no-search)", await ErrorOf(verb, "--node", $"{http.BaseAddress}"));

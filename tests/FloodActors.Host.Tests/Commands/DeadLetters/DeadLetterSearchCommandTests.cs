@@ -32,6 +32,7 @@ public sealed class DeadLetterSearchCommandTests : LocalApplicationTestBase
         var causes = (await List("--causes")).Select(line => line.Trim().Split("  ")).ToList();
         Assert.Equal(["117 Order * is late.", "3 Order * is blocked."], causes.Select(one => $"{one[0]} {one[2]}"));
         Assert.Contains("that contain 'nobody'", await ErrorOf(["retry", .. queue, "--find", "nobody"]));
+        Assert.Contains("that contain 'orders'", await ErrorOf(["retry", .. queue, "--find", "orders", "--discard"]));
 
         _isFixed = true;
         Assert.StartsWith(
@@ -43,6 +44,29 @@ public sealed class DeadLetterSearchCommandTests : LocalApplicationTestBase
 
         async Task<string[]> List(params string[] options) =>
             (await Run(["dead-letters", .. queue, .. options])).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+    }
+
+    [ReleaseFact, Trait("Stage", "Compatibility")]
+    public async Task Node_whose_search_matches_the_topic_discards_nothing_but_its_admin_socket_leads_to_the_match()
+    {
+        var release = await Release.Built("0.2.0-main.10");
+        await using var old = await NodeProcess.StartOf(
+            release.Node, Cli.Folder, new() { ["XDG_DATA_HOME"] = Cli.Folder },
+            "--name", "old", "--http", "127.0.0.1:0");
+        using var http = await NodeHttpApiHelpers.Client(old);
+        await Shop.Flood.ConnectAsync($"akka.tcp://flood@{old.Address}");
+        var orders = Shop.Flood.Topic<int>("orders53");
+        await using var group = await orders.ConsumeAsync("billing", _ => throw new DeadLetterException("Blocked."));
+        foreach (var order in (int[])[1, 2, 53]) await orders.PublishAsync(order);
+        string[] discard = ["retry", "billing", "--topic", "orders53", "--find", "53", "--discard", "--node"];
+        await Eventually.HoldsAsync(
+            async () => (await NodeHttpApiHelpers.Get(http, "api/dead-letters?group=billing&topic=orders53"))
+                .GetProperty("total").GetInt32() == 3,
+            "the old node has the dead letters");
+
+        Assert.Contains("nothing was changed", await ErrorOf([.. discard, $"{http.BaseAddress}"]));
+        Assert.StartsWith("1 message discarded", await Run([.. discard, "old"]));
+        await Eventually.Holds(() => group.Status.DeadLetters == 2, "the other dead letters remain");
     }
 
     [Theory, InlineData("--find", ""), InlineData("--cause", "late"), InlineData("--message", "7")]
