@@ -111,7 +111,8 @@ async function retryAllAsksWithTheCount() {
 
   const retries = [];
   page.on("request", request => request.url().endsWith("/retry") && retries.push(request.postData()));
-  await press(page, "Retry all");
+  // The count searches from the same end of the queue as the change.
+  await Promise.all([page.waitForRequest(/order=newest&limit=0/), press(page, "Retry all")]);
   await see("Retry 5,000 dead letters of billing?");
   await page.keyboard.press("Enter"); // The focus starts on the harmless button.
   await question().waitFor({ state: "hidden" });
@@ -307,6 +308,7 @@ async function overdueMessageNeedsAttention() {
 }
 
 async function searchThatIsOffIsExplained() {
+  await page.locator("#connecting").waitFor({ state: "hidden" });
   const status = await page.evaluate(() => state), searchRefusal = "This node does not search.";
   assert.equal(status.searchRefusal, null);
   const body = `event: status\ndata: ${JSON.stringify({ ...status, searchRefusal })}\n\n`, searches = [];

@@ -3,6 +3,7 @@ using System.Security.Cryptography;
 using System.Text.Json;
 using System.Text.Json.Nodes;
 using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
 using FloodActors.Actors;
 
 namespace FloodActors.Hosting.Tests;
@@ -50,7 +51,14 @@ public sealed partial class ConverterOutageTests : EventTypeTest
     [InlineData("{'Id':13,'Card':'card'}"), InlineData("{'Id':1,'Parts':[{'Id':-1,'Card':'card'}]}")]
     public Task Malformed_data_is_no_outage(string json) => AssertIsOutage(json, false);
 
-    private async Task AssertIsOutage(string json, bool expected)
+    [Theory, InlineData("vault", 1, true), InlineData("card", -1, false)]
+    public Task Converter_of_a_derived_type_is_told_from_its_constructor(string card, int id, bool isOutage) =>
+        AssertIsOutage($"{{'$type':'refund','Id':{id},'Card':'{card}'}}", isOutage, PaymentContext.Default.Transfer);
+
+    private Task AssertIsOutage(string json, bool expected) =>
+        AssertIsOutage(json, expected, PaymentContext.Default.Payment);
+
+    private async Task AssertIsOutage<T>(string json, bool expected, JsonTypeInfo<T> generated)
     {
         var flood = await StartAsync();
         // The CLI and the dashboard send JSON as text.
@@ -60,9 +68,9 @@ public sealed partial class ConverterOutageTests : EventTypeTest
             var messages = topic.MessagesAsync();
             await topic.PublishAsync(json.Replace('\'', '"'));
             var message = (await messages.FirstAsync()).Message;
-            Assert.All([FloodCodec.Json<Payment>(), FloodCodec.Json(PaymentContext.Default.Payment)], reader =>
+            Assert.All([FloodCodec.Json<T>(), FloodCodec.Json(generated)], reader =>
                 Assert.Equal(expected, Assert.Throws<UnreadableMessageException>(
-                    () => new TopicMessageDecoder<Payment>(reader).Decode(message)).IsCodecFailure));
+                    () => new TopicMessageDecoder<T>(reader).Decode(message)).IsCodecFailure));
         }
     }
 
@@ -78,6 +86,17 @@ public sealed partial class ConverterOutageTests : EventTypeTest
         {
             if (Id == 13) throw new VaultException();
         }
+    }
+
+    [JsonDerivedType(typeof(Refund), "refund")]
+    internal abstract record Transfer;
+
+    internal sealed record Refund(int Id) : Transfer
+    {
+        public int Id { get; } = Id >= 0 ? Id : throw new VaultException();
+
+        [JsonConverter(typeof(Decrypting))]
+        public required string Card { get; init; }
     }
 
     internal readonly record struct Payer([property: JsonConverter(typeof(Decrypting))] string Name);
@@ -113,6 +132,6 @@ public sealed partial class ConverterOutageTests : EventTypeTest
         public string Decode(ReadOnlyMemory<byte> body) => FloodCodec.Text.Decode(body);
     }
 
-    [JsonSerializable(typeof(Payment))]
+    [JsonSerializable(typeof(Payment)), JsonSerializable(typeof(Transfer))]
     private sealed partial class PaymentContext : JsonSerializerContext;
 }
