@@ -30,6 +30,8 @@ internal abstract class SeenSet
         var age = disableExpiry ? long.MaxValue >> 1 : (long)settings.SeenMaxAge.TotalMilliseconds;
         if (settings.MessageId == MessageIdMode.Sequence)
             return new SequenceDeduplicator(incarnation, settings.SeenMaxOrigins, settings.SeenMaxIntervals, age, salt);
+        if (disableExpiry && TopicRules.Of(settings) is { HasUnstoredTopics: true } topics)
+            return new UnstoredTopicDeduplicator(settings.SeenMaxCount, age, salt, topics);
         var recentCount = RecentCountOf(settings, hasStore: disableExpiry);
         return recentCount < settings.SeenMaxCount
             ? new NonceDeduplicator(settings.SeenMaxCount, age, salt, recentCount)
@@ -89,10 +91,19 @@ internal abstract class SeenSet
     public DeduplicationResult TryAdd(in MessageId id, long position, long now, out long known) =>
         TryAdd(id, position, now, NoSender, out known);
 
-    /// <summary>Notes the nonce, if any, of a new message that has entered the log.</summary>
+    /// <summary>Notes the nonce or the topic of a new message that has entered the log.</summary>
     public virtual void OnAppended(FloodMessage message)
     {
     }
+
+    /// <summary>True if this known content id belongs to a message that the node's store leaves out.</summary>
+    public virtual bool IsUnstored(in MessageId id) => false;
+
+    /// <summary>
+    /// Forgets an unstored message that has left the log, so that it can be appended again. Returns false for any other
+    /// id.
+    /// </summary>
+    public virtual bool TryForgetUnstored(in MessageId id) => false;
 
     /// <summary>
     /// Adds a received message's id again if the set remembers the message only by its nonce. Call this before deciding

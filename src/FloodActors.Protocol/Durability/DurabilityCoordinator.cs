@@ -19,6 +19,7 @@ internal sealed class DurabilityCoordinator
 {
     private readonly FloodState _state;
     private readonly ColdHistoryPolicy _coldHistory;
+    private readonly StoreRuleComparer _storeRules;
 
     /// <summary>
     /// Creates the components and restores them from <c>stored</c>, which is null if the node has no store.
@@ -31,7 +32,9 @@ internal sealed class DurabilityCoordinator
         var (log, storedLog, call) = (state.Log, state.StoredLog, state.Shared);
         var refused = new RecentMessageIdSet();
         Checkpoints = new ReplicationCheckpoints(settings, storedLog, log, call, state.Retention);
-        Local = new LocalDurabilityTracker(log, state.Keys, seen, refused, call);
+        _storeRules = new StoreRuleComparer(state.Keys.Topics, call);
+        Unstored = new UnstoredMessageSet(settings, seen, call);
+        Local = new LocalDurabilityTracker(log, state.Keys, seen, refused, Unstored, _storeRules, call);
         PeerCopies = new PeerCopyTracker(call, state.Deadlines);
         WriteBuffer = new StoreWriteBuffer(
             storedLog, log, state.Keys, seen, Checkpoints, state.Subscribers.Durable, state.Gaps,
@@ -41,6 +44,7 @@ internal sealed class DurabilityCoordinator
         // messages must stay in memory. A store that recovers from a failure may need the messages that it missed.
         call.PendingWork |= PendingWork.Save | PendingWork.RecomputeRetention;
         state.Validation.Refused = refused;
+        if (state.Keys.Topics.HasUnstoredTopics) call.MessageAdded += Unstored.OnAdded;
         Checkpoints.Restore(stored.Checkpoints);
         Local.OnRestart(stored);
         WriteBuffer.Restore(stored);
@@ -49,6 +53,8 @@ internal sealed class DurabilityCoordinator
     public ReplicationCheckpoints Checkpoints { get; }
 
     public LocalDurabilityTracker Local { get; }
+
+    public UnstoredMessageSet Unstored { get; }
 
     public PeerCopyTracker PeerCopies { get; }
 
@@ -63,7 +69,10 @@ internal sealed class DurabilityCoordinator
     public void Begin(Peer peer, ulong peerLog, long reportedDeleted)
     {
         if (_state.StoredLog.HasStore && peerLog != 0 && peer.Capabilities.Has(LinkFeatures.Disks))
-            peer.Outbox.Durability = new LinkDurabilityRecordHandler(peer, Checkpoints, Local, PeerCopies);
+        {
+            peer.Outbox.Durability = new LinkDurabilityRecordHandler(peer, Checkpoints, Local, PeerCopies, _storeRules);
+            _storeRules.Send(peer);
+        }
         Checkpoints.Begin(peer, peer.Outbox.Durability is null ? 0 : peerLog, reportedDeleted);
         _coldHistory.OnConnected(peer);
     }
@@ -76,8 +85,13 @@ internal sealed class DurabilityCoordinator
     {
         foreach (var peer in _state.Peers) Checkpoints.SendIfDue(peer);
         PeerCopies.Tick();
+        _storeRules.Tick();
         _coldHistory.Update();
     }
+
+    /// <summary>True if a peer with a store is linked, and is not known to leave out this header's topic.</summary>
+    public bool MayAnyPeerStore(ReadOnlyMemory<byte> header) => _state.Peers.Exists(
+        peer => peer.Outbox.Durability is LinkDurabilityRecordHandler link && link.MayStore(header.Span));
 
     /// <summary>Returns store statistics, or null if the node has no store.</summary>
     public StoreStats? GetStats(MonotonicAndWallTime at)

@@ -8,8 +8,8 @@ namespace FloodActors.Durability;
 /// <c>Sync</c> requests, which ask a node to confirm that it has stored messages on disk.
 /// </summary>
 internal sealed class LinkDurabilityRecordHandler(
-    Peer peer, ReplicationCheckpoints checkpoints, LocalDurabilityTracker local, PeerCopyTracker peerCopies)
-        : IDurabilityExchange
+    Peer peer, ReplicationCheckpoints checkpoints, LocalDurabilityTracker local, PeerCopyTracker peerCopies,
+    StoreRuleComparer rules) : IDurabilityExchange
 {
     private (long Last, long Earlier) _losses;
 
@@ -29,12 +29,22 @@ internal sealed class LinkDurabilityRecordHandler(
     /// </summary>
     public long RequestedUpTo { get; set; }
 
+    /// <summary>The peer's <c>store</c> rules; null until they are known, and for an earlier release.</summary>
+    public TopicRules? PeerRules { get; set; }
+
+    /// <summary>False if the peer is known not to store the topic in this header.</summary>
+    public bool MayStore(ReadOnlySpan<byte> header) => PeerRules?.IsUnstored(header) != true;
+
     public void Handle(in ReceivedRecord word)
     {
         var bytes = word.Body.Span;
         switch (word.Type)
         {
-            case RecordType.Place: checkpoints.OnResumeRequest(peer, bytes); break;
+            case RecordType.StoreRules: rules.OnRules(this, bytes); break;
+            case RecordType.Place:
+                rules.OnRules(this, []); // a peer that has sent no rules by now stores every topic
+                checkpoints.OnResumeRequest(peer, bytes);
+                break;
             case RecordType.Mark: checkpoints.OnCheckpoint(peer, bytes); break;
             case RecordType.Sync: local.OnSyncRequest(this, bytes); break;
             case RecordType.Synced: peerCopies.OnSyncResponse(this, bytes); break;

@@ -11,11 +11,12 @@ namespace FloodActors.Durability;
 /// Tracks how much of the local log is synced to disk, and answers peers' <c>Sync</c> requests.
 /// <para>
 /// A <c>Sync</c> request asks whether the messages that the peer sent before it are stored. It is answered once each of
-/// them is either durable or known to be lost.
+/// them is either durable, or known to be lost or of a topic that is not stored.
 /// </para>
 /// </summary>
 internal sealed class LocalDurabilityTracker(
-    FloodLog log, KeyMap keys, SeenSet seen, RecentMessageIdSet refused, SharedNodeContext shared)
+    FloodLog log, KeyMap keys, SeenSet seen, RecentMessageIdSet refused, UnstoredMessageSet unstored,
+    StoreRuleComparer rules, SharedNodeContext shared)
 {
     /// <summary>
     /// How long a lost message affects the responses to <c>Sync</c> requests, in milliseconds. No append waits this
@@ -67,6 +68,8 @@ internal sealed class LocalDurabilityTracker(
         {
             if (sync.Position > position || sync.KeyChange > keyChange) return false;
             var (number, to) = (sync.Number, sync.Requester);
+            foreach (var message in keys.Topics.HasUnstoredTopics ? sync.Messages ?? [] : [])
+                if (log.Holds(message.Position)) rules.OnCopyRequested(to, log.HeaderOf(message.Position));
             to.SendResponse(sync.Messages is { } asked
                 ? DurabilityRequestCodec.EncodeResponse(
                     number, [.. asked.Where(IsMissing).Select(message => message.Id)])
@@ -124,8 +127,8 @@ internal sealed class LocalDurabilityTracker(
     /// Returns true if the message is not in the store or may have been lost. In case of doubt, the sender's append
     /// then waits for another peer.
     /// </summary>
-    private bool IsMissing(MessagePositionLookupResult message) =>
-        message.Position == NotPresent || (message.Position < _lostEnd && IsRecent(_lostAt));
+    private bool IsMissing(MessagePositionLookupResult message) => message.Position == NotPresent
+        || unstored.Contains(message.Id) || (message.Position < _lostEnd && IsRecent(_lostAt));
 
     private bool IsRecent(long? at) => shared.Now - at <= LossRelevanceMs;
 

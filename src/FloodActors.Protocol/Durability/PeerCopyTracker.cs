@@ -72,7 +72,9 @@ internal sealed class PeerCopyTracker
         _selector.OnResponse(exchange, hasAll: missing.Count == 0 && number == asked.Number);
         if (peer.Capabilities.Has(LinkFeatures.DiskIds))
         {
-            foreach (var message in asked.Messages) message[peer.LogId] = !missing.Contains(message.Id);
+            // The peer's rules also cover a keyed value that was replaced before the peer had seen its topic.
+            foreach (var message in asked.Messages)
+                message[peer.LogId] = !missing.Contains(message.Id) && exchange.MayStore(message.Header);
             return;
         }
         // This peer's protocol version has no message ids in its requests. Its response can list rejected messages that
@@ -96,8 +98,7 @@ internal sealed class PeerCopyTracker
             var message = _awaited[i];
             if (message.Position > peer.Cursor.Sent || peer.KeysSentUpTo(message.KeyChange) < message.KeyChange) break;
             exchange.RequestedUpTo = message.Number;
-            if (message.IsScheduled && !peer.KeepsSchedule) continue;
-            if (message[peer.LogId] != true && message.Size <= peer.MaxMessageSize) messages.Add(message);
+            if (message[peer.LogId] != true && message.CanBeSentTo(peer)) messages.Add(message);
         }
         return messages;
     }

@@ -1,3 +1,5 @@
+using FloodActors.Peers;
+
 namespace FloodActors.Durability;
 
 /// <summary>A message whose append is waiting for peers to acknowledge that they have stored it.</summary>
@@ -22,8 +24,7 @@ internal sealed class PendingPeerCopies(MessageId id, long position, long keyCha
     /// <summary>True for a keyed value.</summary>
     public required bool IsKeyed { get; init; }
 
-    /// <summary>True for a change of the schedule, which is not sent to a peer of an earlier release.</summary>
-    public bool IsScheduled { get; init; }
+    public byte[]? Header { get; init; }
 
     /// <summary>The payload size in bytes.</summary>
     public required int Size { get; init; }
@@ -62,5 +63,22 @@ internal sealed class PendingPeerCopies(MessageId id, long position, long keyCha
             else if (_second.Log == 0 || _second.Log == log) _second = (log, has);
             else (_others ??= [])[log] = has;
         }
+    }
+
+    /// <summary>False if the message is too large for the peer, or changes a schedule that the peer lacks.</summary>
+    public bool CanBeSentTo(Peer peer) =>
+        Size <= peer.MaxMessageSize && (peer.KeepsSchedule || !ReservedTopics.IsScheduled(Header));
+
+    /// <summary>True if stores are linked, and each has answered that it lacks the message or cannot get it.</summary>
+    public bool IsRefusedByAll(List<Peer> peers)
+    {
+        var hasStores = false;
+        foreach (var peer in peers)
+        {
+            if (!peer.Connected || peer.LogId == 0) continue;
+            if (this[peer.LogId] != false && CanBeSentTo(peer)) return false;
+            hasStores = true;
+        }
+        return hasStores;
     }
 }

@@ -151,6 +151,7 @@ internal sealed class LogAppender(
         log.Append(message, metadata);
         seen.OnAppended(message);
         history?.OnAppended(message);
+        shared.MessageAdded?.Invoke(message);
         shared.PendingWork |= PendingWork.Dispatch;
         subscribers.OnMessage(message);
         if (cameEarly) log.MarkEarly(position, carrier!.Slot);

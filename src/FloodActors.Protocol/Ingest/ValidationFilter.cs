@@ -33,7 +33,7 @@ internal sealed class ValidationFilter(
     /// <summary>Returns the reason to reject a local append, or null to accept it.</summary>
     public FloodRejection? CheckAppend(in AppendRequest request)
     {
-        if (request.Until is not null && keys.Topics.IsUnstored(request.Header))
+        if (request.Until is { AllowsUnstoredTopic: false } && keys.Topics.IsUnstored(request.Header))
             return NotStored(keys.Topics.WhyNotStored(MessageHeader.TextOf(MessageHeader.TopicOf(request.Header))!));
         if (ReservedTopics.IsKnown(request.Header))
         {

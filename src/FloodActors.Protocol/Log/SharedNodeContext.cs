@@ -38,6 +38,9 @@ internal sealed class SharedNodeContext
     /// <summary>The node's driver, or null if the state belongs to no node.</summary>
     public INodeLogger? Logger { private get; init; }
 
+    /// <summary>Called for each new message and keyed value. Null unless a node has unstored topics.</summary>
+    public Action<FloodMessage>? MessageAdded { get; set; }
+
     /// <summary>For the simulator: called for each message that is left out of the log as surplus history.</summary>
     public Action<MessageId>? SurplusObserver { get; set; }
 

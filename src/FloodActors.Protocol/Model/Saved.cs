@@ -30,6 +30,15 @@ public readonly record struct Saved
     }
 
     /// <summary>
+    /// True if the wait for peers ends once every linked store has refused the message. The library's own callers try
+    /// again later, whereas an application's append waits for further peers to link.
+    /// </summary>
+    internal bool EndsWhenRefused { get; init; }
+
+    /// <summary>True if a topic that this node does not store is accepted, so that only peers can store it.</summary>
+    internal bool AllowsUnstoredTopic { get; init; }
+
+    /// <summary>
     /// Waits until the message is durable on this node and on the given number of peers.
     /// <para>
     /// If <c>flood.alone-after</c> is set, the append waits for no more peers than were linked within that time.

@@ -89,11 +89,12 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         var (log, keys) = (node.State.Log, node.State.Keys);
         var (now, timeoutMs) = (node.At.Now, (long)until.Within.TotalMilliseconds);
         _nextTimeoutAt = Math.Min(_nextTimeoutAt, now + timeoutMs);
-        _mayComplete |= !appended.IsNew || node.State.StoredLog.HasFailed;
+        var isUnstored = keys.Topics.IsUnstored(request.Header);
+        _mayComplete |= !appended.IsNew || isUnstored || node.State.StoredLog.HasFailed;
         var message = new PendingPeerCopies(appended.Id, log.Next, request.HasKey ? keys.Changes : 0)
         {
             Size = request.Body.Length, IsKeyed = request.HasKey, IsDuplicate = !appended.IsNew && !request.HasKey,
-            IsScheduled = ReservedTopics.IsScheduled(request.Header),
+            Header = request.Header,
             RequiredCopies = until.Peers, OverdueAt = now + PeerCopySelector.WaitMsFor(timeoutMs),
         };
         if (until.Peers > 0)
@@ -101,7 +102,10 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
             node.Durability.PeerCopies.Await(message);
             if (request.HasKey) node.State.ExpediteKeys();
         }
-        _waiters.Add(new AppendAwaitingDurability(request.Completion!, appended, message, now + timeoutMs));
+        _waiters.Add(new AppendAwaitingDurability(request.Completion!, appended, message, now + timeoutMs)
+        {
+            IsUnstored = isUnstored, EndsWhenRefused = until.EndsWhenRefused,
+        });
         node.State.Shared.PendingWork |= PendingWork.Save;
     }
 
@@ -257,8 +261,8 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
     }
 
     /// <summary>
-    /// Advances the stored position past messages that are configured not to be stored. They count as durable once all
-    /// earlier messages are.
+    /// Advances the stored position past messages that are configured not to be stored. The durable position passes
+    /// them too, but <see cref="UnstoredMessageSet"/> keeps them from being confirmed.
     /// </summary>
     private void SkipUnstored()
     {
@@ -287,13 +291,14 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         // Complete the append immediately while store writes are failing, instead of waiting for its timeout.
         var isOver = node.At.Now >= waiter.TimeoutAt || node.State.StoredLog.HasFailed;
         var (message, safe) = (waiter.Message, node.Durability.Local.Durable);
-        var isHere = safe.Position >= message.Position && safe.KeyChange >= message.KeyChange
+        var isHere = !waiter.IsUnstored && safe.Position >= message.Position && safe.KeyChange >= message.KeyChange
             && (!message.IsDuplicate || node.Durability.Local.Has(message.Id));
         var peers = message.CopyCount;
-        var peersAwaitedUntil = peers >= message.RequiredCopies
+        var isRefused = waiter.EndsWhenRefused && message.IsRefusedByAll(node.State.Peers);
+        var peersAwaitedUntil = peers >= message.RequiredCopies || isRefused
             ? long.MinValue : _expectedPeers?.ExpectsMoreUntil(peers, hasOtherNodes()) ?? long.MaxValue;
         var awaitsPeers = node.At.Now < peersAwaitedUntil;
-        if ((!isHere || awaitsPeers) && !isOver)
+        if (((!isHere && !waiter.IsUnstored) || awaitsPeers) && !isOver)
         {
             _nextTimeoutAt = Math.Min(_nextTimeoutAt, waiter.TimeoutAt);
             if (awaitsPeers) _nextTimeoutAt = Math.Min(_nextTimeoutAt, peersAwaitedUntil);
@@ -310,5 +315,12 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
     /// <param name="Message">The message to be stored.</param>
     /// <param name="TimeoutAt">The timeout, in milliseconds of the monotonic clock.</param>
     private sealed record AppendAwaitingDurability(
-        ICompletion<AppendResult> Answer, Appended Appended, PendingPeerCopies Message, long TimeoutAt);
+        ICompletion<AppendResult> Answer, Appended Appended, PendingPeerCopies Message, long TimeoutAt)
+    {
+        /// <summary>True if this node does not store the message's topic.</summary>
+        public bool IsUnstored { get; init; }
+
+        /// <inheritdoc cref="Saved.EndsWhenRefused"/>
+        public bool EndsWhenRefused { get; init; }
+    }
 }

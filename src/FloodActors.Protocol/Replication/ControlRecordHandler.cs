@@ -52,7 +52,7 @@ internal sealed class ControlRecordHandler(
             case RecordType.AddressedWithDeadline:
                 addressed.Receive(bytes[AddressedDeadline.Size..], AddressedDeadline.Read(bytes));
                 break;
-            case RecordType.Place or RecordType.Mark or RecordType.Sync or RecordType.Synced:
+            case RecordType.Place or RecordType.Mark or RecordType.Sync or RecordType.Synced or RecordType.StoreRules:
                 from.Outbox.Durability?.Handle(record);
                 break;
         }

@@ -242,6 +242,7 @@ internal sealed partial class KeyReplicator
             if (ReferenceEquals(peer, source)) Cancel(entry, peer);
             else Enqueue(entry, peer, valueRoute, isUrgent);
         }
+        _shared.MessageAdded?.Invoke(entry.Message);
         if (!entry.IsScheduled) _subscribers.OnChanged(entry);
     }
 

@@ -175,6 +175,12 @@ internal enum RecordType : byte
     /// nodes with stores. The value is 0 until the first such record.
     /// </summary>
     Age = 51,
+
+    /// <summary>
+    /// The sender's rules about which topics it stores. It precedes <see cref="Place"/>, and is left out if the sender
+    /// stores every topic. See <see cref="StoreRulesCodec"/>.
+    /// </summary>
+    StoreRules = 53,
 }
 
 internal static class RecordTypeExtensions

@@ -77,6 +77,9 @@ internal enum LinkFeatures : ulong
 
     /// <summary>The node keeps scheduled messages. An earlier release would count them as the keys of a map.</summary>
     Schedule = 1 << 29,
+
+    /// <summary>With a store, the node tells other stores which topics it does not store.</summary>
+    StoreRules = 1 << 30,
 }
 
 /// <summary>
@@ -111,6 +114,7 @@ internal readonly record struct ProtocolCapabilities(byte Version, LinkFeatures 
         <= RecordType.Early => true,
         RecordType.CaughtUp => Has(LinkFeatures.CaughtUp),
         RecordType.Place or RecordType.Mark or RecordType.Sync or RecordType.Synced => Has(LinkFeatures.Disks),
+        RecordType.StoreRules => Has(LinkFeatures.StoreRules),
         RecordType.Have => Has(LinkFeatures.KeyIds),
         RecordType.Addressed => Has(LinkFeatures.Addressed),
         RecordType.AddressedWithDeadline => Has(LinkFeatures.RelayDeadlines),

@@ -210,7 +210,7 @@ internal sealed class RecordReader(int maxMessageSize, ContentIdHash? hash)
                 RecordType.CaughtUp or RecordType.CatchUpRequest or RecordType.Progress => 1,
                 RecordType.Place => WireReplicationCheckpoint.Size,
                 RecordType.Addressed or RecordType.AddressedWithDeadline => 1,
-                RecordType.KeyDigest or RecordType.Pause or RecordType.HeaderExtension => 1,
+                RecordType.KeyDigest or RecordType.Pause or RecordType.HeaderExtension or RecordType.StoreRules => 1,
                 RecordType.ValueRoutes => LinkRecord.ValueRouteSize,
                 RecordType.Starved => LinkRecord.StarvedNodeSize,
                 RecordType.Age => sizeof(uint),

@@ -152,6 +152,10 @@ internal sealed class OracleReportingSeenSet(SeenSet seen, SimNode node) : SeenS
 
     public override bool UsesSequenceIds => seen.UsesSequenceIds;
 
+    public override bool IsUnstored(in MessageId id) => seen.IsUnstored(id);
+
+    public override bool TryForgetUnstored(in MessageId id) => seen.TryForgetUnstored(id);
+
     public override NumberInterval[] NumbersOf(ulong origin) => seen.NumbersOf(origin);
 
     public override void Restore(ulong origin, IReadOnlyList<NumberInterval> numbers) => seen.Restore(origin, numbers);

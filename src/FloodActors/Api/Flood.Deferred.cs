@@ -64,7 +64,7 @@ public sealed partial class Flood
                 RejectReason.NotSerializable, "The encoded message is damaged. Delete it, and publish it again.")));
         var request = new AppendRequest(kind, body, _shared.Codec.ContentId(kind, body, header), null)
         {
-            Header = header, Until = until,
+            Header = header, Until = until with { EndsWhenRefused = true },
         };
         var result = await EnqueueAsync(new PreparedAppend(null, request)).ConfigureAwait(false);
         if (!Throttle.IsOpen && result is Appended { IsNew: true })

@@ -34,7 +34,7 @@ internal sealed class NodeStateHarness
             SeenMaxIntervals = 100,
             CatchUpWindow = TimeSpan.Zero, // so that tests can evict messages with a small capacity
         });
-        var seen = SeenSet.Create(Settings, incarnation, 7);
+        var seen = SeenSet.Create(Settings, incarnation, 7, disableExpiry: stored is not null);
         State = new FloodState(
             Logged, Settings, new Origin(incarnation, name ?? $"node {incarnation}", ""), seen, rule, stored: stored);
         Durability = new DurabilityCoordinator(Settings, State, seen, stored);

@@ -21,7 +21,7 @@ public sealed class ProtocolFeatureCompatibilityTests
         var bytes = new byte[HandshakeExtensions.MaxLength];
         var length = HandshakeExtensions.Write(
             bytes, LinkSamples.Node with { Capabilities = ProtocolCapabilities.Own });
-        Assert.Equal("0204FF1DD13F", Convert.ToHexString(bytes.AsSpan(0, length)));
+        Assert.Equal("0204FF1DD17F", Convert.ToHexString(bytes.AsSpan(0, length)));
     }
 
     [Fact]

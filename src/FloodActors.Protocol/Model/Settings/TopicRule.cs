@@ -43,6 +43,10 @@ internal sealed record TopicRule(string Line, string Pattern)
         && (KeepFor < other.KeepFor || KeepBytes < other.KeepBytes || KeepCount < other.KeepCount
             || (IsStored == false && other.IsStored == true));
 
+    /// <summary>Creates a rule that sets only the option <c>store</c>.</summary>
+    public static TopicRule ForStore(string pattern, bool isStored) =>
+        new($"{pattern}: store = {(isStored ? "on" : "off")}", pattern) { IsStored = isStored };
+
     /// <exception cref="FloodConfigurationException">The rule is invalid.</exception>
     public static TopicRule Read(string line)
     {

@@ -23,7 +23,7 @@ internal sealed class TopicRules
     private readonly bool _limitsKeys;
     private int _count; // entries in _cache
 
-    private TopicRules(List<TopicRule> rules)
+    public TopicRules(List<TopicRule> rules)
     {
         _rules = rules;
         _limitsKeys = rules.Exists(rule => rule.Keys is not null);
@@ -47,6 +47,9 @@ internal sealed class TopicRules
 
     /// <summary>True if any rule disables storage.</summary>
     public bool HasUnstoredTopics { get; }
+
+    /// <summary>The rules that set the option <c>store</c>.</summary>
+    public IEnumerable<TopicRule> StoreRules => _rules.Where(rule => rule.IsStored is not null);
 
     /// <summary>The per-topic retention limits of the store.</summary>
     public IReadOnlyList<RetentionLimit> Limits { get; }
@@ -82,11 +85,14 @@ internal sealed class TopicRules
     /// </summary>
     public string? WhyNotStored(string topic)
     {
-        if (!HasUnstoredTopics || IsStored(Encoding.UTF8.GetBytes(topic))) return null;
-        var rule = _rules.Find(rule => rule.IsStored is not null && rule.Matches(topic))!;
+        if (DisablingRuleOf(topic) is not { } rule) return null;
         return $"the topic '{topic}' is not stored, since flood.topics has the line '{rule.Line}': remove "
             + $"'store = off' from that line, or add the line '{topic}: store = on' before it";
     }
+
+    /// <summary>Returns the rule that turns off the storage of a topic, or null if the topic is stored.</summary>
+    public TopicRule? DisablingRuleOf(string topic) => !HasUnstoredTopics || IsStored(Encoding.UTF8.GetBytes(topic))
+        ? null : _rules.Find(rule => rule.IsStored is not null && rule.Matches(topic));
 
     /// <summary>Returns the indexes of the <see cref="Limits"/> that apply to a topic, at most one per unit.</summary>
     /// <param name="topic">The topic name in UTF-8; empty for messages without a topic.</param>
