@@ -45,7 +45,7 @@ internal static class ScheduledView
         };
     }
 
-    /// <summary>Describes a rejected or overdue message, or returns null. It does not sort the schedule.</summary>
+    /// <summary>Describes what needs an operator, or returns null. It does not sort the schedule.</summary>
     public static Task<string?> FindProblemAsync(Flood flood) => MessageScheduler.FindProblemAsync(flood);
 
     /// <summary>

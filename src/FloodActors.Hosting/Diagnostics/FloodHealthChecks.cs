@@ -12,8 +12,8 @@ namespace FloodActors.Hosting;
 /// Adds a liveness check (<c>flood-live</c>) and a readiness check (<c>flood-ready</c>) for each flood.
 /// <para>
 /// <c>flood-live</c> is unhealthy if the flood's actor does not respond, which calls for a restart. It is degraded by
-/// problems that need an operator: failing store writes, a stalled outbox, or a hung handler or lost quorum in a
-/// consumer group or singleton task.
+/// problems that need an operator: failing store writes, a stalled outbox, scheduled messages that are overdue or at
+/// risk, or a hung handler or lost quorum in a consumer group or singleton task.
 /// </para>
 /// <para>
 /// <c>flood-ready</c> is degraded if the node has too few links or has not finished its initial sync. Failing store

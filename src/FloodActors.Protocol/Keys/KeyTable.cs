@@ -99,10 +99,9 @@ internal sealed class KeyTable(FloodSettings settings, SharedNodeContext shared,
     /// <summary>The entries of scheduled messages, including tombstones.</summary>
     public IReadOnlyCollection<KeyEntry> ScheduledValues => _scheduledEntries.Values;
 
-    public ScheduleIndex Schedule { get; } = new();
+    public ScheduleIndex Schedule => field ??= new(_scheduled, Topics);
 
-    public bool IsScheduleFull =>
-        _scheduled.LiveCount >= ScheduleIndex.MaxCount || _scheduled.LiveBytes >= ScheduleIndex.MaxBytes;
+    public bool IsScheduleFull => Schedule.Usage >= 1;
 
     /// <summary>Finds the entry for the key in a header.</summary>
     public KeyEntry? Find(ReadOnlySpan<byte> header)

@@ -4,7 +4,9 @@ namespace FloodActors.Keys;
 /// Orders the scheduled messages by their due times, and decides which to publish next and when one is finished. See
 /// docs/internals/scheduling.md.
 /// </summary>
-internal sealed class ScheduleIndex
+/// <param name="quota">The key quota of the scheduled messages.</param>
+/// <param name="topics">The node's topic rules.</param>
+internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
 {
     /// <summary>The number of waiting messages from which a node refuses to schedule more.</summary>
     public const int MaxCount = 200_000;
@@ -38,6 +40,13 @@ internal sealed class ScheduleIndex
     /// <summary>The earliest due time of the messages without a failed attempt, in UTC ticks.</summary>
     public long NextDueTicks => _waiting.Min?.DueTicks ?? long.MaxValue;
 
+    /// <summary>The share of <see cref="MaxCount"/> or <see cref="MaxBytes"/> in use, whichever is larger.</summary>
+    public double Usage =>
+        Math.Min(1, Math.Max((double)quota.LiveCount / MaxCount, (double)quota.LiveBytes / MaxBytes));
+
+    /// <summary>True while a message waits for another attempt on this node.</summary>
+    public bool HasRetries => _retries.Count > 0;
+
     /// <summary>All messages, in no order.</summary>
     public IReadOnlyCollection<ScheduledMessage> Messages => _messages.Values;
 
@@ -70,33 +79,63 @@ internal sealed class ScheduleIndex
 
     /// <summary>Returns true if a published message may be removed, and otherwise schedules another attempt.</summary>
     /// <remarks>
-    /// The first attempt needs the peer's copy, because the removal can reach a peer before the message does. A
-    /// repeat needs only one store, so that a peer which never stores the message cannot keep it here for ever.
+    /// Where other stores exist, one of them must have the message, because the removal deletes their copies of the
+    /// schedule's entry.
     /// </remarks>
     public bool OnPublished(ScheduledMessage message, AppendResult result, int requiredPeers, long now)
     {
-        var isRepeat = message is { RetryAt: not null, Error: null };
-        if (result is Appended { IsOnDisk: true } appended && (isRepeat || appended.PeerDisks >= requiredPeers))
+        if (result is Appended appended && (appended.PeerDisks > 0 || (appended.IsOnDisk && requiredPeers == 0)))
             return true;
         if (!QueueOf(message).Remove(message)) return false; // replaced or cancelled meanwhile
         (message.RetryAt, message.Error) = (now + RetryMs, (result as Rejected)?.Rejection.Message);
+        if (result is Appended) message.UnconfirmedCount++;
         _retries.Add(message);
         return false;
     }
 
-    /// <summary>Describes what needs an operator, or returns null.</summary>
-    public string? DescribeProblem(long wallTicks)
+    /// <summary>Returns how long the oldest due message has waited, or zero.</summary>
+    public TimeSpan OverdueBy(long wallTicks)
+    {
+        var oldest = _retries.Aggregate(wallTicks, (ticks, message) => Math.Min(ticks, message.OverdueFromTicks));
+        foreach (var message in _waiting)
+        {
+            if (message.DueTicks >= oldest) break;
+            oldest = Math.Min(oldest, message.OverdueFromTicks);
+        }
+        return TimeSpan.FromTicks(wallTicks - oldest);
+    }
+
+    /// <summary>Counts the messages that this run of the node has added after a key change.</summary>
+    public int CountAddedAfter(long change) =>
+        _messages.Keys.Count(entry => entry.Change > change && !entry.IsRestored);
+
+    /// <summary>Describes a message that needs an operator, or returns null.</summary>
+    /// <param name="wallTicks">The current time.</param>
+    /// <param name="earlierPeer">A linked peer whose release does not forward the schedule, or null.</param>
+    public string? DescribeProblem(long wallTicks, string? earlierPeer = null)
     {
         if (_retries.FirstOrDefault(message => message.Error is not null) is { } rejected)
-            return $"the scheduled message '{rejected.Id}' of the topic '{rejected.Topic}' is rejected: "
-                + rejected.Error;
-        if (_waiting.Min is { } next
-            && wallTicks - Math.Max(next.DueTicks, next.Record.ReceivedTicks) >= OverdueThreshold.Ticks)
-            return $"the scheduled message '{next.Id}' of the topic '{next.Topic}' has been due since {next.DueAt:u}; "
-                + "check the log and the clock of the node that runs the scheduler";
+            return $"the scheduled message {NameOf(rejected)} is rejected: {rejected.Error}";
+        if (_retries.Select(DescribeUnconfirmed).FirstOrDefault(text => text is not null) is { } unconfirmed)
+            return $"the scheduled message {unconfirmed}";
+        if (_waiting.Min is { } next && wallTicks - next.OverdueFromTicks >= OverdueThreshold.Ticks)
+            return $"the scheduled message {NameOf(next)} has been due since {next.DueAt:u}; " + (earlierPeer is null
+                ? "check the log and the clock of the node that runs the scheduler"
+                : $"upgrade the peer {earlierPeer}, whose release does not forward it to the scheduler's node");
         return _unreadable.Count == 0 ? null
             : $"scheduled messages that are damaged or from a later release: {_unreadable.Count}";
     }
+
+    /// <summary>
+    /// Names a message that is kept for want of a copy, and says what to do. Returns null until the second attempt has
+    /// failed, because a peer that restarts often misses the first.
+    /// </summary>
+    public string? DescribeUnconfirmed(ScheduledMessage message) => message.UnconfirmedCount < 2 ? null
+        : $"{NameOf(message)} has been published, and stays in the schedule because no peer has stored it: link a "
+            + "node that stores the topic, or cancel the message"
+            + (topics.WhyNotStored(message.Topic) is { } why ? $". On this node, {why}" : "");
+
+    private static string NameOf(ScheduledMessage message) => $"'{message.Id}' of the topic '{message.Topic}'";
 
     /// <summary>Messages with the same time keep the order of their versions, which is that of the calls.</summary>
     private static Comparer<ScheduledMessage> OrderBy(Func<ScheduledMessage, long> time) =>

@@ -9,9 +9,20 @@ internal sealed partial class Node
     private static readonly TimeSpan ScheduleCopyTimeout = TimeSpan.FromSeconds(2);
 
     /// <summary>This node's store, and that of one peer if a linked store keeps the schedule.</summary>
-    public Saved ScheduleDurability =>
-        Saved.OnPeers(Links.Exists(static link => link.Peer is { LogId: not 0, KeepsSchedule: true }) ? 1 : 0)
-            with { Within = ScheduleCopyTimeout };
+    public Saved ScheduleDurability => Saved.OnPeers(Expected.PeerStores.IsScheduleCopied ? 1 : 0)
+        with { Within = ScheduleCopyTimeout, EndsWhenRefused = true };
+
+    /// <summary>
+    /// What a due message waits for. Any release can store it. If this node does not store its topic, it is published
+    /// as long as a link may lead to a node that does.
+    /// </summary>
+    public Saved DueMessageDurability => Saved.OnPeers(Expected.PeerStores.State == PeerStoreState.Linked ? 1 : 0) with
+    {
+        Within = ScheduleCopyTimeout,
+        AllowsUnstoredTopic = Links.Exists(static link => link is { IsUp: true, Peer.IsStream: false }),
+    };
+
+    public ScheduleMonitor ScheduleMonitor => field ??= new(_context, Expected.PeerStores);
 
     /// <summary>Applies a change. With a store, the call completes when it or a newer one is durable.</summary>
     public void ChangeSchedule(
@@ -33,26 +44,31 @@ internal sealed partial class Node
     }
 
     /// <summary>Removes the due messages that have been published durably. The others are tried again.</summary>
-    public void FinishScheduled(
-        IEnumerable<(ScheduledMessage, AppendResult)> results, int requiredPeers, MonotonicAndWallTime at)
+    public void FinishScheduled(IEnumerable<(ScheduledMessage, AppendResult)> results, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return;
         var schedule = State.Keys.Schedule;
+        var requiredPeers = Expected.PeerStores.State == PeerStoreState.None ? 0 : 1;
         foreach (var (message, result) in results)
         {
-            if (schedule.OnPublished(message, result, requiredPeers, at.Now)
-                && State.Apply(ScheduleChange.RemovalOf(message), at) is { } refusal)
-                schedule.OnPublished(message, new Rejected(refusal), requiredPeers, at.Now);
+            if (!schedule.OnPublished(message, result, requiredPeers, at.Now)) OnScheduledKept(message, result);
+            else if (State.Apply(ScheduleChange.RemovalOf(message), at) is not { } refusal) ScheduleMonitor.OnRemoved();
+            else schedule.OnPublished(message, new Rejected(refusal), requiredPeers, at.Now);
         }
         RunPendingWork();
     }
 
-    private void WarnIfOnlyEarlierStoresRemain()
+    /// <summary>
+    /// Reports a kept message. If this node does not store its topic, a store that has missed the message cannot catch
+    /// up on it, and a repeat is only a duplicate. The node then lets the next attempt append it again. That happens
+    /// once, because local subscribers get the message again too.
+    /// </summary>
+    private void OnScheduledKept(ScheduledMessage message, AppendResult result)
     {
-        if (State.Keys.Schedule.Messages.Count is > 0 and var count && ScheduleDurability.Peers == 0
-            && Expected.PeerStores.State == PeerStoreState.Linked)
-            _context.Driver.LogWarning(
-                $"No linked store has the scheduled messages ({count}), because those nodes run an earlier release. "
-                + "Keep this node's store, or the messages may be lost");
+        if (message.IsSuperseded) return;
+        ScheduleMonitor.OnKept(message);
+        if (result is Appended { IsNew: false } repeat && !message.IsResent
+            && Durability.MayAnyPeerStore(message.Header))
+            message.IsResent = Durability.Unstored.TryForget(repeat.Id);
     }
 }

@@ -76,7 +76,7 @@ internal sealed partial class Node
     {
         if (!Begin(at, answer) || !GracefulLeave.Begin(answer)) return;
         Expected.Directory?.Leave();
-        WarnIfOnlyEarlierStoresRemain();
+        ScheduleMonitor.WarnIfOnlyEarlierStoresRemain();
         RunPendingWork();
         _context.Links.RequestAcks();
         ContinueLeaving();

@@ -25,13 +25,16 @@ internal sealed class MessageScheduler : IMessageScheduler
         ThreadPool.UnsafeQueueUserWorkItem(_ => BackgroundWork.Start(flood, "start the scheduler", JoinAsync), null);
     }
 
-    /// <summary>Describes a rejected or overdue message. Returns null if there is none, and during a pause.</summary>
+    /// <summary>Describes what needs an operator, or returns null. A pause explains waiting messages.</summary>
     public static async Task<string?> FindProblemAsync(Flood flood)
     {
         var ticks = flood.ScheduleTicks;
-        var problem = await flood.Invoke(node => node.State.Keys.Schedule.DescribeProblem(ticks)).ConfigureAwait(false);
-        return problem is null || await IsPausedAsync(flood).ConfigureAwait(false)
-            ? null : UntrustedTextSanitizer.EscapeMessage(problem);
+        var (problems, ofMessage) = await flood.Invoke(node => (
+            node.ScheduleMonitor.DescribeStorageProblems(), node.ScheduleMonitor.DescribeMessageProblem(ticks)))
+            .ConfigureAwait(false);
+        if (ofMessage is not null && !await IsPausedAsync(flood).ConfigureAwait(false)) problems.Add(ofMessage);
+        return problems.Count == 0
+            ? null : string.Join('\n', problems.Select(problem => UntrustedTextSanitizer.EscapeMessage(problem)));
     }
 
     /// <summary>Returns true if a message is due, and then wakes the scheduler, because a test's clock jumps.</summary>
@@ -74,7 +77,7 @@ internal sealed class MessageScheduler : IMessageScheduler
                 var ticks = _flood.ScheduleTicks;
                 var (batch, nextDue, until) = await _flood.Invoke(node => (
                     node.State.Keys.Schedule.NextBatch(node.At with { WallTicks = ticks }),
-                    node.State.Keys.Schedule.NextDueTicks, node.ScheduleDurability)).ConfigureAwait(false);
+                    node.State.Keys.Schedule.NextDueTicks, node.DueMessageDurability)).ConfigureAwait(false);
                 if (batch.Count > 0)
                 {
                     await PublishAsync(batch, until, cancellation).ConfigureAwait(false);
@@ -113,19 +116,19 @@ internal sealed class MessageScheduler : IMessageScheduler
         }
         finally
         {
-            foreach (var outcomes in batch.Zip(results).Chunk(MaxConcurrentAppends)) Finish(outcomes, until);
+            foreach (var outcomes in batch.Zip(results).Chunk(MaxConcurrentAppends)) Finish(outcomes);
         }
         // A full queue or a rate limit has stopped the whole batch.
         if (results.Count == 0) await Task.Delay(MaxSleep, cancellation).ConfigureAwait(false);
     }
 
-    private void Finish((ScheduledMessage, AppendResult)[] outcomes, Saved until)
+    private void Finish((ScheduledMessage, AppendResult)[] outcomes)
     {
         if (outcomes.FirstOrDefault(pair => pair is ({ Error: null }, Rejected)) is ({ } first, Rejected rejected))
             BackgroundWork.LogOf(_flood).Error(
                 "The scheduled message '{Id}' of the topic '{Topic}' is rejected, and is retried until it is accepted "
                     + "or cancelled: {Reason}",
                 first.Id, first.Topic, rejected.Rejection.Message);
-        _flood.Tell((node, at) => node.FinishScheduled(outcomes, until.Peers, at));
+        _flood.Tell((node, at) => node.FinishScheduled(outcomes, at));
     }
 }

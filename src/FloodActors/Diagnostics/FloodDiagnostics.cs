@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Diagnostics.Metrics;
+using FloodActors.Nodes;
 
 namespace FloodActors.Diagnostics;
 
@@ -164,6 +165,18 @@ public static class FloodDiagnostics
             StoreGauge(
                 "flood.store.failing", "{store}", "1 while store writes are failing, otherwise 0.",
                 store => store.Failure is null ? 0 : 1),
+            ScheduleGauge(
+                "flood.schedule.waiting", "{message}", "Messages in the schedule.", schedule => schedule.Waiting),
+            ScheduleGauge(
+                "flood.schedule.usage", "{share}", "Share of the schedule's limit in use; at 1, it refuses messages.",
+                schedule => schedule.Usage),
+            ScheduleGauge(
+                "flood.schedule.overdue", "s", "How long the oldest due message has stayed in the schedule.",
+                schedule => Math.Floor(schedule.Overdue.TotalSeconds)),
+            ScheduleGauge(
+                "flood.schedule.unreplicated", "{message}",
+                "Scheduled messages that no other store has, although other stores exist.",
+                schedule => schedule.Unreplicated),
             Meter.CreateObservableGauge(
                 "flood.tls.remaining", () => Each(node => node.Certificate(tls => (long)tls.Remaining.TotalSeconds)),
                 "s", "Time until the node's TLS certificate, or an authority above it, expires."),
@@ -202,6 +215,11 @@ public static class FloodDiagnostics
     private static ObservableGauge<long> StoreGauge(
         string name, string unit, string description, Func<StoreStats, long> read) =>
         Meter!.CreateObservableGauge(name, () => Each(node => node.Store(read)), unit, description);
+
+    private static ObservableGauge<double> ScheduleGauge(
+        string name, string unit, string description, Func<ScheduleGauges, double> read) =>
+        Meter!.CreateObservableGauge(
+            name, () => Nodes.Keys.SelectMany(node => node.Schedule(read)), unit, description);
 
     private static ObservableGauge<long> SubscriberGauge(
         string name, string unit, string description, Func<NamedSubscriber, long> read) =>

@@ -34,6 +34,9 @@ internal sealed class NodeDiagnostics(
     /// <summary>Bounds the memory and the log when a wildcard subscription receives many topics.</summary>
     private const int MaxLoggedMismatches = 100;
 
+    /// <summary>The schedule's gauges are sampled less often than others, because a sample may scan it.</summary>
+    private const long ScheduleSampleMs = 1000;
+
     private static readonly RejectReason[] RejectReasons = Enum.GetValues<RejectReason>();
 
     private readonly TagList _tags = new(
@@ -42,6 +45,8 @@ internal sealed class NodeDiagnostics(
     private readonly AccidentalNetworkMergeDetector _mergeDetector = new(node, log);
     private readonly ConcurrentDictionary<(string? Topic, Type Type), bool> _loggedMismatches = new();
     private NodeGauges? _gauges;
+    private ScheduleGauges? _schedule;
+    private long _nextScheduleSampleAt = long.MinValue;
     private long _mismatched;
     private long _baggageDropped;
     private long _spared;
@@ -81,6 +86,9 @@ internal sealed class NodeDiagnostics(
             node.AppendProcessor.Count, node.Reassembly.Reserved, behind, node.Store(), state.Keys.UserCount,
             node.Settings.KeysMaxCount));
         _subscribers.Publish(node);
+        if (node.At.Now < _nextScheduleSampleAt) return;
+        _nextScheduleSampleAt = node.At.Now + ScheduleSampleMs;
+        Volatile.Write(ref _schedule, node.ScheduleMonitor.Measure());
     }
 
     /// <summary>Takes the first sample of the gauges if necessary, and returns the peer tags in use.</summary>
@@ -229,6 +237,9 @@ internal sealed class NodeDiagnostics(
     /// </summary>
     public IEnumerable<Measurement<long>> Store(Func<StoreStats, long> read) =>
         Volatile.Read(ref _gauges) is { Store: { } store } ? [new Measurement<long>(read(store), _tags)] : [];
+
+    public IEnumerable<Measurement<double>> Schedule(Func<ScheduleGauges, double> read) =>
+        Volatile.Read(ref _schedule) is { } schedule ? [new Measurement<double>(read(schedule), _tags)] : [];
 
     /// <summary>
     /// Reads a gauge for each of the most delayed durable subscriptions, as selected by <see cref="SubscriberGauges"/>.

@@ -56,6 +56,8 @@ public sealed partial record IntendedDifference
             "A publisher kept the floor while its only peer was starved and lost messages."),
         new([Main8, Main9], "HostedJobTests.Postponed_job_runs_when", "the error names the postponed job",
             "WhenFloodIdleAsync threw because a job was postponed by 90 days."),
+        new(["0.2.0-main.10"], "ScheduleIndexTests.Message_stays_until_it_is_durable", "Assert.True",
+            "A due message left the schedule at its second attempt, although no peer had stored it."),
 
         // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
         new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",
@@ -68,8 +70,9 @@ public sealed partial record IntendedDifference
             "Overlays have moved to the protocol, and more packages use its internals."),
         new([Main6, Main7, Main8, Main9], "LayeringTests.InternalsVisibleTo", "Collections differ",
             "The outbox package uses internals too."),
-        new([Main5, Main6, Main7, Main8, Main9], "ProtocolFeatureCompatibilityTests.Handshake_feature_bits",
-            "Strings differ", "The handshake has gained feature bits."),
+        new([Main5, Main6, Main7, Main8, Main9, "0.2.0-main.10"],
+            "ProtocolFeatureCompatibilityTests.Handshake_feature_bits", "Strings differ",
+            "The handshake has gained feature bits."),
         new([Main5, Main6, Main7, Main8], "DeploymentTests.Grafana_dashboard_shows_every", "Collection was not empty",
             "The release's dashboard lacks the added metrics."),
         new([Main5, Main6, Main7, Main8], "CliDocumentationTests.Docs_have_a_section", "Tuple (\"run\"",

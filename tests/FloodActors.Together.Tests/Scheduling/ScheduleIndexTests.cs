@@ -44,7 +44,19 @@ public sealed class ScheduleIndexTests
         Assert.Empty(Schedule.NextBatch(Now with { Now = ScheduleIndex.RetryMs - 1 }));
         Assert.Single(Schedule.NextBatch(Now with { Now = ScheduleIndex.RetryMs }));
         Assert.False(Schedule.OnPublished(message, OnDisk with { IsOnDisk = false }, requiredPeers: 0, now: 0));
-        Assert.True(Schedule.OnPublished(message, OnDisk, requiredPeers: 1, now: 0));
+        Assert.False(Schedule.OnPublished(message, OnDisk, requiredPeers: 1, now: 0));
+        Assert.True(Schedule.OnPublished(message, OnDisk with { PeerDisks = 1 }, requiredPeers: 1, now: 0));
+    }
+
+    [Fact]
+    public void Unconfirmed_message_is_a_problem_from_its_second_attempt()
+    {
+        Apply(Issue("a"));
+        var message = Assert.Single(Schedule.NextBatch(Now));
+        Schedule.OnPublished(message, OnDisk, requiredPeers: 1, now: 0);
+        Assert.Null(Schedule.DescribeProblem(Due.UtcTicks));
+        Schedule.OnPublished(message, OnDisk, requiredPeers: 1, now: 0);
+        Assert.Contains("no peer has stored it", Schedule.DescribeProblem(Due.UtcTicks));
     }
 
     [Fact]

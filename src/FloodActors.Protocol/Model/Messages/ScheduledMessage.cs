@@ -49,6 +49,15 @@ internal sealed class ScheduledMessage
     /// <summary>The monotonic time of the next attempt; null until an attempt on this node has failed.</summary>
     public long? RetryAt { get; set; }
 
+    /// <summary>How often this node has published the message without learning that it may be removed.</summary>
+    public int UnconfirmedCount { get; set; }
+
+    /// <summary>True once this node has decided to append the message a second time, for a peer's store.</summary>
+    public bool IsResent { get; set; }
+
+    /// <summary>The due time, or the time of arrival if that is later, in UTC ticks.</summary>
+    public long OverdueFromTicks => Math.Max(DueTicks, Record.ReceivedTicks);
+
     /// <summary>True once the message has been replaced or removed. Any thread may read it.</summary>
     public bool IsSuperseded { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 

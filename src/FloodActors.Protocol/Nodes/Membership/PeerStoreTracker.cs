@@ -35,6 +35,16 @@ internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarl
         : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
         : PeerStoreState.None;
 
+    /// <summary>True if a linked store keeps the schedule, which an earlier release does not.</summary>
+    public bool IsScheduleCopied =>
+        node.Links.All.Exists(static link => link.Peer is { LogId: not 0, KeepsSchedule: true });
+
+    /// <summary>
+    /// When a link to a store that keeps the schedule last ended, and the key change up to which such stores had
+    /// acknowledged everything. The time is null until then.
+    /// </summary>
+    public (long? EndedAt, long KeyChange) LastScheduleCopy { get; private set; }
+
     private bool ExpectsEarlierStores =>
         !_hasMetStore && mayHaveEarlierPeers() && IsRecent(node.State.Shared.StartedAt);
 
@@ -42,6 +52,12 @@ internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarl
     {
         if (peer.LogId == 0) return;
         _hasMetStore = true;
+        if (peer.KeepsSchedule)
+        {
+            var changes = node.State.Keys.Changes;
+            var acked = peer.HasAckedKeys(changes) ? changes : peer.Cursor.InFlight.KeysAcked;
+            LastScheduleCopy = (node.At.Now, Math.Max(acked, LastScheduleCopy.KeyChange));
+        }
         foreach (var (log, lostAt) in _lostAt)
             if (!IsRecent(lostAt)) _lostAt.Remove(log);
         if (hasLeft) _lostAt.Remove(peer.LogId);

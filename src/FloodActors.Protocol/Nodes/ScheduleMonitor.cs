@@ -1,0 +1,84 @@
+using FloodActors.Keys;
+
+namespace FloodActors.Nodes;
+
+/// <summary>The values of the metrics <c>flood.schedule.*</c>.</summary>
+internal sealed record ScheduleGauges(int Waiting, double Usage, TimeSpan Overdue, int Unreplicated);
+
+/// <summary>Reports the state of the schedule to the metrics, the health check and the log.</summary>
+internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores)
+{
+    /// <summary>How long a store that keeps the schedule may take to restart before its absence is a problem.</summary>
+    internal const long RestartGraceMs = 60_000;
+
+    private const double NearlyFull = 0.9;
+
+    private bool _hasLoggedUnconfirmed;
+
+    private ScheduleIndex Schedule => node.State.Keys.Schedule;
+
+    private bool MayBeRestarting => node.At.Now - stores.LastScheduleCopy.EndedAt < RestartGraceMs;
+
+    /// <summary>A linked node whose release neither keeps nor forwards the schedule, preferably with a store.</summary>
+    private string? EarlierPeer => node.State.Peers
+        .Where(static peer => peer is { Connected: true, IsStream: false, KeepsSchedule: false })
+        .OrderBy(static peer => peer.LogId == 0).FirstOrDefault()?.Id;
+
+    /// <summary>Returns null on a node that has no store and has received no schedule. May scan the schedule.</summary>
+    public ScheduleGauges? Measure() => !node.State.StoredLog.HasStore && !Schedule.IsUsed ? null
+        : new(Schedule.Messages.Count, Schedule.Usage, Schedule.OverdueBy(node.At.WallTicks), CountUnreplicated());
+
+    /// <summary>Describes a rejected, unconfirmed, overdue or damaged message, or returns null.</summary>
+    public string? DescribeMessageProblem(long wallTicks) => Schedule.DescribeProblem(wallTicks, EarlierPeer);
+
+    /// <summary>Describes the problems of the schedule as a whole, which a pause does not explain.</summary>
+    public List<string> DescribeStorageProblems()
+    {
+        List<string> problems = [];
+        if (Schedule.Usage > NearlyFull)
+            problems.Add(
+                $"the schedule is {(int)(100 * Schedule.Usage)}% full, and refuses new messages at "
+                + $"{ScheduleIndex.MaxCount} messages or {ScheduleIndex.MaxBytes >> 20} MiB: cancel some, or schedule "
+                + "messages closer to their due time");
+        if (MayBeRestarting || !node.State.CatchUp.HasCaughtUp || CountUnreplicated() is not (> 0 and var count))
+            return problems;
+        var remedy = stores.State == PeerStoreState.Linked
+            ? $"the peer {EarlierPeer} has been upgraded, because its release keeps none" : "another store is linked";
+        problems.Add(
+            $"no other store has {count} scheduled {(count == 1 ? "message" : "messages")}: keep this node's store "
+            + $"until {remedy}");
+        return problems;
+    }
+
+    /// <summary>Logs the first message that is kept for want of a copy, and no other until all have left.</summary>
+    public void OnKept(ScheduledMessage message)
+    {
+        if (_hasLoggedUnconfirmed || Schedule.DescribeUnconfirmed(message) is not { } text) return;
+        _hasLoggedUnconfirmed = true;
+        node.Driver.LogWarning($"The scheduled message {text}");
+    }
+
+    public void OnRemoved() => _hasLoggedUnconfirmed &= Schedule.HasRetries;
+
+    /// <summary>Warns a leaving node that its store may hold the only copy of the schedule.</summary>
+    public void WarnIfOnlyEarlierStoresRemain()
+    {
+        if (Schedule.Messages.Count is > 0 and var count
+            && stores is { State: PeerStoreState.Linked, IsScheduleCopied: false })
+            node.Driver.LogWarning(
+                $"No linked store has the scheduled messages ({count}), because those nodes run an earlier release. "
+                + "Keep this node's store, or the messages may be lost");
+    }
+
+    /// <summary>
+    /// Counts the messages that no other store has, although other stores exist. A store that is expected back still
+    /// has what it had acknowledged.
+    /// </summary>
+    private int CountUnreplicated() => stores.State switch
+    {
+        PeerStoreState.None => 0,
+        _ when stores.IsScheduleCopied => 0,
+        PeerStoreState.Linked when !MayBeRestarting => Schedule.Messages.Count,
+        _ => Schedule.CountAddedAfter(stores.LastScheduleCopy.KeyChange),
+    };
+}
