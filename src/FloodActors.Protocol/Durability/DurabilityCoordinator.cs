@@ -89,9 +89,9 @@ internal sealed class DurabilityCoordinator
         _coldHistory.Update();
     }
 
-    /// <summary>True if a peer with a store is linked, and is not known to leave out this header's topic.</summary>
-    public bool MayAnyPeerStore(ReadOnlyMemory<byte> header) => _state.Peers.Exists(
-        peer => peer.Outbox.Durability is LinkDurabilityRecordHandler link && link.MayStore(header.Span));
+    /// <summary>True if a linked peer is known to store the topic in this header.</summary>
+    public bool IsStoredByPeer(ReadOnlyMemory<byte> header) => _state.Peers.Exists(
+        peer => peer.Outbox.Durability is LinkDurabilityRecordHandler link && link.Stores(header.Span) == true);
 
     /// <summary>Returns store statistics, or null if the node has no store.</summary>
     public StoreStats? GetStats(MonotonicAndWallTime at)

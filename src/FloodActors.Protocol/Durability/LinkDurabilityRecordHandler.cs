@@ -32,8 +32,8 @@ internal sealed class LinkDurabilityRecordHandler(
     /// <summary>The peer's <c>store</c> rules; null until they are known, and for an earlier release.</summary>
     public TopicRules? PeerRules { get; set; }
 
-    /// <summary>False if the peer is known not to store the topic in this header.</summary>
-    public bool MayStore(ReadOnlySpan<byte> header) => PeerRules?.IsUnstored(header) != true;
+    /// <summary>Whether the peer stores the topic in this header; null if its rules are unknown.</summary>
+    public bool? Stores(ReadOnlySpan<byte> header) => !PeerRules?.IsUnstored(header);
 
     public void Handle(in ReceivedRecord word)
     {

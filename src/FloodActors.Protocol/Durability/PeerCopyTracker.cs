@@ -74,7 +74,7 @@ internal sealed class PeerCopyTracker
         {
             // The peer's rules also cover a keyed value that was replaced before the peer had seen its topic.
             foreach (var message in asked.Messages)
-                message[peer.LogId] = !missing.Contains(message.Id) && exchange.MayStore(message.Header);
+                message[peer.LogId] = !missing.Contains(message.Id) && exchange.Stores(message.Header) != false;
             return;
         }
         // This peer's protocol version has no message ids in its requests. Its response can list rejected messages that
@@ -98,7 +98,7 @@ internal sealed class PeerCopyTracker
             var message = _awaited[i];
             if (message.Position > peer.Cursor.Sent || peer.KeysSentUpTo(message.KeyChange) < message.KeyChange) break;
             exchange.RequestedUpTo = message.Number;
-            if (message[peer.LogId] != true && message.CanBeSentTo(peer)) messages.Add(message);
+            if (message[peer.LogId] != true && message.CanBeConfirmedBy(peer)) messages.Add(message);
         }
         return messages;
     }

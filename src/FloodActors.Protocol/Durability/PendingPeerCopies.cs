@@ -1,4 +1,5 @@
 using FloodActors.Peers;
+using FloodActors.Wire;
 
 namespace FloodActors.Durability;
 
@@ -25,6 +26,12 @@ internal sealed class PendingPeerCopies(MessageId id, long position, long keyCha
     public required bool IsKeyed { get; init; }
 
     public byte[]? Header { get; init; }
+
+    /// <summary>True if this node does not store the message's topic.</summary>
+    public bool IsUnstored { get; init; }
+
+    /// <inheritdoc cref="Saved.EndsWhenRefused"/>
+    public bool EndsWhenRefused { get; init; }
 
     /// <summary>The payload size in bytes.</summary>
     public required int Size { get; init; }
@@ -65,18 +72,22 @@ internal sealed class PendingPeerCopies(MessageId id, long position, long keyCha
         }
     }
 
-    /// <summary>False if the message is too large for the peer, or changes a schedule that the peer lacks.</summary>
-    public bool CanBeSentTo(Peer peer) =>
-        Size <= peer.MaxMessageSize && (peer.KeepsSchedule || !ReservedTopics.IsScheduled(Header));
+    /// <summary>
+    /// False if the message is too large for the peer, or changes a schedule that the peer lacks. An earlier release
+    /// confirms even a topic that it does not store, so its answer cannot stand for the message's only copy.
+    /// </summary>
+    public bool CanBeConfirmedBy(Peer peer) => Size <= peer.MaxMessageSize
+        && (peer.KeepsSchedule || !ReservedTopics.IsScheduled(Header))
+        && (!IsUnstored || peer.Capabilities.Has(LinkFeatures.StoreRules));
 
-    /// <summary>True if stores are linked, and each has answered that it lacks the message or cannot get it.</summary>
+    /// <summary>True if stores are linked, and each of them lacks the message or cannot confirm it.</summary>
     public bool IsRefusedByAll(List<Peer> peers)
     {
         var hasStores = false;
         foreach (var peer in peers)
         {
             if (!peer.Connected || peer.LogId == 0) continue;
-            if (this[peer.LogId] != false && CanBeSentTo(peer)) return false;
+            if (this[peer.LogId] != false && CanBeConfirmedBy(peer)) return false;
             hasStores = true;
         }
         return hasStores;

@@ -13,8 +13,8 @@ internal sealed partial class Node
         with { Within = ScheduleCopyTimeout, EndsWhenRefused = true };
 
     /// <summary>
-    /// What a due message waits for. Any release can store it. If this node does not store its topic, it is published
-    /// as long as a link may lead to a node that does.
+    /// What a due message waits for. If this node does not store its topic, it is published as long as a link may
+    /// lead to a node that does.
     /// </summary>
     public Saved DueMessageDurability => Saved.OnPeers(Expected.PeerStores.State == PeerStoreState.Linked ? 1 : 0) with
     {
@@ -68,7 +68,7 @@ internal sealed partial class Node
         if (message.IsSuperseded) return;
         ScheduleMonitor.OnKept(message);
         if (result is Appended { IsNew: false } repeat && !message.IsResent
-            && Durability.MayAnyPeerStore(message.Header))
+            && Durability.IsStoredByPeer(message.Header))
             message.IsResent = Durability.Unstored.TryForget(repeat.Id);
     }
 }

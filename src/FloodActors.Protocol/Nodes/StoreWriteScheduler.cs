@@ -94,7 +94,7 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         var message = new PendingPeerCopies(appended.Id, log.Next, request.HasKey ? keys.Changes : 0)
         {
             Size = request.Body.Length, IsKeyed = request.HasKey, IsDuplicate = !appended.IsNew && !request.HasKey,
-            Header = request.Header,
+            Header = request.Header, IsUnstored = isUnstored, EndsWhenRefused = until.EndsWhenRefused,
             RequiredCopies = until.Peers, OverdueAt = now + PeerCopySelector.WaitMsFor(timeoutMs),
         };
         if (until.Peers > 0)
@@ -102,10 +102,7 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
             node.Durability.PeerCopies.Await(message);
             if (request.HasKey) node.State.ExpediteKeys();
         }
-        _waiters.Add(new AppendAwaitingDurability(request.Completion!, appended, message, now + timeoutMs)
-        {
-            IsUnstored = isUnstored, EndsWhenRefused = until.EndsWhenRefused,
-        });
+        _waiters.Add(new AppendAwaitingDurability(request.Completion!, appended, message, now + timeoutMs));
         node.State.Shared.PendingWork |= PendingWork.Save;
     }
 
@@ -291,14 +288,14 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
         // Complete the append immediately while store writes are failing, instead of waiting for its timeout.
         var isOver = node.At.Now >= waiter.TimeoutAt || node.State.StoredLog.HasFailed;
         var (message, safe) = (waiter.Message, node.Durability.Local.Durable);
-        var isHere = !waiter.IsUnstored && safe.Position >= message.Position && safe.KeyChange >= message.KeyChange
+        var isHere = !message.IsUnstored && safe.Position >= message.Position && safe.KeyChange >= message.KeyChange
             && (!message.IsDuplicate || node.Durability.Local.Has(message.Id));
         var peers = message.CopyCount;
-        var isRefused = waiter.EndsWhenRefused && message.IsRefusedByAll(node.State.Peers);
+        var isRefused = message.EndsWhenRefused && message.IsRefusedByAll(node.State.Peers);
         var peersAwaitedUntil = peers >= message.RequiredCopies || isRefused
             ? long.MinValue : _expectedPeers?.ExpectsMoreUntil(peers, hasOtherNodes()) ?? long.MaxValue;
         var awaitsPeers = node.At.Now < peersAwaitedUntil;
-        if (((!isHere && !waiter.IsUnstored) || awaitsPeers) && !isOver)
+        if (((!isHere && !message.IsUnstored) || awaitsPeers) && !isOver)
         {
             _nextTimeoutAt = Math.Min(_nextTimeoutAt, waiter.TimeoutAt);
             if (awaitsPeers) _nextTimeoutAt = Math.Min(_nextTimeoutAt, peersAwaitedUntil);
@@ -315,12 +312,5 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
     /// <param name="Message">The message to be stored.</param>
     /// <param name="TimeoutAt">The timeout, in milliseconds of the monotonic clock.</param>
     private sealed record AppendAwaitingDurability(
-        ICompletion<AppendResult> Answer, Appended Appended, PendingPeerCopies Message, long TimeoutAt)
-    {
-        /// <summary>True if this node does not store the message's topic.</summary>
-        public bool IsUnstored { get; init; }
-
-        /// <inheritdoc cref="Saved.EndsWhenRefused"/>
-        public bool EndsWhenRefused { get; init; }
-    }
+        ICompletion<AppendResult> Answer, Appended Appended, PendingPeerCopies Message, long TimeoutAt);
 }
