@@ -17,6 +17,9 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// <summary>How many tombstones stay in the key table. Older ones become <see cref="EvictedTombstones"/>.</summary>
     public const int MaxTombstones = 10_000;
 
+    /// <summary>The <see cref="Usage"/> above which the schedule is nearly full.</summary>
+    public const double NearlyFull = 0.9;
+
     internal const int MaxBatchCount = MaxTombstones;
 
     /// <summary>The delay after a rejected or unconfirmed publish. It exceeds the default peer timeout.</summary>
@@ -46,6 +49,12 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
 
     /// <summary>True while a message waits for another attempt on this node.</summary>
     public bool HasRetries => _retries.Count > 0;
+
+    /// <summary>
+    /// True while another published message may wait for a peer's copy. Such messages must not fill the schedule, and
+    /// their retries must fit into one batch.
+    /// </summary>
+    public bool HasRoomToKeep => _retries.Count < MaxBatchCount && Usage <= NearlyFull;
 
     /// <summary>All messages, in no order.</summary>
     public IReadOnlyCollection<ScheduledMessage> Messages => _messages.Values;
@@ -80,12 +89,12 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// <summary>Returns true if a published message may be removed, and otherwise schedules another attempt.</summary>
     /// <remarks>
     /// Where other stores exist, one of them must have the message, because the removal deletes their copies of the
-    /// schedule's entry.
+    /// schedule's entry. The local store suffices once the index has no room to keep the message.
     /// </remarks>
     public bool OnPublished(ScheduledMessage message, AppendResult result, int requiredPeers, long now)
     {
-        if (result is Appended appended && (appended.PeerDisks > 0 || (appended.IsOnDisk && requiredPeers == 0)))
-            return true;
+        if (result is Appended { PeerDisks: > 0 }) return true;
+        if (result is Appended { IsOnDisk: true } && (requiredPeers == 0 || !HasRoomToKeep)) return true;
         if (!QueueOf(message).Remove(message)) return false; // replaced or cancelled meanwhile
         (message.RetryAt, message.Error) = (now + RetryMs, (result as Rejected)?.Rejection.Message);
         if (result is Appended) message.UnconfirmedCount++;

@@ -52,8 +52,9 @@ internal sealed partial class Node
         foreach (var (message, result) in results)
         {
             if (!schedule.OnPublished(message, result, requiredPeers, at.Now)) OnScheduledKept(message, result);
-            else if (State.Apply(ScheduleChange.RemovalOf(message), at) is not { } refusal) ScheduleMonitor.OnRemoved();
-            else schedule.OnPublished(message, new Rejected(refusal), requiredPeers, at.Now);
+            else if (State.Apply(ScheduleChange.RemovalOf(message), at) is { } refusal)
+                schedule.OnPublished(message, new Rejected(refusal), requiredPeers, at.Now);
+            else ScheduleMonitor.OnRemoved(lacksCopy: (result as Appended)?.PeerDisks < requiredPeers);
         }
         RunPendingWork();
     }

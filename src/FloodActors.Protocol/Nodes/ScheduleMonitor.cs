@@ -11,9 +11,8 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
     /// <summary>How long a store that keeps the schedule may take to restart before its absence is a problem.</summary>
     internal const long RestartGraceMs = 60_000;
 
-    private const double NearlyFull = 0.9;
-
     private bool _hasLoggedUnconfirmed;
+    private bool _hasLoggedWaiver;
 
     private ScheduleIndex Schedule => node.State.Keys.Schedule;
 
@@ -35,7 +34,7 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
     public List<string> DescribeStorageProblems()
     {
         List<string> problems = [];
-        if (Schedule.Usage > NearlyFull)
+        if (Schedule.Usage > ScheduleIndex.NearlyFull)
             problems.Add(
                 $"the schedule is {(int)(100 * Schedule.Usage)}% full, and refuses new messages at "
                 + $"{ScheduleIndex.MaxCount} messages or {ScheduleIndex.MaxBytes >> 20} MiB: cancel some, or schedule "
@@ -58,7 +57,16 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
         node.Driver.LogWarning($"The scheduled message {text}");
     }
 
-    public void OnRemoved() => _hasLoggedUnconfirmed &= Schedule.HasRetries;
+    /// <summary>Logs the first removal without the required copy, until the schedule recovers.</summary>
+    public void OnRemoved(bool lacksCopy)
+    {
+        if (lacksCopy && !_hasLoggedWaiver)
+            node.Driver.LogWarning(
+                "The scheduler now removes published messages that only this node has stored, because too many wait "
+                + "for a peer's copy or the schedule is nearly full. Link a second node that stores their topics");
+        _hasLoggedWaiver = lacksCopy || (_hasLoggedWaiver && (Schedule.HasRetries || !Schedule.HasRoomToKeep));
+        _hasLoggedUnconfirmed &= Schedule.HasRetries;
+    }
 
     /// <summary>Warns a leaving node that its store may hold the only copy of the schedule.</summary>
     public void WarnIfOnlyEarlierStoresRemain()

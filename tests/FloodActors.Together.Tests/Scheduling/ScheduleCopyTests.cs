@@ -59,6 +59,21 @@ public sealed class ScheduleCopyTests : InFolder
         Assert.Equal(1, Assert.Single(await StoredOrdersAsync(replica)));
     }
 
+    [Fact, Trait("Tier", "Integration")]
+    public async Task Messages_without_a_copy_are_kept_up_to_a_limit_with_one_warning()
+    {
+        await using var shop = await StartSchedulerAsync();
+        var log = LogOf(shop);
+        await using var other = await JoinAsync("other", shop, OrdersOff);
+        foreach (var numbers in Enumerable.Range(0, 10_100).Chunk(1000))
+            await Task.WhenAll(numbers.Select(number => ScheduleAsync(shop, number)));
+        await Eventually.HoldsAsync(async () => (await StoredOrdersAsync(shop)).Length == 10_100, "all are published");
+        await Eventually.HoldsAsync(
+            async () => (await shop.Flood.GetScheduledAsync()).Count is 9_999 or 10_000, "the excess is removed");
+        await Eventually.Holds(() => log.Any(line => line.Contains("now removes")), "the removals are reported");
+        Assert.Single(log, line => line.Contains("now removes"));
+    }
+
     [Fact]
     public async Task Only_the_library_s_own_wait_ends_when_every_store_has_refused()
     {

@@ -48,6 +48,19 @@ public sealed class ScheduleIndexTests
         Assert.True(Schedule.OnPublished(message, OnDisk with { PeerDisks = 1 }, requiredPeers: 1, now: 0));
     }
 
+    [Theory]
+    [InlineData(1, ScheduleIndex.MaxBatchCount + 1), InlineData(1 << 20, 231)]
+    public void Local_store_suffices_only_when_there_is_no_room_to_keep_a_message(int size, int count)
+    {
+        var body = Encode("id", size);
+        for (var i = 1; i < count; i++) Apply(Issue($"{i}", body));
+        Assert.All(Schedule.Messages, kept => Assert.False(Schedule.OnPublished(kept, OnDisk, 1, now: 0)));
+        Apply(Issue("last", body));
+        var last = Assert.Single(Schedule.NextBatch(Now));
+        Assert.True(Schedule.OnPublished(last, OnDisk, requiredPeers: 1, now: 0));
+        Assert.False(Schedule.OnPublished(last, OnDisk with { IsOnDisk = false }, requiredPeers: 1, now: 0));
+    }
+
     [Fact]
     public void Unconfirmed_message_is_a_problem_from_its_second_attempt()
     {
