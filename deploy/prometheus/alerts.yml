@@ -266,7 +266,7 @@ groups:
           severity: critical
         annotations:
           summary: "The relay of another flood uses the database of the outbox of {{ $labels.flood_outbox }}."
-          description: "Each relay publishes rows of the other flood, whose consumers never receive them. Give each
+          description: "Each relay also publishes rows of the other flood, so both floods can handle them. Give each
             flood its own database."
       - alert: FloodScheduleNearlyFull
         expr: max by (job, flood_name) (flood_schedule_usage) > 0.9
@@ -276,7 +276,7 @@ groups:
         annotations:
           summary: "The schedule of {{ $labels.flood_name }} is {{ $value | humanizePercentage }} full."
           description: "At the limit, ScheduleAsync refuses messages. `flood scheduled` lists the waiting messages.
-            Cancel those that are not needed, or raise the schedule's limits on all nodes."
+            Cancel those that are not needed, or schedule messages closer to their due time."
       - alert: FloodScheduleOverdue
         # FloodGroupPauseForgotten covers a paused scheduler.
         expr: >-
@@ -287,8 +287,8 @@ groups:
           severity: warning
         annotations:
           summary: "A scheduled message of {{ $labels.flood_name }} was due {{ $value | humanizeDuration }} ago."
-          description: "The message was rejected, or the task flood-scheduler is not running or is behind.
-            `flood scheduled` and the flood-live health check name the cause."
+          description: "The message was rejected or lacks a second copy, or the task flood-scheduler is not running or
+            is behind. `flood scheduled` and the flood-live health check name the cause."
       - alert: FloodScheduleUnreplicated
         expr: flood_schedule_unreplicated > 0
         for: 5m

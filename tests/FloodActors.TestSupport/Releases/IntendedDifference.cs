@@ -14,6 +14,7 @@ public sealed partial record IntendedDifference(string[] Releases, string Probes
     private const string Main7 = "0.2.0-main.7";
     private const string Main8 = "0.2.0-main.8";
     private const string Main9 = "0.2.0-main.9";
+    private const string Main10 = "0.2.0-main.10";
 
     /// <summary>Remove the entries of a release when it is no longer one of the last four.</summary>
     public static IReadOnlyList<IntendedDifference> All { get; } = [];
