@@ -40,7 +40,9 @@ public sealed class ScheduleReportTests(ITestOutputHelper output) : OutboxTest
         await WaitForGaugeAsync("measured", "overdue", seconds => seconds is > 0 and < 3600);
     }
 
-    [ReleaseFact, Trait("Tier", "Integration"), Trait("Stage", "Compatibility")]
+    [ReleaseFact]
+    [Trait("Tier", "Integration")]
+    [Trait("Stage", "Compatibility")]
     public async Task Messages_that_only_one_store_has_beside_an_earlier_release_are_reported()
     {
         var shop = await Build(["NodeName=upgraded", "LeaveTimeout=1s"]).StartAsync();
@@ -55,7 +57,9 @@ public sealed class ScheduleReportTests(ITestOutputHelper output) : OutboxTest
         await WaitForGaugeAsync("upgraded", "unreplicated", count => count == 0);
     }
 
-    [ReleaseFact, Trait("Tier", "Integration"), Trait("Stage", "Compatibility")]
+    [ReleaseFact]
+    [Trait("Tier", "Integration")]
+    [Trait("Stage", "Compatibility")]
     public async Task Node_of_the_previous_release_keeps_the_schedule_and_confirms_due_messages()
     {
         var shop = await Build(["Topics:0=ticks: store = off", "LeaveTimeout=1s"]).StartAsync();

@@ -65,13 +65,8 @@ public sealed class PostgresTests(PostgresFixture postgres) : OutboxTest, IClass
     [PostgresFact]
     public async Task Row_that_the_relays_on_both_sides_of_a_partition_publish_is_one_message()
     {
-        var port = FreePort.Next();
-        using var network = new TcpProxy(port);
-        var first = await StartAsync([$"Port={port}", $"PublicPort={network.Port}", "PeerTimeout=5s"]);
-        var second = await StartAsync([$"Peers:0=127.0.0.1:{network.Port}", "PeerTimeout=5s"]);
-        await Eventually.Holds(() => second.Relay is { Members.Count: 2, State: GroupState.Active }, "both take part");
-        network.Cut();
-        await Eventually.Holds(() => first.IsRelaying && second.IsRelaying, "both relay");
+        var (first, second, network) = await StartPartitionedAsync();
+        using var proxy = network;
 
         string[] notes = ["equal", "equal", .. Numbers(100)];
         _gate.Point = HoldPoint.AfterPublish;
@@ -92,13 +87,8 @@ public sealed class PostgresTests(PostgresFixture postgres) : OutboxTest, IClass
     [PostgresFact]
     public async Task Rows_that_the_two_sides_of_a_partition_relay_take_effect_in_their_order()
     {
-        var port = FreePort.Next();
-        using var network = new TcpProxy(port);
-        var first = await StartAsync([$"Port={port}", $"PublicPort={network.Port}", "PeerTimeout=5s"]);
-        var second = await StartAsync([$"Peers:0=127.0.0.1:{network.Port}", "PeerTimeout=5s"]);
-        await Eventually.Holds(() => second.Relay is { Members.Count: 2, State: GroupState.Active }, "both take part");
-        network.Cut();
-        await Eventually.Holds(() => first.IsRelaying && second.IsRelaying, "both relay");
+        var (first, second, network) = await StartPartitionedAsync();
+        using var proxy = network;
 
         foreach (var id in Numbers(10))
         {
@@ -122,6 +112,18 @@ public sealed class PostgresTests(PostgresFixture postgres) : OutboxTest, IClass
 
     private static Task WaitUntilEmptyAsync(Instance shop) => shop.InScopeAsync(
         (db, _) => Eventually.HoldsAsync(async () => !await db.Outbox.AnyAsync(), "the outbox is empty"));
+
+    private async Task<(Instance First, Instance Second, TcpProxy Network)> StartPartitionedAsync()
+    {
+        var port = FreePort.Next();
+        var network = new TcpProxy(port);
+        var first = await StartAsync([$"Port={port}", $"PublicPort={network.Port}", "PeerTimeout=5s"]);
+        var second = await StartAsync([$"Peers:0=127.0.0.1:{network.Port}", "PeerTimeout=5s"]);
+        await Eventually.Holds(() => second.Relay is { Members.Count: 2, State: GroupState.Active }, "both take part");
+        network.Cut();
+        await Eventually.Holds(() => first.IsRelaying && second.IsRelaying, "both relay");
+        return (first, second, network);
+    }
 
     private async Task<Instance> StartAsync(
         string[]? settings = null, Action<DbContextOptionsBuilder>? configure = null)

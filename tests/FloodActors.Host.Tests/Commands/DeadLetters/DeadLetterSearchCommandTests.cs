@@ -46,7 +46,9 @@ public sealed class DeadLetterSearchCommandTests : LocalApplicationTestBase
             (await Run(["dead-letters", .. queue, .. options])).Split('\n', StringSplitOptions.RemoveEmptyEntries);
     }
 
-    [ReleaseFact, Trait("Stage", "Compatibility")]
+    [ReleaseFact]
+    [Trait("Tier", "Integration")]
+    [Trait("Stage", "Compatibility")]
     public async Task Node_whose_search_matches_the_topic_discards_nothing_but_its_admin_socket_leads_to_the_match()
     {
         var release = await Release.Built("0.2.0-main.10");
