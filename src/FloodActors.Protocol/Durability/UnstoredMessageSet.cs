@@ -15,7 +15,7 @@ internal sealed class UnstoredMessageSet(FloodSettings settings, SeenSet seen, S
     private readonly MessageNumberSet _sequenceIds = new(settings.SeenMaxOrigins);
     private readonly RecentMessageIdSet _values = new();
 
-    /// <summary>Takes a new message or keyed value. The deduplication set records content ids by itself.</summary>
+    /// <summary>Records a new keyed value or sequence id. <see cref="SeenSet"/> marks the content ids.</summary>
     public void OnAdded(FloodMessage message)
     {
         if (!_topics.IsUnstored(message.Header)) return;

@@ -97,6 +97,7 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
         if (result is Appended { IsOnDisk: true } && (requiredPeers == 0 || !HasRoomToKeep)) return true;
         if (!QueueOf(message).Remove(message)) return false; // replaced or cancelled meanwhile
         (message.RetryAt, message.Error) = (now + RetryMs, (result as Rejected)?.Rejection.Message);
+        message.IsStoredHere = result is Appended { IsOnDisk: true };
         if (result is Appended) message.UnconfirmedCount++;
         _retries.Add(message);
         return false;
@@ -128,9 +129,12 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
         if (_retries.Select(DescribeUnconfirmed).FirstOrDefault(text => text is not null) is { } unconfirmed)
             return $"the scheduled message {unconfirmed}";
         if (_waiting.Min is { } next && wallTicks - next.OverdueFromTicks >= OverdueThreshold.Ticks)
-            return $"the scheduled message {NameOf(next)} has been due since {next.DueAt:u}; " + (earlierPeer is null
-                ? "check the log and the clock of the node that runs the scheduler"
-                : $"upgrade the peer {earlierPeer}, whose release does not forward it to the scheduler's node");
+            return $"the scheduled message {NameOf(next)} has been due since {next.DueAt:u}; " + (
+                earlierPeer is not null
+                    ? $"upgrade the peer {earlierPeer}, whose release does not forward it to the scheduler's node"
+                : topics.WhyNotStored(next.Topic) is { } why
+                    ? $"the scheduler keeps a published message until a second node has stored it, and here {why}"
+                : "check the log and the clock of the node that runs the scheduler");
         return _unreadable.Count == 0 ? null
             : $"scheduled messages that are damaged or from a later release: {_unreadable.Count}";
     }
@@ -141,7 +145,8 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// </summary>
     public string? DescribeUnconfirmed(ScheduledMessage message) => message.UnconfirmedCount < 2 ? null
         : $"{NameOf(message)} has been published, and stays in the schedule because no peer has stored it: link a "
-            + "node that stores the topic, or cancel the message"
+            + "node that stores the topic, or cancel the message. A store that has gone is awaited for an hour, or for "
+            + "flood.alone-after"
             + (topics.WhyNotStored(message.Topic) is { } why ? $". On this node, {why}" : "");
 
     private static string NameOf(ScheduledMessage message) => $"'{message.Id}' of the topic '{message.Topic}'";

@@ -9,7 +9,10 @@ internal sealed record ScheduleVersion(long Version, ulong Author, OutboxRowId? 
     /// <summary>True for one of the <see cref="EvictedTombstones"/>, which record no row.</summary>
     public bool IsEvicted { get; init; }
 
-    /// <summary>True if this version wins against a change, unless it only records that change's publish.</summary>
+    /// <summary>
+    /// True if this version wins against a change. The tombstone that the scheduler has written after publishing the
+    /// change's own message does not count.
+    /// </summary>
     public bool Supersedes(ScheduleChange change) =>
         (Version, Author).CompareTo((change.Version, change.Author.Incarnation)) > 0
         && (Version, Author) != (change.Version + 1, ExpiryTombstones.FinalAuthorOf(change.Author).Incarnation);

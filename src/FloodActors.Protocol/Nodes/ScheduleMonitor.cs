@@ -30,7 +30,7 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
     /// <summary>Describes a rejected, unconfirmed, overdue or damaged message, or returns null.</summary>
     public string? DescribeMessageProblem(long wallTicks) => Schedule.DescribeProblem(wallTicks, EarlierPeer);
 
-    /// <summary>Describes the problems of the schedule as a whole, which a pause does not explain.</summary>
+    /// <summary>Describes a nearly full or unreplicated schedule. Both are reported during a pause too.</summary>
     public List<string> DescribeStorageProblems()
     {
         List<string> problems = [];
@@ -42,14 +42,14 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
         if (MayBeRestarting || !node.State.CatchUp.HasCaughtUp || CountUnreplicated() is not (> 0 and var count))
             return problems;
         var remedy = stores.State == PeerStoreState.Linked
-            ? $"the peer {EarlierPeer} has been upgraded, because its release keeps none" : "another store is linked";
+            ? $"the peer {EarlierPeer} has been upgraded to a release that keeps them" : "another store is linked";
         problems.Add(
             $"no other store has {count} scheduled {(count == 1 ? "message" : "messages")}: keep this node's store "
             + $"until {remedy}");
         return problems;
     }
 
-    /// <summary>Logs the first message that is kept for want of a copy, and no other until all have left.</summary>
+    /// <summary>Logs the first message that waits for a peer's copy. It logs again only after none waits.</summary>
     public void OnKept(ScheduledMessage message)
     {
         if (_hasLoggedUnconfirmed || Schedule.DescribeUnconfirmed(message) is not { } text) return;
@@ -63,7 +63,8 @@ internal sealed class ScheduleMonitor(NodeServices node, PeerStoreTracker stores
         if (lacksCopy && !_hasLoggedWaiver)
             node.Driver.LogWarning(
                 "The scheduler now removes published messages that only this node has stored, because too many wait "
-                + "for a peer's copy or the schedule is nearly full. Link a second node that stores their topics");
+                + "for a peer's copy, the schedule is nearly full, or flood.seen.max-count is too low to recognize a "
+                + "repeat. Link a second node that stores their topics");
         _hasLoggedWaiver = lacksCopy || (_hasLoggedWaiver && (Schedule.HasRetries || !Schedule.HasRoomToKeep));
         _hasLoggedUnconfirmed &= Schedule.HasRetries;
     }

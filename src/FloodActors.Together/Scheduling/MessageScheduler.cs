@@ -75,9 +75,7 @@ internal sealed class MessageScheduler : IMessageScheduler
             while (!cancellation.IsCancellationRequested)
             {
                 var ticks = _flood.ScheduleTicks;
-                var (batch, nextDue, until) = await _flood.Invoke(node => (
-                    node.State.Keys.Schedule.NextBatch(node.At with { WallTicks = ticks }),
-                    node.State.Keys.Schedule.NextDueTicks, node.DueMessageDurability)).ConfigureAwait(false);
+                var (batch, until, nextDue) = await _flood.TakeScheduledBatchAsync(ticks).ConfigureAwait(false);
                 if (batch.Count > 0)
                 {
                     await PublishAsync(batch, until, cancellation).ConfigureAwait(false);

@@ -52,6 +52,11 @@ public sealed partial class Flood
         return result;
     }
 
+    /// <summary>Returns the messages to publish, their durability, and the due time of the next message.</summary>
+    internal Task<(List<ScheduledMessage> Batch, Saved Until, long NextDueTicks)> TakeScheduledBatchAsync(long ticks) =>
+        Call<(List<ScheduledMessage>, Saved, long)>((node, answer, at) => answer.Complete(
+            (node.TakeScheduledBatch(ticks, at), node.DueMessageDurability, node.State.Keys.Schedule.NextDueTicks)));
+
     private async Task<(ScheduleChange Change, bool IsWaiting)> IssueChangeAsync(
         string topic, byte[] id, byte[]? record)
     {

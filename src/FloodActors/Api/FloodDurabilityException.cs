@@ -27,7 +27,7 @@ public sealed class FloodDurabilityException : Exception
         if (requested is not { } required || (result.IsOnDisk && result.PeerDisks >= required.Peers)) return;
         var shortfall = result.IsOnDisk
             ? $"{result.PeerDisks} of the {required.Peers} required peers stored it. Check that enough peers with a "
-                + "store are connected"
+                + "store are connected, and that they store the topic"
             : "this node's store did not confirm it. Check the log for store failures";
         throw new FloodDurabilityException(
             $"The message {result.Id} in the topic '{topic}' did not reach the requested durability: {shortfall}. The "

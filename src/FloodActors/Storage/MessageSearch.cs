@@ -8,8 +8,8 @@ internal static partial class MessageSearch
 {
     /// <summary>
     /// Returns true if the payload or the key contains the text, or if the text is the whole id or trace id. A search
-    /// that selects messages for a change must match nothing else: the messages of a queue share their topic, origin
-    /// and headers, and a short number occurs in many ids by chance.
+    /// that selects dead letters to retry or discard must match nothing else: the messages of a queue share their
+    /// topic, origin and headers, and a short number occurs in many ids by chance.
     /// </summary>
     public static bool MatchesContent(FloodMessage message, string find) =>
         IsIn(message.Key, find) || IsInPayload(message, find)

@@ -1,5 +1,7 @@
+using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text.Json;
+using System.Xml;
 
 namespace FloodActors.Topics;
 
@@ -8,7 +10,7 @@ namespace FloodActors.Topics;
 /// </summary>
 internal static class CodecFailures
 {
-    /// <summary>Returns true if a codec may have thrown the exception for another reason than the bytes.</summary>
+    /// <summary>Returns true if the exception may mean an outage, and false if it means malformed data.</summary>
     public static bool IsFailure<T>(
         IFloodCodec<T> codec, Exception error, ReadOnlySpan<byte> body, in TypeDecision decision)
     {
@@ -24,7 +26,7 @@ internal static class CodecFailures
     private static bool IsParsingError(Exception error) => error
         is ArgumentException or ArithmeticException or InvalidCastException or NullReferenceException
         or IndexOutOfRangeException or KeyNotFoundException or NotSupportedException or EndOfStreamException
-        or AuthenticationTagMismatchException
+        or AuthenticationTagMismatchException or SwitchExpressionException or XmlException or TimeZoneNotFoundException
         // Examples are a JSON node of another kind, an empty sequence, and a nullable without a value.
         || (error is InvalidOperationException { Source: { } library }
             && library.StartsWith("System.", StringComparison.Ordinal));

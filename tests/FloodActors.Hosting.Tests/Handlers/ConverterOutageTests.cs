@@ -47,6 +47,7 @@ public sealed partial class ConverterOutageTests : EventTypeTest
     [InlineData("{'Id':1,'Card':'tampered'}"), InlineData("{'Id':1,'Card':'base64'}")]
     [InlineData("{'Id':1,'Card':'enum'}"), InlineData("{'Id':1,'Card':'overflow'}"), InlineData("{'Card':'node'}")]
     [InlineData("{'Id':1,'Card':'member'}"), InlineData("{'Id':1,'Card':'empty'}"), InlineData("{'Card':'short'}")]
+    [InlineData("{'Card':'xml'}"), InlineData("{'Card':'zone'}"), InlineData("{'Card':'switch'}")]
     [InlineData("{'Id':-1,'Card':'card'}"), InlineData("{'Id':1,'Card':'card','Cents':-1}")]
     [InlineData("{'Id':13,'Card':'card'}"), InlineData("{'Id':1,'Parts':[{'Id':-1,'Card':'card'}]}")]
     public Task Malformed_data_is_no_outage(string json) => AssertIsOutage(json, false);
@@ -113,6 +114,9 @@ public sealed partial class ConverterOutageTests : EventTypeTest
                 "node" => $"{JsonNode.Parse("[]")!.AsObject()}",
                 "member" => $"{JsonElement.Parse("{}").GetProperty("iv")}",
                 "empty" => $"{"".Single()}",
+                "xml" => $"{System.Xml.Linq.XElement.Parse("<")}",
+                "zone" => $"{TimeZoneInfo.FindSystemTimeZoneById("Nowhere")}",
+                "switch" => throw new System.Runtime.CompilerServices.SwitchExpressionException(),
                 "short" => "iv".Split(':')[1],
                 var text => text,
             };

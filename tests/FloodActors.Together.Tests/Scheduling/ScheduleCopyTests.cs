@@ -8,6 +8,8 @@ public sealed class ScheduleCopyTests : InFolder
 {
     private const string OrdersOff = "orders: store = off";
 
+    private int _seenMaxCount = new FloodSettings().SeenMaxCount;
+
     [Fact]
     public async Task Scheduler_publishes_a_topic_that_only_its_peer_stores()
     {
@@ -74,6 +76,21 @@ public sealed class ScheduleCopyTests : InFolder
         Assert.Single(log, line => line.Contains("now removes"));
     }
 
+    [Fact, Trait("Tier", "Integration")]
+    public async Task Kept_message_is_not_published_again_after_its_id_has_been_forgotten()
+    {
+        _seenMaxCount = 1000;
+        await using var shop = await StartSchedulerAsync();
+        var log = LogOf(shop);
+        await using var other = await JoinAsync("other", shop, OrdersOff);
+        await ScheduleAsync(shop, 1);
+        await Eventually.HoldsAsync(async () => (await StoredOrdersAsync(shop)).Length == 1, "it is published");
+        for (var tick = 0; tick < 3000; tick++) await shop.Flood.Topic<int>("ticks").PublishAsync(tick);
+        await WaitForCountAsync(shop, 0);
+        Assert.Single(await StoredOrdersAsync(shop));
+        await Eventually.Holds(() => log.Any(line => line.Contains("now removes")), "the removal is reported");
+    }
+
     [Fact]
     public async Task Only_the_library_s_own_wait_ends_when_every_store_has_refused()
     {
@@ -122,6 +139,9 @@ public sealed class ScheduleCopyTests : InFolder
     private TogetherNode Create(string name, string[]? rules = null, params string[] peers) => new(name, Folder, peers)
     {
         IdMode = MessageIdMode.Content, Topics = rules ?? [], LogLevel = "WARNING",
-        Configure = settings => settings with { Capacity = 1, CatchUpWindow = TimeSpan.Zero },
+        Configure = settings => settings with
+        {
+            Capacity = 1, CatchUpWindow = TimeSpan.Zero, SeenMaxCount = _seenMaxCount,
+        },
     };
 }

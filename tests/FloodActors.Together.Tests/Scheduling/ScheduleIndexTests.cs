@@ -93,6 +93,15 @@ public sealed class ScheduleIndexTests
     }
 
     [Theory]
+    [InlineData("t: store = off", "a second node"), InlineData("other: store = off", "the clock")]
+    public void Overdue_message_names_this_node_s_rule_if_that_keeps_it_from_a_second_store(string rule, string cause)
+    {
+        var keys = CreateKeys(rule);
+        keys.Apply(Issue("a"), Now, out _);
+        Assert.Contains(cause, keys.Schedule.DescribeProblem(Due.AddSeconds(60).UtcTicks));
+    }
+
+    [Theory]
     [InlineData(1, ScheduleIndex.MaxCount), InlineData(1 << 20, 256)]
     public void Full_schedule_refuses_only_additions_and_leaves_the_maps_alone(int size, int capacity)
     {
@@ -151,8 +160,9 @@ public sealed class ScheduleIndexTests
         Assert.NotEqual(0, reported);
     }
 
-    private static KeyMap CreateKeys() => new(
-        new FloodSettings(), new Origin(1UL << 40, "n", ""), KeyMap.IsNewer, new SharedNodeContext(1), null, salt: 1);
+    private static KeyMap CreateKeys(params string[] rules) => new(
+        new FloodSettings { Topics = rules }, new Origin(1UL << 40, "n", ""), KeyMap.IsNewer, new SharedNodeContext(1),
+        null, salt: 1);
 
     private static byte[] Encode(string id, int size) => ScheduledMessage.Encode(
         Encoding.UTF8.GetBytes(id), Due, new AppendRequest(PayloadKind.Text, new byte[size], default, null)

@@ -28,8 +28,8 @@ internal static partial class MessageHeader
             : null;
 
     /// <summary>
-    /// Names the incarnation that writes a row, in the last field. The relay of an earlier release publishes the field,
-    /// so a header that has no room for it stays unchanged.
+    /// Names the incarnation that writes a row, in the last field. A header without room for the field stays unchanged,
+    /// because the relay of an earlier release does not remove the field, and would reject the row as too long.
     /// </summary>
     public static byte[] WithOutboxWriter(byte[] header, ulong incarnation)
     {

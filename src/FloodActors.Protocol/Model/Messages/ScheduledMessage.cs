@@ -52,6 +52,12 @@ internal sealed class ScheduledMessage
     /// <summary>How often this node has published the message without learning that it may be removed.</summary>
     public int UnconfirmedCount { get; set; }
 
+    /// <summary>The end of the log when this node last began to publish the message.</summary>
+    public long AttemptPosition { get; set; }
+
+    /// <summary>True if the last attempt has stored the message on this node, and it awaits a peer's copy.</summary>
+    public bool IsStoredHere { get; set; }
+
     /// <summary>True once this node has decided to append the message a second time, for a peer's store.</summary>
     public bool IsResent { get; set; }
 
