@@ -43,8 +43,9 @@ internal static partial class OutboxLog
         LogLevel.Warning,
         "A scope has ended without saving the messages in its outbox, so they are not published. Unless the work was "
             + "abandoned on purpose, call SaveChangesAsync after PublishAsync, on the instance that was passed to For "
-            + "or that the scope resolves as {Context}. A SavedChanges interceptor runs too late to publish. If the "
-            + "save fails on a property that every other entity has, add that property after AddFloodOutbox()")]
+            + "or that the scope resolves as {Context}. A SavedChanges interceptor runs too late to publish. If a "
+            + "SaveChanges override has thrown because FloodOutboxMessage lacks a property, add that property to the "
+            + "model after AddFloodOutbox()")]
     public static partial void RowsNotSaved(this ILogger logger, string context);
 
     [LoggerMessage(

@@ -69,6 +69,19 @@ public sealed class LostRowTests : OutboxTest
     }
 
     [Fact]
+    public async Task Context_that_is_saved_after_the_scope_of_its_outbox_is_no_mistake()
+    {
+        var shop = Build();
+        await using (var db = Open())
+        {
+            await using (var scope = shop.Services.CreateAsyncScope())
+                await scope.ServiceProvider.GetRequiredService<IFloodOutbox<ShopDb>>().For(db).PublishAsync("notes", 1);
+            await db.SaveChangesAsync();
+        }
+        Assert.Empty(shop.Log.With(Unsaved));
+    }
+
+    [Fact]
     public async Task Database_that_is_chosen_when_the_connection_opens_is_warned_unless_the_relay_chooses_it_too()
     {
         await using (var tenant = Open("tenant")) await tenant.Database.EnsureCreatedAsync();

@@ -1,3 +1,5 @@
+using Microsoft.EntityFrameworkCore.Infrastructure;
+
 namespace FloodActors.EntityFrameworkCore.Tests;
 
 /// <summary>
@@ -76,6 +78,46 @@ public class ScheduleOrderTests : OutboxTest
         await shop.StartAsync();
         await WaitUntilEmptyAsync();
         await InsertAsync(later, keptBy: 7, error: null);
+        await ExpectDueAsync(shop, "replacement");
+    }
+
+    [Fact]
+    public async Task Row_that_is_out_of_order_causes_no_rewrite_of_the_rows_behind_it()
+    {
+        var shop = BuildShop();
+        await SaveWithFallingVersionsAsync(shop, "a", ["first", "second"]);
+        foreach (var note in Numbers(5))
+            await shop.SaveAsync(outbox => outbox.ScheduleAsync("notes", note, Due, new() { Id = "a" }));
+        var written = await RowsAsync();
+        shop.Faults.FailingText = "DELETE";
+        await shop.StartAsync();
+        await Eventually.Holds(() => shop.Faults.Count >= 1, "the rows are relayed");
+        Assert.Single(written.Zip(await RowsAsync()), pair => !pair.First.Header.SequenceEqual(pair.Second.Header));
+        shop.Faults.FailingText = null;
+        await ExpectDueAsync(shop, "4");
+    }
+
+    [Fact]
+    public async Task Row_that_a_retried_commit_inserts_again_undoes_no_later_row()
+    {
+        var shop = BuildShop();
+        await shop.SaveAsync(outbox => outbox.ScheduleAsync("notes", "cancelled", Due, new() { Id = "a" }));
+        var copy = (await RowsAsync())[0];
+        await shop.StartAsync();
+        await shop.SaveAsync(outbox => outbox.CancelScheduledAsync("notes", "a"));
+        await WaitUntilEmptyAsync();
+        copy.Id = 0;
+        await InsertAsync(copy, keptBy: 0, error: null);
+        await ExpectDueAsync(shop);
+    }
+
+    [Fact]
+    public async Task Rows_with_value_converters_are_rewritten_and_deleted()
+    {
+        var shop = Build(["Isolated=true"], services => services.AddSingleton<TimeProvider>(_clock)
+            .AddDbContext<ShopDb>(options => Use(options).ReplaceService<IModelCustomizer, ConvertedColumns>()));
+        await shop.StartAsync();
+        await SaveWithFallingVersionsAsync(shop, "a", ["replaced", "replacement"]);
         await ExpectDueAsync(shop, "replacement");
     }
 
@@ -183,5 +225,17 @@ public class ScheduleOrderTests : OutboxTest
         _clock.Set(Due);
         await shop.WhenIdleAsync();
         Assert.Equal(notes, shop.Notes.Order());
+    }
+
+    /// <summary>Like an encryption, the converter of the header gives other bytes for each call.</summary>
+    private sealed class ConvertedColumns : IModelCustomizer
+    {
+        public void Customize(ModelBuilder modelBuilder, DbContext context)
+        {
+            var rows = modelBuilder.AddFloodOutbox().Entity<FloodOutboxMessage>();
+            rows.Property(row => row.CreatedAtUnixMs).HasConversion(time => -time, stored => -stored);
+            rows.Property(row => row.Header).HasConversion(
+                header => Guid.NewGuid().ToByteArray().Concat(header).ToArray(), stored => stored.Skip(16).ToArray());
+        }
     }
 }

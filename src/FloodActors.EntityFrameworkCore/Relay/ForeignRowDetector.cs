@@ -6,8 +6,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// <summary>Detects, for one run of the relay, that an instance of another flood writes to the outbox.</summary>
 /// <remarks>
 /// An instance names itself in its rows once it takes part in the relay's task. A row is foreign if this flood has not
-/// known that instance during the run. Rows from before the run are never foreign, because a flood that replaces
-/// another must take them over.
+/// known that instance during the run. The rows that the run finds at its start are not checked, because a flood that
+/// replaces another must take them over.
 /// </remarks>
 /// <param name="presence">The nodes of this flood.</param>
 /// <param name="self">The local node's incarnation.</param>
@@ -51,7 +51,10 @@ internal sealed class ForeignRowDetector(
 
     private static ulong WriterOf(ulong incarnation) => PresenceService.WriterOf(new MessageId(incarnation, 0));
 
-    /// <summary>The row's time excludes rows that reappear, as when the database is restored.</summary>
+    /// <summary>
+    /// Returns the writer of a foreign row, or null. A row that was created before this run is not foreign, although it
+    /// can appear later, as when the database is restored.
+    /// </summary>
     private ulong? ForeignWriterOf(FloodOutboxMessage row) =>
         row.CreatedAtUnixMs >= _startedAtUnixMs && MessageHeader.OutboxWriterOf(row.Header) is { } incarnation
             && !_knownWriters.Contains(WriterOf(incarnation)) ? WriterOf(incarnation) : null;

@@ -55,9 +55,11 @@ internal sealed class OutboxSql(DbContext context)
     {
         var set = $"SET {Column(nameof(FloodOutboxMessage.KeptBy))} = {{0}}, "
             + $"{Column(nameof(FloodOutboxMessage.Error))} = {(error is null ? "NULL" : "{1}")}";
+        List<object> arguments = [Stored(nameof(FloodOutboxMessage.KeptBy), relay)];
+        if (error is not null) arguments.Add(Stored(nameof(FloodOutboxMessage.Error), error));
         return ExecuteAsync(
-            IsMySql ? $"UPDATE {HintedTable} {set}" : $"UPDATE {Alias} {set} FROM {HintedTable}",
-            error is null ? [relay] : [relay, error], rows, cancellation);
+            IsMySql ? $"UPDATE {HintedTable} {set}" : $"UPDATE {Alias} {set} FROM {HintedTable}", arguments, rows,
+            cancellation);
     }
 
     private static string DefaultLiteralOf(IProperty property) => property.GetRelationalTypeMapping()
@@ -66,7 +68,7 @@ internal sealed class OutboxSql(DbContext context)
 
     /// <summary>Runs a statement for the rows, which it selects like <see cref="OutboxTable.Matching"/>.</summary>
     private async Task ExecuteAsync(
-        string statement, object[] arguments, IEnumerable<FloodOutboxMessage> rows, CancellationToken cancellation)
+        string statement, List<object> arguments, IEnumerable<FloodOutboxMessage> rows, CancellationToken cancellation)
     {
         foreach (var chunk in rows.Chunk(MaxListLength))
         {
@@ -78,12 +80,16 @@ internal sealed class OutboxSql(DbContext context)
             string In(string property, Func<FloodOutboxMessage, object> read)
             {
                 var first = parameters.Count;
-                parameters.AddRange(chunk.Select(read).Distinct());
+                parameters.AddRange(chunk.Select(read).Distinct().Select(value => Stored(property, value)));
                 var placeholders = Enumerable.Range(first, parameters.Count - first).Select(index => $"{{{index}}}");
                 return $"{Column(property)} IN ({string.Join(", ", placeholders)})";
             }
         }
     }
+
+    /// <summary>Applies the value converter that the application may have given a property.</summary>
+    private object Stored(string property, object value) =>
+        _messages.GetProperty(property).GetTypeMapping().Converter?.ConvertToProvider(value) ?? value;
 
     private bool HasProvider(string name) =>
         context.Database.ProviderName?.Contains(name, StringComparison.OrdinalIgnoreCase) == true;

@@ -140,16 +140,22 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         }
     }
 
-    /// <summary>Replaces a row's message. Returns false if the row has changed or gone since it was read.</summary>
+    /// <summary>
+    /// Replaces a row's message. Returns false if the row has changed or gone since it was read. The creation time
+    /// advances by a millisecond to show the change, because the bytes of an encrypted column cannot be compared.
+    /// </summary>
     public async Task<bool> TryRewriteAsync(
         FloodOutboxMessage read, byte[] header, byte[] body, CancellationToken cancellation)
     {
-        var count = await Rows.Where(row => row.Id == read.Id && row.KeptBy == read.KeptBy && row.Header == read.Header)
+        var time = read.CreatedAtUnixMs + 1;
+        var count = await Rows
+            .Where(row => row.Id == read.Id && row.KeptBy == read.KeptBy && row.CreatedAtUnixMs == read.CreatedAtUnixMs)
             .ExecuteUpdateAsync(
-                set => set.SetProperty(row => row.Header, header).SetProperty(row => row.Body, body), cancellation)
-            .ConfigureAwait(false);
+                set => set.SetProperty(row => row.Header, header).SetProperty(row => row.Body, body)
+                    .SetProperty(row => row.CreatedAtUnixMs, time),
+                cancellation).ConfigureAwait(false);
         if (count == 0) return false;
-        (read.Header, read.Body) = (header, body);
+        (read.Header, read.Body, read.CreatedAtUnixMs) = (header, body, time);
         return true;
     }
 

@@ -14,9 +14,17 @@ namespace FloodActors.EntityFrameworkCore;
 /// <param name="outbox">The <see cref="FloodOutboxIdentity.Value"/>.</param>
 internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
 {
+    private const int MaxRememberedChanges = 65_536;
+
+    // A change's id is its author and its version. The run is an author of its own, because a node issues only current
+    // versions, which would supersede all later rows of a backlog.
+    private readonly Origin _author = new((ulong)Random.Shared.NextInt64(1L << 32, long.MaxValue), "outbox", "");
+    private readonly Dictionary<(ulong Author, long Version), long> _firstRows = [];
+    private long _lastVersion;
+
     /// <summary>
-    /// Gives a new version to each row that an earlier row would supersede. Returns the number of rows that may be
-    /// published, which end before one that another relay has changed or deleted.
+    /// Gives a new version to each row that an earlier row would supersede. Stops at a row that another relay has
+    /// changed or deleted, and returns the number of rows before it.
     /// </summary>
     public async Task<int> SequenceAsync(
         OutboxTable table, List<FloodOutboxMessage> rows, CancellationToken cancellation)
@@ -28,12 +36,12 @@ internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
         var inBatch = new Dictionary<string, ScheduleVersion>();
         foreach (var (index, row) in rows.Index())
         {
-            if (changes[index] is not { } change) continue;
+            if (changes[index] is not { } change || IsInsertedAgain(row, change)) continue;
             var latest = inBatch.GetValueOrDefault(change.Key) ?? applied[index];
             if (latest?.Supersedes(change) == true)
             {
                 if (!await FollowsAsync(table, row, latest, cancellation).ConfigureAwait(false)) continue;
-                change = await flood.ReissueAsync(change, above: latest.Version).ConfigureAwait(false);
+                change = Reissue(change, above: latest.Version);
                 if (!await table.TryRewriteAsync(row, change.Header, change.EncodeAuthorAndBody(), cancellation)
                     .ConfigureAwait(false)) return index;
             }
@@ -50,6 +58,21 @@ internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
     }
 
     private OutboxRowId IdOf(FloodOutboxMessage row) => new(outbox, row.Id);
+
+    /// <summary>Recognizes the copy that EF Core inserts when it retries a commit whose result was lost.</summary>
+    private bool IsInsertedAgain(FloodOutboxMessage row, ScheduleChange change)
+    {
+        if (_firstRows.Count == MaxRememberedChanges) _firstRows.Clear();
+        var id = (change.Author.Incarnation, change.Version);
+        return !_firstRows.TryAdd(id, row.Id) && _firstRows[id] != row.Id;
+    }
+
+    private ScheduleChange Reissue(ScheduleChange change, long above)
+    {
+        byte[] header = [.. change.Header];
+        MessageHeader.SetVersion(header, _lastVersion = Math.Max(_lastVersion, above) + 1);
+        return new ScheduleChange(_author, header, change.Body);
+    }
 
     /// <summary>Returns true if a row comes after the row that has made the latest change of its key.</summary>
     private async Task<bool> FollowsAsync(

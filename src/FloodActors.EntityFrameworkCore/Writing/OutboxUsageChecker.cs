@@ -32,7 +32,7 @@ internal sealed class OutboxUsageChecker(string name, ILogger logger)
         WarnIfDifferent(used, relayed);
     }
 
-    /// <summary>Only warns, because the rows may already be committed.</summary>
+    /// <summary>Checks the connection that a save has used. Its rows may be committed, so this never throws.</summary>
     public void CheckAfterSave(DbContext context)
     {
         if (Connected is { } relayed) WarnIfDifferent(DatabaseAddress.Connected(context), relayed);

@@ -27,7 +27,7 @@ internal sealed class ScopedOutbox<TContext>(IServiceProvider scope, OutboxServi
     {
         _scopeRows?.ReportIfUnsaved();
         foreach (var (rows, _) in _otherRows ?? Enumerable.Empty<KeyValuePair<UnsavedRowTracker, object?>>())
-            rows.ReportIfUnsaved();
+            rows.ReportIfUnsavedAndEnded();
         (_scopeRows, _otherRows) = (null, null);
     }
 

@@ -77,6 +77,24 @@ internal sealed class UnsavedRowTracker
         if (Interlocked.Exchange(ref _awaitsFirstSave, false)) _usage.ReportUnsavedRows();
     }
 
+    /// <summary>
+    /// Called when a scope ends that does not own the context, which may still be saved. EF Core raises no event when a
+    /// context returns to its pool, but refuses to use it from then on.
+    /// </summary>
+    public void ReportIfUnsavedAndEnded()
+    {
+        if (!_awaitsFirstSave) return;
+        try
+        {
+            _ = _context.Database;
+            if (_context.ContextId != _lease) ReportIfUnsaved();
+        }
+        catch (ObjectDisposedException)
+        {
+            ReportIfUnsaved();
+        }
+    }
+
     private void RemoveEarlierAttemptOf(OutboxCall call)
     {
         var earlier = _failedAttempts.Find(call.Repeats);

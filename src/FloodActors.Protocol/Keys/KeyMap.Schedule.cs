@@ -19,14 +19,6 @@ internal sealed partial class KeyMap
         return new ScheduleChange(self, header, body);
     }
 
-    /// <summary>Returns a copy of a change with a new version, which this node issues above the given one.</summary>
-    public ScheduleChange Reissue(ScheduleChange change, long above, MonotonicAndWallTime at)
-    {
-        byte[] header = [.. change.Header];
-        MessageHeader.SetVersion(header, _table.Versions.Next(above, at));
-        return new ScheduleChange(self, header, change.Body);
-    }
-
     /// <summary>Returns the latest version of a change's key, or null if the key is unknown.</summary>
     public ScheduleVersion? FindLatest(ScheduleChange change) =>
         _table.Find(change.Header) is { Message: var latest } entry

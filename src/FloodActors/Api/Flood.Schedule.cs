@@ -38,10 +38,6 @@ public sealed partial class Flood
     internal Task<(ScheduleChange Change, bool IsWaiting)> IssueCancellationAsync(string topic, string id) =>
         IssueChangeAsync(topic, TopicCodecAndKey.Checked(nameof(id), id, TopicCodecAndKey.MaxKey), null);
 
-    /// <inheritdoc cref="KeyMap.Reissue"/>
-    internal Task<ScheduleChange> ReissueAsync(ScheduleChange change, long above) =>
-        Call<ScheduleChange>((node, answer, at) => answer.Complete(node.State.Keys.Reissue(change, above, at)));
-
     /// <summary>Applies a change. The default durability is <see cref="Nodes.Node.ScheduleDurability"/>.</summary>
     internal async Task<AppendResult> ChangeScheduleAsync(ScheduleChange change, Saved? until = null)
     {
