@@ -45,7 +45,7 @@ internal sealed partial class Node
 
     /// <summary>
     /// Returns the messages to publish next. A stored message stops waiting for a peer's copy once the log has grown by
-    /// half of the deduplication window since its last attempt, because another attempt might deliver it twice.
+    /// half of the deduplication window since it was stored, because another attempt might deliver it twice.
     /// </summary>
     public List<ScheduledMessage> TakeScheduledBatch(long scheduleTicks, MonotonicAndWallTime at)
     {
@@ -53,10 +53,10 @@ internal sealed partial class Node
         var batch = State.Keys.Schedule.NextBatch(at with { WallTicks = scheduleTicks });
         foreach (var message in batch)
         {
-            var mayBeForgotten = State.Log.Next - message.AttemptPosition > _context.Settings.SeenMaxCount / 2;
-            if (message.IsStoredHere && mayBeForgotten && State.Apply(ScheduleChange.RemovalOf(message), at) is null)
+            if (!message.IsStoredHere) message.AttemptPosition = State.Log.Next;
+            else if (State.Log.Next - message.AttemptPosition > _context.Settings.SeenMaxCount / 2
+                && State.Apply(ScheduleChange.RemovalOf(message), at) is null)
                 ScheduleMonitor.OnRemoved(lacksCopy: true);
-            message.AttemptPosition = State.Log.Next;
         }
         RunPendingWork();
         return batch.FindAll(static message => !message.IsSuperseded);

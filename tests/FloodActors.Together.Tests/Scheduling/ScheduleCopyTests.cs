@@ -76,16 +76,18 @@ public sealed class ScheduleCopyTests : InFolder
         Assert.Single(log, line => line.Contains("now removes"));
     }
 
-    [Fact, Trait("Tier", "Integration")]
-    public async Task Kept_message_is_not_published_again_after_its_id_has_been_forgotten()
+    [Theory, InlineData(3000, 0), InlineData(300, 300), Trait("Tier", "Integration")]
+    public async Task Kept_message_is_removed_before_its_id_can_be_forgotten(int beforeRetry, int afterRetry)
     {
         _seenMaxCount = 1000;
         await using var shop = await StartSchedulerAsync();
         var log = LogOf(shop);
         await using var other = await JoinAsync("other", shop, OrdersOff);
-        await ScheduleAsync(shop, 1);
+        var id = await ScheduleAsync(shop, 1);
         await Eventually.HoldsAsync(async () => (await StoredOrdersAsync(shop)).Length == 1, "it is published");
-        for (var tick = 0; tick < 3000; tick++) await shop.Flood.Topic<int>("ticks").PublishAsync(tick);
+        for (var tick = 0; tick < beforeRetry; tick++) await shop.Flood.Topic<int>("ticks").PublishAsync(tick);
+        if (afterRetry > 0) await Eventually.Holds(() => log.Any(line => line.Contains(id)), "a retry has kept it");
+        for (var tick = 0; tick < afterRetry; tick++) await shop.Flood.Topic<int>("ticks").PublishAsync(tick);
         await WaitForCountAsync(shop, 0);
         Assert.Single(await StoredOrdersAsync(shop));
         await Eventually.Holds(() => log.Any(line => line.Contains("now removes")), "the removal is reported");

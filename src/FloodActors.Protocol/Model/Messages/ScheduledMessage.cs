@@ -52,7 +52,7 @@ internal sealed class ScheduledMessage
     /// <summary>How often this node has published the message without learning that it may be removed.</summary>
     public int UnconfirmedCount { get; set; }
 
-    /// <summary>The end of the log when this node last began to publish the message.</summary>
+    /// <summary>The end of the log before the attempt that stored the message, or else the last attempt.</summary>
     public long AttemptPosition { get; set; }
 
     /// <summary>True if the last attempt has stored the message on this node, and it awaits a peer's copy.</summary>
