@@ -86,7 +86,8 @@ internal sealed class StoreCopyTracker(PeerList peers, FloodLog log, SharedNodeC
             history.HeldAt = now;
             return true;
         }
-        // The peer with a longer log may not be linked yet, or may have just lost its link.
+        // A message from a peer that lacks old messages waits for a limited time. Another peer may have the older
+        // messages, but may not be linked yet, or may have just lost its link.
         var waitedMs = Math.Min(linkedMs, skipsNumbers ? now - history.HeldAt : linkedMs);
         return history.LacksOldMessages && !_hasCopy
             && waitedMs < (IsDialling ? GapDetector.MaxHistoryWaitMs : GapDetector.SettleMs);

@@ -36,8 +36,9 @@ internal sealed class AddressedMessageTicket(long timeoutMs, long remainingMs, l
     public long? SentAt { get; set; }
 
     /// <summary>
-    /// The delay after which the latest attempt should be repeated, because the link's queue was full or had a recent
-    /// copy. Null if the sender's own backoff applies.
+    /// When the relay does not queue a message, this is the time after which the sender should try again: zero if the
+    /// link's queue was full, or the rest of <see cref="MinRetryMs"/> if the link has just carried the same message.
+    /// Null in every other case, in which the sender uses its own backoff.
     /// </summary>
     public long? PostponedMs { get; set; }
 

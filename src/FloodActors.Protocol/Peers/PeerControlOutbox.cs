@@ -21,7 +21,10 @@ internal sealed class PeerControlOutbox
     /// </summary>
     public bool MustAnnounce { get; set; }
 
-    /// <summary>Null until an application's value is queued for the peer.</summary>
+    /// <summary>
+    /// Keeps a publisher's messages behind the keyed values that it wrote before them. Created when the first keyed
+    /// value of an application is queued for the peer.
+    /// </summary>
     public ValueBarriers? ValueBarriers { get; set; }
 
     /// <summary>The ids to request from the peer.</summary>

@@ -86,6 +86,10 @@ internal abstract class DeadLetterQueue : IDeadLetterQueue
     protected virtual async Task<List<MessageId>> IdsAsync(MessageId? message) =>
         [.. (await SummarizeAsync(message, DeadLetterDetail.Identity).ConfigureAwait(false)).Select(one => one.Id)];
 
-    /// <summary>Applies a <see cref="DeadLetterCommand.Cause"/> to the given dead letters, or all for null.</summary>
+    /// <summary>Retries or discards dead letters.</summary>
+    /// <param name="ids">The dead letters' message ids; null selects the whole queue.</param>
+    /// <param name="change">
+    /// <see cref="DeadLetterCause.Asked"/> requests a retry, and <see cref="DeadLetterCause.None"/> discards.
+    /// </param>
     protected abstract Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change);
 }

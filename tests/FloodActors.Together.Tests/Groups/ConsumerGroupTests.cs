@@ -143,7 +143,7 @@ public sealed class ConsumerGroupTests : InFolder
         await using var node = new TogetherNode("one", Folder).Start();
         await node.Orders.PublishAsync(new Order(1, ""));
         var own = Assert.Single((await node.Flood.DataAsync()).Messages);
-        var copy = Together.Groups.DeadLetterStore.Import(node.Flood, own.Id, Flood.ExportMessage(own));
+        var copy = Together.Groups.MessageCopyStore.Import(node.Flood, own.Id, Flood.ExportMessage(own));
 
         Assert.Equal($"the message {own.Id} at position {own.Position}", Subscriptions.DeadLetterQueues.Describe(own));
         Assert.Equal($"the message {own.Id}", Subscriptions.DeadLetterQueues.Describe(copy));

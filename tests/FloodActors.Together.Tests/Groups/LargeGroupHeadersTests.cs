@@ -40,7 +40,7 @@ public sealed class LargeGroupHeadersTests : InFolder
         await Eventually.Holds(() => consumer.Status.DeadLetters == 1, "the order is dead-lettered");
         await consumer.DeadLetters.RetryAsync();
         await Eventually.Holds(() => calls.Count == 2, "the dead letter is retried");
-        foreach (var message in calls.Append(DeadLetterStore.Import(other.Flood, replicated)))
+        foreach (var message in calls.Append(MessageCopyStore.Import(other.Flood, replicated)))
         {
             Assert.Equal(headers, message.Headers);
             Assert.Equal($"long={baggage}", MessageHeader.BaggageOf(message.Header));

@@ -29,7 +29,7 @@ public enum Faults
     ScaleToZero = 1 << 6,
 
     /// <summary>Processes are suspended, for up to longer than every time-out.</summary>
-    Pauses = 1 << 7,
+    Freezes = 1 << 7,
 
     /// <summary>Retention deletes every old message that the consumer group no longer needs.</summary>
     Retention = 1 << 8,
@@ -75,7 +75,7 @@ public enum Faults
     /// <summary>The nodes' wall clocks differ by seconds.</summary>
     SkewedClocks = 1 << 20,
 
-    /// <summary>A process is paused except for its dedicated threads, as when its thread pool is blocked.</summary>
+    /// <summary>A process is frozen except for its dedicated threads, as when its thread pool is blocked.</summary>
     Starvation = 1 << 21,
 
     /// <summary>
@@ -119,7 +119,7 @@ public enum InjectedGroupDefect
     VotersBlockNothing,
     DeadLetterValuesAreIgnored,
     AttemptsAreDropped,
-    PausesAreHidden,
+    FreezesAreHidden,
     RetentionIgnoresOffset,
     AckHidesKeys,
     AgesAreIgnored,

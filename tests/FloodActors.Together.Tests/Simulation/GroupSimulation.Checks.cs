@@ -34,7 +34,7 @@ internal sealed partial class GroupSimulation
 
         // Attempts that were in flight or unreported at a failure cannot be counted.
         const Faults Uncounted =
-            Faults.Kills | Faults.Partitions | Faults.Pauses | Faults.FatalMessage | Faults.MixedReleases
+            Faults.Kills | Faults.Partitions | Faults.Freezes | Faults.FatalMessage | Faults.MixedReleases
             | Faults.LostStores | Faults.SlowSync | Faults.Overflow | Faults.ScaleToZero | Faults.Starvation;
         if (!IsRepaired && !Has(Uncounted) && !_policy.DeadLettersOnlyAfterSuccess
             && !(job.WasDeadLettered && _policy.RetriesDeadLettersAfterSuccess)
@@ -69,7 +69,7 @@ internal sealed partial class GroupSimulation
 
     /// <summary>Whether a process has run, and has been able to link to all others, since the given time.</summary>
     private bool IsUndisturbedSince(SimProcess process, long time) =>
-        process is { IsAlive: true, IsPaused: false } && process.StableSince <= time && _partitionEndsAt <= time;
+        process is { IsAlive: true, IsFrozen: false } && process.StableSince <= time && _partitionEndsAt <= time;
 
     /// <summary>Two calls for one ordering key never overlap, unless the earlier one has been given up.</summary>
     private void CheckNoOverlap(SimHandlerCall call, SimHandlerCall other)
@@ -77,9 +77,9 @@ internal sealed partial class GroupSimulation
         if (other.Job?.Key != call.Job?.Key || other.Call.IsAbandoned) return;
         if (other.Job != call.Job && (IsOutOfOrder(call.Job) || IsOutOfOrder(other.Job) || Has(Faults.Overflow)))
             return;
-        // A paused process cannot be stopped. With a quorum, a cut-off or starved one has cancelled its calls.
+        // A frozen process cannot be stopped. With a quorum, a cut-off or starved one has cancelled its calls.
         var mustHaveCancelled = other.Process.IsStarved && Has(Faults.Quorum);
-        if ((other.Process.IsPaused && !mustHaveCancelled) || Now - other.Process.StableSince < 10) return;
+        if ((other.Process.IsFrozen && !mustHaveCancelled) || Now - other.Process.StableSince < 10) return;
         var isExcused = Has(Faults.Quorum)
             ? other.Call.IsCancelled
             : !IsUndisturbedSince(other.Process, other.StartedAt - SettleMs)
@@ -151,7 +151,7 @@ internal sealed partial class GroupSimulation
     private void CheckStandstillIsReported()
     {
         if (Now - _lastActivityAt < SilentStandstillMs || _running.Count > 0 || _isGroupPaused) return;
-        var settled = Members.Where(process => !process.IsPaused && Now - process.StableSince >= SilentStandstillMs)
+        var settled = Members.Where(process => !process.IsFrozen && Now - process.StableSince >= SilentStandstillMs)
             .ToList();
         var isWorkWaiting = Has(Faults.Singleton)
             ? settled.Count > 0 : settled.Exists(process => process.Node.Store.Retained.Any(
@@ -180,7 +180,7 @@ internal sealed partial class GroupSimulation
             },
             "a suspect was not retried");
         RunUntil(HasDrained, "the group did not drain");
-        if (Has(Faults.Kills | Faults.Partitions | Faults.Pauses)) return;
+        if (Has(Faults.Kills | Faults.Partitions | Faults.Freezes)) return;
         foreach (var job in _jobs.Values.Where(job => job is { Kind: SimHandlerBehavior.Normal, HasSucceeded: false }))
             if (job.Calls.Count <= _policy.MaxAttempts) Fail($"{job} was not retried after the outage");
     }
@@ -196,7 +196,7 @@ internal sealed partial class GroupSimulation
         }
         var isBlameless = !Has(
             Faults.BrokenMember | Faults.Outages | Faults.Overflow | Faults.FatalMessage | Faults.Kills
-            | Faults.Partitions | Faults.Pauses | Faults.Starvation);
+            | Faults.Partitions | Faults.Freezes | Faults.Starvation);
         if (isBlameless && _jobs.Values.FirstOrDefault(
             job => job is
                 { Kind: SimHandlerBehavior.Normal or SimHandlerBehavior.Slow, WasDeadLettered: true }) is { } healthy)

@@ -11,7 +11,7 @@ internal sealed partial class GroupSimulation
     private const long KeepForMs = 6_000;
 
     private const Faults Events = Faults.WrongPresence | Faults.Kills | Faults.Partitions | Faults.Deployments
-        | Faults.ScaleToZero | Faults.Pauses | Faults.Overflow | Faults.SlowSync | Faults.Outages | Faults.Starvation;
+        | Faults.ScaleToZero | Faults.Freezes | Faults.Overflow | Faults.SlowSync | Faults.Outages | Faults.Starvation;
 
     private SimNode? _slowNode;
     private long _outageEndsAt;
@@ -45,7 +45,7 @@ internal sealed partial class GroupSimulation
         if (kinds.Length == 0) return;
         var node = _consumers[Random.Next(_consumers.Length)];
         var kind = kinds[Random.Next(kinds.Length)];
-        if (node.Process is not { IsPaused: false, IsLeaving: false } process) return;
+        if (node.Process is not { IsFrozen: false, IsLeaving: false } process) return;
         // One fault in ten outlasts every time-out.
         var duration = Random.Next(10) == 0 ? Random.Next(35_000, 80_000) : Random.Next(100, 12_000);
         Trace?.Invoke($"fault {kind} on {process} for {duration}");
@@ -59,7 +59,7 @@ internal sealed partial class GroupSimulation
                 After(Random.Next(400, 550), UpdatePresence);
                 break;
             case Faults.Kills:
-                Kill(Random.Next(6) == 0 && Producer.Process is { IsPaused: false } producer ? producer : process,
+                Kill(Random.Next(6) == 0 && Producer.Process is { IsFrozen: false } producer ? producer : process,
                     duration);
                 break;
             case Faults.Partitions when Now > _partitionEndsAt:
@@ -73,8 +73,8 @@ internal sealed partial class GroupSimulation
             case Faults.ScaleToZero when !_isScaledToZero:
                 ScaleToZero(duration);
                 break;
-            case Faults.Pauses or Faults.Starvation:
-                Pause(process, duration, isStarved: kind == Faults.Starvation);
+            case Faults.Freezes or Faults.Starvation:
+                Freeze(process, duration, isStarved: kind == Faults.Starvation);
                 break;
             case Faults.Overflow:
                 Destroy(node, () => node.Store.First = Math.Max(node.Store.First, node.Store.Log.Count - 20),
@@ -159,7 +159,7 @@ internal sealed partial class GroupSimulation
     private void DeployRelease(int index)
     {
         if (index == _consumers.Length) return;
-        if (_consumers[index].Process is { IsOldRelease: true, IsLeaving: false, IsPaused: false } process)
+        if (_consumers[index].Process is { IsOldRelease: true, IsLeaving: false, IsFrozen: false } process)
             Leave(process, Random.Next(10, 2_000));
         Extend(7_000);
         After(Random.Next(2_000, 6_000), () => DeployRelease(index + 1));
@@ -169,13 +169,13 @@ internal sealed partial class GroupSimulation
     {
         _isScaledToZero = true;
         Disturb(downMs + 12_000);
-        foreach (var process in Members.Where(process => process is { IsLeaving: false, IsPaused: false }).ToList())
+        foreach (var process in Members.Where(process => process is { IsLeaving: false, IsFrozen: false }).ToList())
             Leave(process, downMs + Random.Next(500));
         if (Random.Next(2) == 0) return;
         // The new members find only each other, and the history arrives after they have joined.
         After(downMs, () =>
         {
-            if (Producer.Process is not { IsPaused: false } producer) return;
+            if (Producer.Process is not { IsFrozen: false } producer) return;
             Producer.Store.Synced = Producer.Store.Log.Count;
             PlanStart(Producer, Random.Next(3_000, 12_000));
             End(producer);
@@ -197,9 +197,9 @@ internal sealed partial class GroupSimulation
         });
     }
 
-    private void Pause(SimProcess process, long durationMs, bool isStarved)
+    private void Freeze(SimProcess process, long durationMs, bool isStarved)
     {
-        process.Pause(isStarved);
+        process.Freeze(isStarved);
         Extend(durationMs);
         Disturb(durationMs);
         if (durationMs > PeerTimeoutMs)
@@ -214,7 +214,7 @@ internal sealed partial class GroupSimulation
         {
             Trace?.Invoke($"{process} resumes");
             _timedOut.Remove(process);
-            process.Resume(durationMs);
+            process.Thaw(durationMs);
             foreach (var link in process.Inbound.Concat(process.Outbound)) Wake(link);
             Relink();
         });
@@ -222,7 +222,7 @@ internal sealed partial class GroupSimulation
 
     private void ApplyRetention()
     {
-        foreach (var node in _nodes.Where(node => node.Process is { IsPaused: false }))
+        foreach (var node in _nodes.Where(node => node.Process is { IsFrozen: false }))
         {
             var store = node.Store;
             var limit = Mutation == InjectedGroupDefect.RetentionIgnoresOffset

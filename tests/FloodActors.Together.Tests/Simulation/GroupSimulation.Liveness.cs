@@ -6,7 +6,7 @@ namespace FloodActors.Together.Tests.Simulation;
 internal sealed partial class GroupSimulation
 {
     /// <summary>
-    /// After a crash, a network partition, a pause or a slow sync has ended, members may wait this long for each other.
+    /// After a crash, a partition, a freeze or a slow sync has ended, members may wait this long for each other.
     /// Deployments, hot keys, long or hung calls and skewed clocks earn no such allowance.
     /// </summary>
     private const long DisturbanceAllowanceMs = 12_000;
@@ -14,7 +14,7 @@ internal sealed partial class GroupSimulation
     /// <summary>The bound covers a handover, and the wait for replayed messages to end.</summary>
     private const long MaxReadyWaitMs = 4_000;
 
-    /// <summary>Healthy messages behind a bad batch finish within this time, although their owner pauses.</summary>
+    /// <summary>Healthy messages behind a bad batch finish within this time, although the circuit opens.</summary>
     private const long MaxWaitBehindBadBatchMs = 30_000;
 
     private Dictionary<(SimWorkMessage Job, SimProcess Owner, ViewId View), long> _readySince = [];

@@ -7,7 +7,7 @@ internal sealed partial class GroupSimulation
 {
     private readonly Dictionary<(SimProcess, SimProcess), long> _lastVoteArrivals = [];
     private readonly HashSet<SimProcess> _presenceIsDue = [];
-    private readonly HashSet<SimProcess> _timedOut = []; // paused for longer than the peer time-out
+    private readonly HashSet<SimProcess> _timedOut = []; // frozen for longer than the peer time-out
 
     public void WakeLinks(SimProcess process)
     {
@@ -84,7 +84,7 @@ internal sealed partial class GroupSimulation
 
     private void Link(SimProcess one, SimProcess other)
     {
-        if (!CanLink(one, other) || one.IsPaused || other.IsPaused || IsLinked(one, other)) return;
+        if (!CanLink(one, other) || one.IsFrozen || other.IsFrozen || IsLinked(one, other)) return;
         Trace?.Invoke($"{one} links to {other}");
         foreach (var (from, to) in new[] { (one, other), (other, one) })
         {
@@ -108,7 +108,7 @@ internal sealed partial class GroupSimulation
     private void Send(SimLink link)
     {
         link.IsSending = false;
-        if (link.IsClosed || link.From.IsPaused || link.To.IsPaused) return;
+        if (link.IsClosed || link.From.IsFrozen || link.To.IsFrozen) return;
         if (link is { IsSlow: true, SyncedAt: null })
         {
             Extend(2_000);

@@ -7,7 +7,7 @@ internal sealed partial class GroupSimulation
 
     private void PauseGroup()
     {
-        if (_nodes[Random.Next(_nodes.Length)].Process is not { IsPaused: false } process) return;
+        if (_nodes[Random.Next(_nodes.Length)].Process is not { IsFrozen: false } process) return;
         // One pause in four outlasts every time-out.
         var durationMs = Random.Next(4) == 0 ? Random.Next(65_000, 90_000) : Random.Next(100, 20_000);
         WritePause(process, new GroupPause(DateTimeOffset.UnixEpoch.AddMilliseconds(Now), Until: null));
@@ -20,7 +20,7 @@ internal sealed partial class GroupSimulation
     {
         // All of the work may still have to be done, for which a schedule otherwise has the period of faults.
         Extend(FaultPeriodMs);
-        if (Producer.Process is { IsPaused: false } process) WritePause(process, null);
+        if (Producer.Process is { IsFrozen: false } process) WritePause(process, null);
         else After(500, ResumeGroup);
     }
 
@@ -43,7 +43,7 @@ internal sealed partial class GroupSimulation
 
     private void CheckPausedRoundsAreCancelled()
     {
-        if (_running.Find(call => call is { Job: null, Call.IsCancelled: false, Process.IsPaused: false }
+        if (_running.Find(call => call is { Job: null, Call.IsCancelled: false, Process.IsFrozen: false }
             && MustKnowOfPause(call.Process)) is { } round)
             Fail($"{round} is not cancelled although the task is paused");
     }

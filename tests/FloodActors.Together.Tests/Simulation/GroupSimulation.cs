@@ -205,14 +205,14 @@ internal sealed partial class GroupSimulation
     private void PublishJob()
     {
         var node = Random.Next(3) == 0 ? _consumers[Random.Next(_consumers.Length)] : Producer;
-        if (node.Process is not { IsPaused: false, IsLeaving: false } process) return;
+        if (node.Process is not { IsFrozen: false, IsLeaving: false } process) return;
         if (Random.Next(4) == 0) process.Publish(process.NextId(), body: null);
         Publish(node, key: Random.Next(3) == 0 ? Random.Next(4) : 100 + _jobs.Count, ChooseKind());
     }
 
     private void Publish(SimNode node, int key, SimHandlerBehavior kind)
     {
-        if (node.Process is not { IsPaused: false, IsLeaving: false } process) return;
+        if (node.Process is not { IsFrozen: false, IsLeaving: false } process) return;
         var sequenceId = process.NextId();
         var id = Has(Faults.ContentIds) ? new((ulong)Random.NextInt64(), (ulong)Random.NextInt64()) : sequenceId;
         var job = new SimWorkMessage(_jobs.Count, id, key, kind)
@@ -230,7 +230,7 @@ internal sealed partial class GroupSimulation
     private void AppendAgain(SimWorkMessage job)
     {
         var node = _nodes[Random.Next(_nodes.Length)];
-        if (node.Process is not { IsPaused: false, IsLeaving: false } process || node.Store.Seen.Contains(job.Id))
+        if (node.Process is not { IsFrozen: false, IsLeaving: false } process || node.Store.Seen.Contains(job.Id))
             return;
         Trace?.Invoke($"{process} appends {job} again");
         process.Publish(process.NextId(), job);

@@ -12,7 +12,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
 {
     private const Faults Operations = Faults.Deployments | Faults.LostStores | Faults.ScaleToZero | Faults.Retention;
 
-    private const Faults Failures = Faults.Kills | Faults.Partitions | Faults.Pauses | Faults.WrongPresence;
+    private const Faults Failures = Faults.Kills | Faults.Partitions | Faults.Freezes | Faults.WrongPresence;
 
     private const Faults Handlers = Faults.Hangs | Faults.Outages | Faults.BrokenMember;
 
@@ -24,7 +24,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.Kills | Faults.LostStores | Faults.Retention,
         Faults.Kills | Faults.Deployments | Faults.SilentProducer,
         Faults.Partitions | Faults.Retention,
-        Faults.Pauses | Faults.Retention,
+        Faults.Freezes | Faults.Retention,
         Faults.SlowSync | Faults.Deployments,
         Faults.Overflow | Faults.Deployments,
         Faults.FatalMessage | Faults.LostStores,
@@ -33,7 +33,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Handlers,
         Operations | Failures | Handlers,
         Faults.Quorum | Faults.Partitions | Faults.Kills,
-        Faults.Quorum | Faults.Pauses | Faults.Deployments | Faults.BrokenMember,
+        Faults.Quorum | Faults.Freezes | Faults.Deployments | Faults.BrokenMember,
         Faults.Quorum | Operations | Failures | Faults.Outages,
         Faults.Singleton | Failures | Faults.Deployments | Faults.BrokenMember,
         Faults.Singleton | Faults.Quorum | Failures | Faults.Deployments | Faults.LostStores,
@@ -118,15 +118,15 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         new GroupSimulation(seed, faults | Faults.SlowPresence | Faults.Deployments).Run();
 
     [Fact]
-    public void Members_that_were_paused_together_do_not_repeat_what_another_member_finished() =>
-        new GroupSimulation(seed: 50_430, Faults.Pauses | Faults.Retention).Run();
+    public void Members_that_were_frozen_together_do_not_repeat_what_another_member_finished() =>
+        new GroupSimulation(seed: 50_430, Faults.Freezes | Faults.Retention).Run();
 
     [Fact]
-    public void Member_that_was_paused_during_a_handover_still_waits_for_the_initial_sync() =>
-        new GroupSimulation(seed: 7_100_397, Faults.Pauses | Faults.Retention).Run();
+    public void Member_that_was_frozen_during_a_handover_still_waits_for_the_initial_sync() =>
+        new GroupSimulation(seed: 7_100_397, Faults.Freezes | Faults.Retention).Run();
 
     [Fact]
-    public void Member_that_was_paused_before_its_first_assignment_waits_for_its_links() =>
+    public void Member_that_was_frozen_before_its_first_assignment_waits_for_its_links() =>
         new GroupSimulation(seed: 7_200_679, Failures | Operations | Handlers).Run();
 
     [Fact]
@@ -151,7 +151,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(InjectedGroupDefect.VotersBlockNothing, Faults.Quorum | Faults.Singleton | Faults.Partitions)]
     [InlineData(InjectedGroupDefect.DeadLetterValuesAreIgnored, Operations)]
     [InlineData(InjectedGroupDefect.AttemptsAreDropped, Faults.FatalMessage)]
-    [InlineData(InjectedGroupDefect.PausesAreHidden, Faults.Pauses)]
+    [InlineData(InjectedGroupDefect.FreezesAreHidden, Faults.Freezes)]
     [InlineData(InjectedGroupDefect.RetentionIgnoresOffset, Operations)]
     [InlineData(InjectedGroupDefect.AckHidesKeys, Faults.LongJobs | Faults.Deployments)]
     [InlineData(InjectedGroupDefect.AgesAreIgnored, Faults.SkewedClocks)]

@@ -125,7 +125,7 @@ internal sealed partial class SimProcess : IGroupDriver
         if (report.Kind == GroupDiagnosticEventKind.RelocationRefused) _world.RelocationWarnings.Add(report.Text);
     }
 
-    /// <summary>Keeps the order of <c>DeadLetterStore</c>'s queue, although a pause reorders timers.</summary>
+    /// <summary>Keeps the order of <c>MessageCopyStore</c>'s queue, although a freeze reorders timers.</summary>
     private void InOrder(Action operation)
     {
         _deadLetterOperations.Enqueue(operation);

@@ -49,9 +49,9 @@ internal sealed partial class SimProcess
 
     public bool IsAlive => Node.Process == this;
 
-    public bool IsPaused { get; private set; }
+    public bool IsFrozen { get; private set; }
 
-    /// <summary>Whether the pause spares the thread that supervises the handler calls.</summary>
+    /// <summary>Whether the freeze spares the thread that supervises the handler calls.</summary>
     public bool IsStarved { get; private set; }
 
     public bool IsLeaving { get; set; }
@@ -92,17 +92,17 @@ internal sealed partial class SimProcess
         PlanRead(0);
     }
 
-    /// <summary>Runs an action after a delay, unless the process has died. A pause defers it.</summary>
+    /// <summary>Runs an action after a delay, unless the process has died. A freeze defers it.</summary>
     public void After(long delayMs, Action action) => _world.After(delayMs, () =>
     {
         if (!IsAlive) return;
-        if (IsPaused) _deferred.Add(action);
+        if (IsFrozen) _deferred.Add(action);
         else action();
     });
 
-    public void Pause(bool isStarved)
+    public void Freeze(bool isStarved)
     {
-        (IsPaused, IsStarved) = (true, isStarved);
+        (IsFrozen, IsStarved) = (true, isStarved);
         if (isStarved && !Has(InjectedGroupDefect.CallsAreNotSupervised))
             _world.After(_world.Random.Next(250), Supervise);
 
@@ -114,10 +114,10 @@ internal sealed partial class SimProcess
         }
     }
 
-    public void Resume(long pausedMs)
+    public void Thaw(long frozenMs)
     {
-        (IsPaused, IsStarved, StableSince, ThawedAt) = (false, false, _world.Now, _world.Now);
-        if (Has(InjectedGroupDefect.PausesAreHidden)) _clockOffset -= pausedMs;
+        (IsFrozen, IsStarved, StableSince, ThawedAt) = (false, false, _world.Now, _world.Now);
+        if (Has(InjectedGroupDefect.FreezesAreHidden)) _clockOffset -= frozenMs;
         foreach (var action in _deferred) After(_world.Random.Next(3), action);
         _deferred.Clear();
     }

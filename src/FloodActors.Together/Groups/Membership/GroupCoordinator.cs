@@ -26,7 +26,7 @@ internal sealed class GroupCoordinator
     private readonly long[] _fencingTokens = new long[PartitionSet.Capacity];
     private readonly HashSet<WorkItem> _draining = []; // still running, although this member has lost their partitions
     private readonly HashSet<ulong> _blockedKeys = [];
-    private readonly HashSet<ulong> _alsoPaused = []; // members that sent a probe while this one awaited a reply
+    private readonly HashSet<ulong> _alsoFrozen = []; // members that sent a probe while this one awaited a reply
     private PartitionSet _superseded; // partitions in which a view has given another member a higher fencing token
     private long _viewAt;
     private long _joinedAt;
@@ -65,7 +65,7 @@ internal sealed class GroupCoordinator
     public bool HasLeft { get; private set; }
 
     /// <summary>
-    /// Whether the process was paused, and no other member has confirmed since then that the partition assignment is
+    /// Whether the process was frozen, and no other member has confirmed since then that the partition assignment is
     /// still current.
     /// </summary>
     public bool IsResynchronizing => _probeSentAt is not null;
@@ -114,11 +114,11 @@ internal sealed class GroupCoordinator
     /// </summary>
     public void OnProbe(ulong prober, AssignmentProbe probe)
     {
-        if (IsResynchronizing && _mayHaveLostLinks) _alsoPaused.Add(prober);
+        if (IsResynchronizing && _mayHaveLostLinks) _alsoFrozen.Add(prober);
         var closerMembers = _detector.Reachable.Keys.Count(
             id => id != prober && (id ^ prober) < (_context.Self.Id ^ prober) && !_barrier.IsUnresponsive(id));
         if (closerMembers < ProbeResponders)
-            _context.Outbox.Send(new AssignmentProbeReply(prober, probe.Nonce, View?.Id.Number ?? 0));
+            _context.Records.Send(new AssignmentProbeReply(prober, probe.Nonce, View?.Id.Number ?? 0));
     }
 
     public void OnReachableChanged()
@@ -155,15 +155,15 @@ internal sealed class GroupCoordinator
     }
 
     /// <summary>
-    /// Handles a pause of the process, during which other members may have taken over. This member sends a probe and
+    /// Handles a freeze of the process, during which other members may have taken over. This member sends a probe and
     /// starts nothing until it gets a reply. The log is causally ordered, so the reply arrives after every assignment
     /// and completion that its author knew.
     /// </summary>
-    public void OnPaused(long gapMs)
+    public void OnThawed(long gapMs)
     {
         _barrier.RestartTimeouts(_context.Now);
         _awaitsSyncSince = null;
-        // A group with a quorum needs no probe. The lease expired during the pause, and voters grant a new one only for
+        // A group with a quorum needs no probe. The lease expired meanwhile, and voters grant a new one only for
         // the current assignment.
         if (Quorum is not null || !HasJoined || HasLeft) return;
         Suspend();
@@ -171,10 +171,10 @@ internal sealed class GroupCoordinator
         _expectsProbeReply = (View?.Members ?? []).Select(member => member.Id).Concat(_detector.Reachable.Keys)
             .Any(id => id != _context.Self.Id && !_barrier.HasLeft(id));
         (_probeSentAt, _hasInconclusiveReply) = (_context.Now, false);
-        _alsoPaused.Clear();
-        // A peer's timeout runs from the last ping, which may precede the pause by a third of that time.
+        _alsoFrozen.Clear();
+        // A peer's timeout runs from the last ping, which may precede the freeze by a third of that time.
         _mayHaveLostLinks = gapMs >= _context.Timeouts.HeartbeatTimeoutMs * 2 / 3;
-        _context.Outbox.Send(new AssignmentProbe(_context.Now));
+        _context.Records.Send(new AssignmentProbe(_context.Now));
     }
 
     /// <summary>
@@ -197,13 +197,13 @@ internal sealed class GroupCoordinator
     public void OnBacklog() => _barrier.LastBacklogAt = _context.Now;
 
     /// <summary>
-    /// Ends the wait after a pause. After a long pause, a member that was paused too may have missed the same records.
+    /// Ends the wait after a freeze. After a long one, a member that was frozen too may have missed the same records.
     /// Its reply only shortens the wait to the time that the links to the other nodes need to reopen.
     /// </summary>
     public void OnProbeReply(ulong author, AssignmentProbeReply reply)
     {
         if (reply.Member != _context.Self.Id || reply.Nonce != _probeSentAt) return;
-        if (_alsoPaused.Contains(author)) _hasInconclusiveReply = true;
+        if (_alsoFrozen.Contains(author)) _hasInconclusiveReply = true;
         else _probeSentAt = null;
     }
 
@@ -273,7 +273,7 @@ internal sealed class GroupCoordinator
             if (view.Id.Number > _fencingTokens[partition]) _superseded = _superseded.With(partition);
         if (previous is not null && view.Id.CompareTo(previous.Id) <= 0)
         {
-            // Ignore this older assignment, but pause if it names unknown members. They may be working under it until
+            // Ignore this older assignment, but wait if it names unknown members. They may be working under it until
             // they read the newer one.
             if (hasUnknownMembers) Suspend();
             return hasUnknownMembers ? PartitionSet.All : default;
@@ -362,6 +362,6 @@ internal sealed class GroupCoordinator
         var ack = new ViewAck(View?.Id ?? default, _context.Definition.Rule, PartitionSet.OfKeys(keys), HasLeft);
         // A singleton task has only one key. A very long list would be sent again at the end of each call.
         var namesKeys = !_context.Definition.IsSingleton && _draining.Count <= GroupRecordBatcher.MaxBatch;
-        _context.Outbox.Send(namesKeys && keys.Length > 0 ? ack with { Keys = keys } : ack);
+        _context.Records.Send(namesKeys && keys.Length > 0 ? ack with { Keys = keys } : ack);
     }
 }

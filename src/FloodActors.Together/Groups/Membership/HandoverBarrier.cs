@@ -175,8 +175,8 @@ internal sealed class HandoverBarrier(ulong self, GroupTimeouts timeouts)
     }
 
     /// <summary>
-    /// Restarts all timeouts after a pause of this process, because it could not hear from the other members during the
-    /// pause.
+    /// Restarts all timeouts after a freeze of this process, because it could not hear from the other members
+    /// meanwhile.
     /// </summary>
     public void RestartTimeouts(long now)
     {

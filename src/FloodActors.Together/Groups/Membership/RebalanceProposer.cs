@@ -109,7 +109,7 @@ internal sealed class RebalanceProposer(
         var number = (step << AuthorBits) | (long)(context.Self.Id & ((1 << AuthorBits) - 1));
         // Wait for the members with another rule too, because one of them may be proposing a view at the same time.
         var others = barrier.Responsive.Union(Candidates.Select(one => one.Member)).Except(eligible);
-        context.Outbox.Send(new View(
+        context.Records.Send(new View(
             new ViewId(number, context.Self.Id), detector.Reachable[eligible[0].Id].Rule, eligible,
             StickyPartitionAssignor.Choose(eligible, view), [.. others]));
     }
@@ -156,7 +156,7 @@ internal sealed class RebalanceProposer(
     private bool HasSuspect(View view)
     {
         // A paused member is silent although it has work.
-        if (context.IsPausedByOperator) return false;
+        if (context.IsPaused) return false;
         if (context.Now - _suspicionCheckedAt < SuspicionCheckIntervalMs) return _hasSuspect;
         _suspicionCheckedAt = context.Now;
         return _hasSuspect = barrier.IsAnySuspect(view, context.Queues.WithWork, detector.IsMonitored, context.Now);

@@ -91,7 +91,7 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
     {
         try
         {
-            return DeadLetterStore.Import(flood, value);
+            return MessageCopyStore.Import(flood, value);
         }
         catch (InvalidDataException)
         {

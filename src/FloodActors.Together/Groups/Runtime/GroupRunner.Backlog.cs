@@ -30,7 +30,7 @@ internal sealed partial class GroupRunner
             Enter(member => member.OnPayloads(entries));
             if (entries is [var first, ..] && first.Id == item.Id) return (FloodMessage?)first.Payload;
         }
-        return await _deadLetters.ReadAsync(item).ConfigureAwait(false);
+        return await _copies.ReadAsync(item).ConfigureAwait(false);
     }
 
     /// <summary>Reads the group's messages in a range, and returns the position at which the read stopped.</summary>

@@ -14,7 +14,7 @@ namespace FloodActors.Together.Groups;
 /// </content>
 internal sealed partial class GroupRunner : IGroupDriver
 {
-    private const long OutboxRetryMs = 20;
+    private const long SendRetryMs = 20;
     private const int RejectedRetryMs = 250;
     private const long DelayedStartMs = 500;
 
@@ -34,7 +34,7 @@ internal sealed partial class GroupRunner : IGroupDriver
     private readonly FloodTopic<VoteRecord> _votes;
     // An actor's calls start one at a time, so that they reach its mailbox in order. Null for other handlers.
     private readonly Queue<Action>? _orderedStarts;
-    private readonly LinkedList<(GroupMessageDto Record, long? FlushTicket)> _outbox = new();
+    private readonly LinkedList<(GroupMessageDto Record, long? FlushTicket)> _unsent = new();
     private readonly HashSet<MessageHandlerInvocation> _running = [];
     private Task _lastFlush = Task.CompletedTask;
     private int _unconfirmed; // the number of records whose append has started but has not been accepted yet
@@ -43,7 +43,7 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     long IGroupDriver.UnixTimeMs => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds();
 
-    IPostponedMessageStore IGroupDriver.PostponedStore => _deadLetters;
+    IPostponedMessageStore IGroupDriver.PostponedStore => _copies;
 
     private bool IsInsideHandler
     {
@@ -67,9 +67,9 @@ internal sealed partial class GroupRunner : IGroupDriver
     ulong? IGroupDriver.KeyHashOf(object payload) => _handler.KeyHashOf((FloodMessage)payload);
 
     void IGroupDriver.Append(GroupMessage record) =>
-        _outbox.AddLast((GroupMessageCodec.Encode(Envelope(), record), null));
+        _unsent.AddLast((GroupMessageCodec.Encode(Envelope(), record), null));
 
-    void IGroupDriver.Flush(long ticket) => _outbox.AddLast((Envelope(), ticket));
+    void IGroupDriver.Flush(long ticket) => _unsent.AddLast((Envelope(), ticket));
 
     void IGroupDriver.RequestBacklog() => _readSignal.Set();
 
@@ -111,13 +111,13 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     void IGroupDriver.RetainFrom(long position) => _ = Guard(RetainFromAsync(position));
 
-    void IGroupDriver.CopyDeadLetter(DeadLetterWriteRequest copy) => _deadLetters.Copy(copy);
+    void IGroupDriver.CopyDeadLetter(DeadLetterWriteRequest copy) => _copies.Copy(copy);
 
-    void IGroupDriver.DeleteDeadLetterCopy(MessageId id) => _deadLetters.DeleteCopy(id);
+    void IGroupDriver.DeleteDeadLetterCopy(MessageId id) => _copies.DeleteCopy(id);
 
-    void IGroupDriver.ReplicateDeadLetter(ReplicatedDeadLetter letter) => _deadLetters.Replicate(letter);
+    void IGroupDriver.ReplicateDeadLetter(ReplicatedDeadLetter letter) => _copies.Replicate(letter);
 
-    void IGroupDriver.RemoveReplicatedDeadLetter(MessageId id) => _deadLetters.RemoveReplicated(id);
+    void IGroupDriver.RemoveReplicatedDeadLetter(MessageId id) => _copies.RemoveReplicated(id);
 
     void IGroupDriver.Start(MessageHandlerInvocation call)
     {
@@ -162,9 +162,9 @@ internal sealed partial class GroupRunner : IGroupDriver
     /// Appends the queued group records to the log in order. A record that a busy node rejects stays at the head of the
     /// queue, because the acknowledgement of a rebalance must not overtake the report of a finished message.
     /// </summary>
-    private void DrainOutbox()
+    private void SendUnsent()
     {
-        while (_outbox.First is { Value: var next })
+        while (_unsent.First is { Value: var next })
         {
             // Flushes and rebalance acknowledgements wait until the node has accepted all earlier records. A proposed
             // partition assignment (View) waits too, because it counts as its author's acknowledgement.
@@ -189,7 +189,7 @@ internal sealed partial class GroupRunner : IGroupDriver
                 _unconfirmed++;
                 _ = Guard(RepeatIfRejectedAsync(next.Record, appending));
             }
-            _outbox.RemoveFirst();
+            _unsent.RemoveFirst();
         }
     }
 
@@ -200,10 +200,10 @@ internal sealed partial class GroupRunner : IGroupDriver
     /// </summary>
     private void ReplaceOversized(FloodRejection rejection)
     {
-        var oversized = _outbox.First!;
+        var oversized = _unsent.First!;
         var smaller = GroupMessageCodec.Shrink(oversized.Value.Record);
-        foreach (var record in smaller) _outbox.AddBefore(oversized, (record, null));
-        _outbox.Remove(oversized);
+        foreach (var record in smaller) _unsent.AddBefore(oversized, (record, null));
+        _unsent.Remove(oversized);
         if (smaller.Length > 0) return;
         _log.Error(
             "The group cannot rebalance, because one of its records is too large. Raise flood.max-message-size on "
@@ -227,7 +227,7 @@ internal sealed partial class GroupRunner : IGroupDriver
         {
             if (--_unconfirmed > 0) return;
             _hasReportedRejection = false;
-            if (_outbox.Count > 0) Enter(null);
+            if (_unsent.Count > 0) Enter(null);
         }
     }
 
@@ -241,10 +241,10 @@ internal sealed partial class GroupRunner : IGroupDriver
             _log.Warning("This node rejects a group record, so handovers wait; retrying: {Reason}", rejection.Message);
         _hasReportedRejection = true;
         if (member.IsStopped) return;
-        for (var (node, next) = (_outbox.First, _outbox.First?.Next); node != null; (node, next) = (next, next?.Next))
+        for (var (node, next) = (_unsent.First, _unsent.First?.Next); node != null; (node, next) = (next, next?.Next))
         {
             if (node.Value.FlushTicket is not { } ticket) continue;
-            _outbox.Remove(node);
+            _unsent.Remove(node);
             member.OnFlushed(ticket, isDurable: false);
         }
     }
@@ -254,8 +254,8 @@ internal sealed partial class GroupRunner : IGroupDriver
         using var timeout = new CancellationTokenSource(FinalFlushTimeout);
         try
         {
-            await _deadLetters.DrainAsync().WaitAsync(timeout.Token).ConfigureAwait(false);
-            while (PendingFlush() is null) await Task.Delay((int)OutboxRetryMs, timeout.Token).ConfigureAwait(false);
+            await _copies.DrainAsync().WaitAsync(timeout.Token).ConfigureAwait(false);
+            while (PendingFlush() is null) await Task.Delay((int)SendRetryMs, timeout.Token).ConfigureAwait(false);
             await PendingFlush()!.WaitAsync(timeout.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException)
@@ -266,7 +266,7 @@ internal sealed partial class GroupRunner : IGroupDriver
 
         Task? PendingFlush()
         {
-            lock (_gate) return _outbox.Count + _unconfirmed == 0 ? _lastFlush : null;
+            lock (_gate) return _unsent.Count + _unconfirmed == 0 ? _lastFlush : null;
         }
     }
 
@@ -303,7 +303,7 @@ internal sealed partial class GroupRunner : IGroupDriver
         // After a kill, the checkpoint can also point to finished messages that retention has deleted.
         // A group that is new to this store has lost nothing before the start of the log.
         var first = node.State.StoredLog.First;
-        var passed = _deadLetters.HasCopiedPostponed ? long.MaxValue : first;
+        var passed = _copies.HasCopiedPostponed ? long.MaxValue : first;
         position = Math.Max(position, Math.Min(passed, durable.PositionOf(name, topic, ifUnknown: first)));
         return durable.SetOffset(name, topic, position, isGroup: true);
     });

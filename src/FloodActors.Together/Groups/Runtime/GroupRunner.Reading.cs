@@ -61,12 +61,12 @@ internal sealed partial class GroupRunner
         if (_definition.Topic is { } topic)
         {
             _subscriptions.Add(_flood.RegisterGroupMember(topic, _definition.Name, () => Status.Lag));
-            await _deadLetters.RestorePostponedAsync(_member).ConfigureAwait(false);
+            await _copies.RestorePostponedAsync(_member).ConfigureAwait(false);
             // This call fails if a durable subscription on this node has the group's name, because the two would share
             // one dead-letter table.
             var refusal = await SetOffsetAsync(_member.Head).ConfigureAwait(false);
             if (refusal is not null) throw new InvalidOperationException(refusal);
-            await _deadLetters.RestoreAsync(_member).ConfigureAwait(false);
+            await _copies.RestoreAsync(_member).ConfigureAwait(false);
         }
         var starting = GroupMessageCodec.Encode(Envelope(), new MemberStarting());
         if (await _records.AppendAsync(starting).ConfigureAwait(false) is Rejected { Rejection: var rejection })
@@ -272,9 +272,9 @@ internal sealed partial class GroupRunner
 
     private void PassRelocation(FloodMessage record, LogEntry entry) => SkipIfInvalid(record, () =>
     {
-        if (_deadLetters.ReadRelocation(record) is not var (state, message)) return;
+        if (_copies.ReadRelocation(record) is not var (state, message)) return;
         _member.Postponed.OnRelocated(
-            DeadLetterStore.EntryOf(state, message) with
+            MessageCopyStore.EntryOf(state, message) with
             {
                 From = entry.From, IsLate = entry.IsLate, ReceivedUnixMs = entry.ReceivedUnixMs, AgeMs = entry.AgeMs,
                 PriorAgeMs = entry.PriorAgeMs,
@@ -336,12 +336,12 @@ internal sealed partial class GroupRunner
         }
         else if (value.Postponed is { Exported: { } exported } mirror && !_definition.IsSingleton)
         {
-            var entry = DeadLetterStore.EntryOf(mirror, DeadLetterStore.Import(_flood, mirror.Attempt.Id, exported));
+            var entry = MessageCopyStore.EntryOf(mirror, MessageCopyStore.Import(_flood, mirror.Attempt.Id, exported));
             Enter(member => member.Postponed.OnReplica(entry, mirror.Attempt));
         }
         else if (value.DeadLetter is { } dead && !_definition.IsSingleton)
         {
-            var payload = DeadLetterStore.Import(_flood, dead);
+            var payload = MessageCopyStore.Import(_flood, dead);
             var letter = new ReplicatedDeadLetter(dead.Id, dead.SequenceId, dead.IsSuspected);
             Enter(member => member.OnDeadLetterValue(letter, dead.Reason, dead.Attempts, payload));
         }

@@ -35,7 +35,7 @@ internal sealed partial class GroupRunner
     private readonly Member _self;
     private readonly GroupMemberStateMachine _member;
     private readonly EscapingLogger _log;
-    private readonly DeadLetterStore _deadLetters;
+    private readonly MessageCopyStore _copies;
     private readonly Timer _timer;
     private readonly List<IAsyncDisposable> _subscriptions = [];
     private readonly TaskCompletionSource _hasReadLog = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -61,7 +61,7 @@ internal sealed partial class GroupRunner
         (_records, _values) = (GroupMessageDto.TopicOf(flood), GroupValueDto.TopicOf(flood));
         _votes = flood.Topic(VoteRecord.Topic, VoteJsonContext.Default.VoteRecord);
         _orderedStarts = policy.CallsQueueInMailbox ? new() : null;
-        _deadLetters = new DeadLetterStore(flood, definition, handler, _log, Enter);
+        _copies = new MessageCopyStore(flood, definition, handler, _log, Enter);
         _timer = new Timer(_ => OnTimer());
         // Ignore a dispatcher that the application has chosen for its callbacks, which could block the member.
         _readSignal = new ReadLoopSignal(system.Dispatchers.Lookup(new FloodSettings().ListenerDispatcher));
@@ -181,7 +181,7 @@ internal sealed partial class GroupRunner
 
         void OnDeadline()
         {
-            if (abandons) _deadLetters.OnStopDeadline();
+            if (abandons) _copies.OnStopDeadline();
             Enter(member => member.CancelCalls(abandons));
         }
     }
@@ -209,10 +209,10 @@ internal sealed partial class GroupRunner
                 input?.Invoke(_member);
                 ExpediteByTestClock();
                 _member.Tick();
-                DrainOutbox();
+                SendUnsent();
                 if (_member.HasJoined) _joined.TrySetResult();
                 if (_member.IsStopped) _drained.TrySetResult();
-                var delay = _outbox.Count > 0 ? OutboxRetryMs : _member.NextTickInMs;
+                var delay = _unsent.Count > 0 ? SendRetryMs : _member.NextTickInMs;
                 if (now + delay >= _timerDueAt) return;
                 _timerDueAt = now + delay;
                 _timer.Change(delay, Timeout.Infinite);
@@ -296,8 +296,8 @@ internal sealed partial class GroupRunner
     {
         if (_handler.Actor is { } actor) _ = Guard(WatchActorAsync(actor));
         var loops = Task.WhenAll(
-            Guard(ReadLoopAsync()), Guard(WatchPresenceAsync()), Guard(_deadLetters.RunAsync(_ended.Token)),
-            Guard(_deadLetters.PollAsync(_ended.Token)), Guard(WatchValuesAsync()));
+            Guard(ReadLoopAsync()), Guard(WatchPresenceAsync()), Guard(_copies.RunAsync(_ended.Token)),
+            Guard(_copies.PollAsync(_ended.Token)), Guard(WatchValuesAsync()));
         await Task.WhenAny(_drained.Task, _flood.Completion).ConfigureAwait(false);
         if (!_flood.Completion.IsCompleted)
         {
@@ -373,7 +373,7 @@ internal sealed partial class GroupRunner
             IsLocal = true, State = GroupState.Stopped,
             Problems = [$"This member has stopped because of an internal error: {cause} Restart the process."],
         };
-        _outbox.Clear();
+        _unsent.Clear();
         _drained.TrySetResult();
     }
 

@@ -7,7 +7,7 @@ internal sealed class GroupContext
         Member self, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, IGroupDriver driver)
     {
         (Self, Definition, Policy, Timeouts, Driver) = (self, definition, policy, timeouts, driver);
-        Outbox = new GroupRecordBatcher(this);
+        Records = new GroupRecordBatcher(this);
         Siblings = new SiblingMessagePolicy(this);
         AddedTypes = new AddedTypePolicy(this);
     }
@@ -22,7 +22,7 @@ internal sealed class GroupContext
 
     public IGroupDriver Driver { get; }
 
-    public GroupRecordBatcher Outbox { get; }
+    public GroupRecordBatcher Records { get; }
 
     public SiblingMessagePolicy Siblings { get; }
 
@@ -52,7 +52,7 @@ internal sealed class GroupContext
     /// <summary>The operator's pause, which is independent of the <see cref="HandlerCircuitBreaker"/>.</summary>
     public GroupPause? Pause { get; set; }
 
-    public bool IsPausedByOperator => Pause is not null;
+    public bool IsPaused => Pause is not null;
 
     /// <summary>Whether this member is on standby because its handler fails.</summary>
     public bool IsOnStandby { get; set; }

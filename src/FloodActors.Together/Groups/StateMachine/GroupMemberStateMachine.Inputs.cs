@@ -122,7 +122,7 @@ internal sealed partial class GroupMemberStateMachine
         if (!isReady) return;
         _coordinator.Join();
         PassOverQueuedSiblings();
-        _context.Outbox.Send(new MemberJoined(_context.Definition.Rule));
+        _context.Records.Send(new MemberJoined(_context.Definition.Rule));
     }
 
     /// <summary>
@@ -296,7 +296,7 @@ internal sealed partial class GroupMemberStateMachine
         foreach (var owner in overdue)
         {
             var ids = owner.OrderBy(item => item.Position).Take(GroupRecordBatcher.MaxBatch).Select(item => item.Id);
-            _context.Outbox.Send(new OverdueMessagesQuery(owner.Key, [.. ids]));
+            _context.Records.Send(new OverdueMessagesQuery(owner.Key, [.. ids]));
         }
 
         // An attempt shows that the owner has the message. With content ids, however, the owner may since have finished
@@ -315,7 +315,7 @@ internal sealed partial class GroupMemberStateMachine
         {
             if (_context.Finished.Contains(id))
             {
-                _context.Outbox.AddCompleted(id);
+                _context.Records.AddCompleted(id);
             }
             else if (hasReadEverything && _context.Queues.Find(id) is null && !_deadLetters.HasCopyOf(id)
                 && !_deadLetters.IsFull)

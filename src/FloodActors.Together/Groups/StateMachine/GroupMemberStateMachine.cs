@@ -136,7 +136,7 @@ internal sealed partial class GroupMemberStateMachine
     {
         get
         {
-            var isBusy = _context.Outbox.HasPending || _coordinator.IsWaiting || _coordinator.HasLeft;
+            var isBusy = _context.Records.HasPending || _coordinator.IsWaiting || _coordinator.HasLeft;
             var untilRetry = _context.Queues.NextRetryAt - _context.Now ?? long.MaxValue;
             return Math.Clamp(untilRetry, 1, isBusy ? BusyTickMs : IdleTickMs);
         }
@@ -150,27 +150,27 @@ internal sealed partial class GroupMemberStateMachine
     /// Whether a handler slot is free, and a message further on in the log might fill it. With a quorum, a member
     /// without work has no lease, and so no startable partition.
     /// </summary>
-    private bool IsStarved => _intake.Pending > 0 && _calls.HasRoom && !_calls.HasReadyWork && !_failures.IsPaused
-        && !_context.IsPausedByOperator && !(HasOwnWork ? _context.Queues.Startable : _coordinator.Owned).IsEmpty();
+    private bool IsStarved => _intake.Pending > 0 && _calls.HasRoom && !_calls.HasReadyWork && !_failures.IsOpen
+        && !_context.IsPaused && !(HasOwnWork ? _context.Queues.Startable : _coordinator.Owned).IsEmpty();
 
     /// <summary>Whether no call runs, and every unfinished message is paused or postponed beyond a time.</summary>
     public bool IsIdleFor(long durationMs) => _calls.Count == 0 && !_deadLetters.HasPendingWrites
-        && (_context.IsPausedByOperator || (_intake.Pending == 0 && Postponed.AreAllDueAfter(durationMs)));
+        && (_context.IsPaused || (_intake.Pending == 0 && Postponed.AreAllDueAfter(durationMs)));
 
     public void Advance(long now)
     {
         AdvanceClock(now);
         var gap = _context.Now - _advancedAt;
         _advancedAt = _context.Now;
-        if (gap < _context.Timeouts.PauseMs) return;
+        if (gap < _context.Timeouts.FreezeMs) return;
         _joinWaitBeganAt = _lastLinkedAt = _context.Now;
         _detector.RestartTimeouts();
-        _coordinator.OnPaused(gap);
+        _coordinator.OnThawed(gap);
     }
 
     /// <summary>
     /// Cancels the calls whose lease or timeout has expired, even if the driver's inputs are stalled, as they are when
-    /// the thread pool is starved. Nothing starts here, and <see cref="Advance"/> still treats the stall as a pause.
+    /// the thread pool is starved. Nothing starts here, and <see cref="Advance"/> still treats the gap as a freeze.
     /// </summary>
     public void SuperviseCalls(long now)
     {
@@ -199,7 +199,7 @@ internal sealed partial class GroupMemberStateMachine
             Postponed.Tick(View);
             Advertise();
         }
-        _context.Outbox.Tick();
+        _context.Records.Tick();
         _status.Tick();
         if (_coordinator.HasLeft) TickLeaving();
         else if (HasJoined) TickCheckpoint();
@@ -223,7 +223,7 @@ internal sealed partial class GroupMemberStateMachine
     }
 
     /// <summary>
-    /// Returns whether a delayed call may still start, for example after a process pause. If it may not, the driver
+    /// Returns whether a delayed call may still start, for example after a process freeze. If it may not, the driver
     /// must end the call as failed without invoking the handler.
     /// </summary>
     public bool ConfirmStart(MessageHandlerInvocation call) => _calls.ConfirmStart(call);
@@ -246,12 +246,12 @@ internal sealed partial class GroupMemberStateMachine
     public void DiscardDeadLetters(IEnumerable<MessageId> ids)
     {
         foreach (var id in ids.Where(_deadLetters.HasCopyOf).ToList()) _progress.Complete(id, id);
-        _context.Outbox.SendPending();
+        _context.Records.SendPending();
     }
 
     private void AdvanceClock(long now)
     {
-        if (now - _context.Now >= _context.Timeouts.PauseMs) _calls.OnPaused(now - _context.Now);
+        if (now - _context.Now >= _context.Timeouts.FreezeMs) _calls.OnThawed(now - _context.Now);
         _context.Now = Math.Max(now, _context.Now);
     }
 
@@ -264,7 +264,7 @@ internal sealed partial class GroupMemberStateMachine
         if (View is not { } view || view.Id == _storedView || _viewFlush?.View == view.Id
             || _context.Now < _viewFlushAt)
             return;
-        _viewFlush = (_context.Outbox.Flush(), view.Id);
+        _viewFlush = (_context.Records.Flush(), view.Id);
     }
 
     private void TickDeadLetters()
@@ -272,15 +272,15 @@ internal sealed partial class GroupMemberStateMachine
         _deadLetters.Tick(
             _intake.Pending == 0 && _intake.AdmittedUpTo >= _intake.Head ? long.MaxValue : _intake.AdmittedUpTo);
         if (View is not { } view || _coordinator.HasLeft) return;
-        if (_context.Policy.RetriesDeadLettersAfterSuccess && !_context.IsPausedByOperator)
+        if (_context.Policy.RetriesDeadLettersAfterSuccess && !_context.IsPaused)
             _deadLetters.RetrySuspects(_coordinator.Owned);
         _deadLetters.AdmitRetries(_intake.ConfirmedEnd, view, _isRunning);
-        if (!_context.IsPausedByOperator) QueryOverdue(view);
+        if (!_context.IsPaused) QueryOverdue(view);
     }
 
     private void TickFailures()
     {
-        if (_context.IsPausedByOperator) _failures.OnPausedByOperator();
+        if (_context.IsPaused) _failures.OnPaused();
         else if (_calls.Count == 0 && !HasOwnWork) _failures.OnIdle();
         var areCallsStuck = _calls.IsStuck && (_context.IsOnStandby || _calls.HasReadyWork);
         if (_failures.Tick(_hasReplacement, areCallsStuck, _calls.FailingForMs) && _context.IsOnStandby)
@@ -320,7 +320,7 @@ internal sealed partial class GroupMemberStateMachine
         {
             _hasWrittenFinalCheckpoint = true;
             Postponed.Tick(View, isFinal: true);
-            _context.Outbox.SendPending();
+            _context.Records.SendPending();
             _checkpoints.Write(Status with { State = GroupState.Stopped }, OldestNeededPosition(), isFinal: true);
             return;
         }
@@ -329,7 +329,7 @@ internal sealed partial class GroupMemberStateMachine
         if (!HasJoined) return;
         if (!_context.Definition.IsSingleton) _context.Driver.RetainFrom(RetainPosition);
         // The flush writes a last log record, which stores the position from which a restarted member reads.
-        _context.Outbox.Flush();
+        _context.Records.Flush();
     }
 
     private long OldestNeededPosition()

@@ -52,10 +52,10 @@ internal sealed class GroupStatusReporter(
         : coordinator.HasLeft ? GroupState.Leaving
         : !coordinator.HasJoined ? GroupState.Joining
         : LacksMajority ? GroupState.NoQuorum
-        : context.IsPausedByOperator ? GroupState.PausedByOperator
+        : context.IsPaused ? GroupState.PausedByOperator
         : context.DeclinesPartitions || HasOtherRule ? GroupState.Standby
         : IsRebalancing ? GroupState.Rebalancing
-        : failures.IsPaused ? GroupState.Paused
+        : failures.IsOpen ? GroupState.Paused
         : GroupState.Active;
 
     public static DateTimeOffset? TimeIfPast(long unixMs, long nowUnixMs) =>
@@ -158,13 +158,13 @@ internal sealed class GroupStatusReporter(
             () => $"This member cannot start work, because {WhyNoPartitions()}."),
         new(() => IsWorking && intake.HeldForPeer is not null, stallMs,
             () => $"Messages are held back until the initial sync with peer {intake.HeldForPeer} has completed."),
-        new(() => failures.IsPaused, 0,
+        new(() => failures.IsOpen, 0,
             () => $"Delivery is paused, because {context.Policy.PauseAfterFailures} messages failed with no success "
                 + $"in between. Single messages are tried until one succeeds. Last error: {failures.LastReason}"),
         new(() => context.IsOnStandby, 0,
             () => "This member has handed its work to other members, because its handler "
                 + (calls.IsStuck ? "does not return." : $"keeps failing. Last error: {failures.LastReason}")),
-        new(() => !failures.IsPaused && calls.FailingForMs >= stallMs, 0,
+        new(() => !failures.IsOpen && calls.FailingForMs >= stallMs, 0,
             () => $"Every recent handler call has failed. Last error: {failures.LastReason}"),
         new(() => !context.Definition.IsSingleton && context.Now - calls.Oldest?.StartedAt >= 2 * stallMs
                 && (calls.IsStuck || context.Policy.HandlerTimeoutMs is null), 0,
@@ -180,14 +180,14 @@ internal sealed class GroupStatusReporter(
         new(() => calls.Isolated is not null && calls.HasReadyWork, stallMs,
             () => $"Other messages wait until message {calls.Isolated!.Id} has run alone, because a process died while "
                 + "it was handling that message."),
-        new(() => queues.UnreadableCount > 0 && !context.IsPausedByOperator, stallMs / 3,
+        new(() => queues.UnreadableCount > 0 && !context.IsPaused, stallMs / 3,
             () => $"This member cannot decode {Plural.Count(queues.UnreadableCount, "message")}. Check the topic's "
                 + "codec and type.") { RepeatsWarning = true },
-        new(() => context.AddedTypes.IsWaiting && !context.IsPausedByOperator, stallMs,
+        new(() => context.AddedTypes.IsWaiting && !context.IsPaused, stallMs,
             () => "Messages wait for a member that also receives their type, but no such member takes work. Check "
                 + "that the updated instances start, and that they have the same OrderingKeyVersion and Quorum."),
         new(() => context.Siblings.Conflict is not null, 0, () => context.Siblings.Conflict!),
-        new(() => intake.IsWindowExhausted && !context.IsPausedByOperator, 0,
+        new(() => intake.IsWindowExhausted && !context.IsPaused, 0,
             () => $"No further messages are read, because {queues.Count} messages wait behind blocked ordering "
                 + "keys or members."),
         new(() => deadLetters.IsFull, 0,

@@ -46,10 +46,10 @@ internal sealed record GroupTimeouts
     /// </summary>
     public long IdleLeaseMs { get; init; } = 5_000;
 
-    /// <summary>A gap this long between two calls into the state machine means that the process was paused.</summary>
-    public long PauseMs { get; init; } = 1_500;
+    /// <summary>A gap this long between two calls into the state machine means that the process was frozen.</summary>
+    public long FreezeMs { get; init; } = 1_500;
 
-    /// <summary>The time allowed for connections to peers to be re-established after the process was paused.</summary>
+    /// <summary>The time allowed for connections to peers to be re-established after the process was frozen.</summary>
     public long RelinkMs { get; init; } = 2_000;
 
     /// <summary>

@@ -19,7 +19,7 @@ public sealed class GroupCoordinatorTests
     public void Consumer_resumes_after_a_process_pause_only_when_its_latest_membership_check_is_answered()
     {
         Join(Self, Other);
-        _coordinator.OnPaused(gapMs: 10_000);
+        _coordinator.OnThawed(gapMs: 10_000);
         var nonce = Assert.Single(CallsOf<AssignmentProbe>(_context, nameof(IGroupDriver.Append))).Nonce;
         _coordinator.OnProbeReply(Other.Id, new AssignmentProbeReply(Stranger.Id, nonce, 10));
         _coordinator.OnProbeReply(Other.Id, new AssignmentProbeReply(Self.Id, nonce - 1, 10));
@@ -33,7 +33,7 @@ public sealed class GroupCoordinatorTests
     public void Consumers_that_were_paused_together_wait_for_their_other_links_although_they_answer_each_other()
     {
         Join(Self, Other);
-        _coordinator.OnPaused(gapMs: 10_000);
+        _coordinator.OnThawed(gapMs: 10_000);
         _coordinator.OnProbe(Other.Id, new AssignmentProbe(Nonce: 1));
         _coordinator.OnProbeReply(Other.Id, new AssignmentProbeReply(Self.Id, _context.Now, 10));
 
@@ -46,7 +46,7 @@ public sealed class GroupCoordinatorTests
     public void Consumer_waits_longer_to_resume_after_a_process_pause_if_the_group_has_other_members(bool isAlone)
     {
         Join(isAlone ? [Self] : [Self, Other]);
-        _coordinator.OnPaused(gapMs: 10_000);
+        _coordinator.OnThawed(gapMs: 10_000);
 
         Assert.False(MayStartAfter((isAlone ? _context.Timeouts.RelinkMs : _context.Timeouts.AckTimeoutMs) - 1));
         Assert.True(MayStartAfter(1));
@@ -94,7 +94,7 @@ public sealed class GroupCoordinatorTests
         Follow(ViewOf(11, Self, Other));
         Assert.False(MayStartAfter(0, isSyncing: true));
         _context.Now += 60_000;
-        _coordinator.OnPaused(gapMs: 60_000);
+        _coordinator.OnThawed(gapMs: 60_000);
         _coordinator.OnProbeReply(Other.Id, new AssignmentProbeReply(Self.Id, _context.Now, 11));
 
         Assert.False(MayStartAfter(0, isSyncing: true));

@@ -31,6 +31,6 @@ internal sealed record DeliveryPolicy
     /// <summary>Whether the handler is a shard region, which can lose a call's message without a notice.</summary>
     public bool MayLoseCalls { get; init; }
 
-    /// <summary>Delivery pauses when this many different messages have failed with no success in between.</summary>
+    /// <summary>The circuit opens when this many different messages have failed with no success in between.</summary>
     public int? PauseAfterFailures { get; init; }
 }

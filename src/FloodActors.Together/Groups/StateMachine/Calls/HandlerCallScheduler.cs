@@ -46,11 +46,11 @@ internal sealed class HandlerCallScheduler(
             >= 2 * context.Timeouts.StallMs;
 
     public bool HasReadyWork =>
-        !context.IsPausedByOperator && (Queues.PeekFirstAttempt() ?? Queues.PeekRetry()) is not null;
+        !context.IsPaused && (Queues.PeekFirstAttempt() ?? Queues.PeekRetry()) is not null;
 
     /// <summary>The suspected poison message that runs alone, or that waits for the running calls to end.</summary>
     public WorkItem? Isolated => Oldest is { RunsAlone: true } alone ? alone.Item
-        : Oldest is not null && !failures.IsPaused && NextReady() is { } next
+        : Oldest is not null && !failures.IsOpen && NextReady() is { } next
             && attempts.Find(next.Id)?.WasInterrupted == true ? next : null;
 
     /// <summary>
@@ -81,11 +81,11 @@ internal sealed class HandlerCallScheduler(
                 Release(item, retryAt);
                 continue;
             }
-            if (failures.IsPaused) failures.OnProbe(item.IsRetry);
+            if (failures.IsOpen) failures.OnProbe(item.IsRetry);
             needsFlush |= Begin(item, history, runsAlone);
         }
         if (!needsFlush) return;
-        var ticket = context.Outbox.Flush();
+        var ticket = context.Records.Flush();
         foreach (var call in _calls)
             if (call.AwaitedFlush == 0) call.AwaitedFlush = ticket;
     }
@@ -109,7 +109,7 @@ internal sealed class HandlerCallScheduler(
     /// </summary>
     public bool ConfirmStart(MessageHandlerInvocation call)
     {
-        call.IsCancelled |= call.Item.IsClosed || !Queues.MayStart(call.Item) || context.IsPausedByOperator
+        call.IsCancelled |= call.Item.IsClosed || !Queues.MayStart(call.Item) || context.IsPaused
             || coordinator.Quorum?.Startable(context.Now).Contains(call.Item.Partition) == false;
         return !call.IsCancelled;
     }
@@ -134,8 +134,8 @@ internal sealed class HandlerCallScheduler(
         foreach (var call in _calls) Cancel(call);
     }
 
-    /// <summary>Extends the timeouts of running calls by the time for which the process was paused.</summary>
-    public void OnPaused(long gapMs)
+    /// <summary>Extends the timeouts of running calls by the time for which the process was frozen.</summary>
+    public void OnThawed(long gapMs)
     {
         foreach (var call in _calls) call.ClockStartedAt += gapMs;
     }
@@ -155,7 +155,7 @@ internal sealed class HandlerCallScheduler(
             // Cancel a singleton task's handler call when the task is paused or moves to another member, because the
             // call may never end by itself.
             var mustYield = context.Definition.IsSingleton
-                && (context.IsPausedByOperator || !coordinator.Owned.Contains(partition)
+                && (context.IsPaused || !coordinator.Owned.Contains(partition)
                     || coordinator.IsSuperseded(partition));
             if (hasLostOwnership || mustYield || call.Item.IsClosed) Cancel(call);
             if (call.AwaitedFlush is not null) continue;
@@ -183,9 +183,9 @@ internal sealed class HandlerCallScheduler(
 
     private WorkItem? NextReady()
     {
-        if (context.IsPausedByOperator) return null;
+        if (context.IsPaused) return null;
         var (first, retry) = (Queues.PeekFirstAttempt(), Queues.PeekRetry());
-        if (!failures.IsPaused) return retry is null || first?.Position < retry.Position ? first : retry;
+        if (!failures.IsOpen) return retry is null || first?.Position < retry.Position ? first : retry;
         if (first is not null && failures.MayProbe(isRetry: false)) return failures.ChooseProbe();
         if (first is not null && failures.Allows(first)) return first;
         return retry is not null && failures.MayProbe(isRetry: true) ? retry : null;

@@ -44,7 +44,7 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
 
     /// <summary>
     /// The monotonic time, in milliseconds, from which the handler timeout is measured. It moves forward to exclude
-    /// process pauses and time spent in a handler actor's mailbox.
+    /// process freezes and time spent in a handler actor's mailbox.
     /// </summary>
     public long ClockStartedAt { get; set; }
 

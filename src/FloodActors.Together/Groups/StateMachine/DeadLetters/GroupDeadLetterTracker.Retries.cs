@@ -28,7 +28,7 @@ internal sealed partial class GroupDeadLetterTracker
             else if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);
         }
         foreach (var batch in requests.Chunk(GroupRecordBatcher.MaxBatch))
-            context.Outbox.Send(new RetryRequested(batch));
+            context.Records.Send(new RetryRequested(batch));
     }
 
     public void OnRetryRequested(RetryRequest request, long position)
@@ -107,13 +107,14 @@ internal sealed partial class GroupDeadLetterTracker
             context.Report(
                 GroupDiagnosticEventKind.AttemptFailed,
                 $"Message {id} cannot be retried, because this member has no copy of it");
-            context.Outbox.Send(new WorkDeadLettered(id, OwnerLacksMessage, Attempts: 0, requests));
+            context.Records.Send(new WorkDeadLettered(id, OwnerLacksMessage, Attempts: 0, requests));
         }
         else
         {
             var keyHash = 0UL;
             while (!requesterPartitions.Contains(PartitionSet.PartitionOf(keyHash))) keyHash++;
-            context.Outbox.Send(new RetryRequested([new RetryRequest(NewRequestId(), id, keyHash, IsForwarded: true)]));
+            context.Records.Send(
+                new RetryRequested([new RetryRequest(NewRequestId(), id, keyHash, IsForwarded: true)]));
         }
         foreach (var request in requests) Serve(request, isReported: !requesterPartitions.IsEmpty());
     }
@@ -126,7 +127,7 @@ internal sealed partial class GroupDeadLetterTracker
 
     private void Serve(MessageId request, bool isReported)
     {
-        if (isReported) context.Outbox.AddCompleted(request);
+        if (isReported) context.Records.AddCompleted(request);
         context.Finished.Add(request);
         OnRequestOrMessageFinished(request);
     }

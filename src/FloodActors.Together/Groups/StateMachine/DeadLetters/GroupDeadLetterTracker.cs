@@ -125,7 +125,8 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
             return;
         }
         var entry = GetOrAdd(id);
-        // A value with fewer attempts may be older than the last record, so it cannot ask for another retry.
+        // Only an up-to-date replicated value decides whether the dead letter is retried automatically. A value that
+        // counts fewer attempts than this member knows was written before the latest failure.
         if (!entry.IsValueStale && attempts >= entry.Attempts)
             entry.SuspectedAt = value.IsSuspected ? entry.SuspectedAt ?? context.Now : null;
         // The values of a large queue omit the exception details. Keep the details that this member already has.
@@ -233,7 +234,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     private void ReportFinished(MessageId id)
     {
         if (!context.Finished.Add(id)) return;
-        context.Outbox.AddCompleted(id);
+        context.Records.AddCompleted(id);
         if (context.Queues.Find(id) is { } item) context.Queues.Close(item);
     }
 

@@ -115,7 +115,7 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         {
             DelayMs = delayMs, RetryAtUnixMs = delayMs > 0 ? Math.Max(0, context.Driver.UnixTimeMs + delayMs) : 0,
         };
-        context.Outbox.AddAttempt(record);
+        context.Records.AddAttempt(record);
         NotePostponement(history, record);
     }
 

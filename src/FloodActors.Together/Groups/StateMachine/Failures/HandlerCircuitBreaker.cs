@@ -1,9 +1,9 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Reacts to consecutive handler failures. If many different messages fail, it assumes an outage and pauses delivery,
-/// like a circuit breaker. If messages fail only on this member, it assumes that the member is broken. The member then
-/// goes on standby, and the others take its partitions.
+/// Reacts to consecutive handler failures. If many different messages fail, it assumes an outage and opens the circuit,
+/// so that only trial messages start; users see <see cref="GroupState.Paused"/>. If messages fail only on this member,
+/// it assumes that the member is broken. The member then goes on standby, and the others take its partitions.
 /// </summary>
 internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemptTracker attempts)
 {
@@ -17,7 +17,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     /// <summary>The multiples of the golden ratio, modulo 1, always fall into the largest gap that is left.</summary>
     private const double ProbeStride = 0.618_033_988_75;
 
-    /// <summary>How many untried messages one successful probe lets through, although delivery pauses again.</summary>
+    /// <summary>How many untried messages one successful probe admits, although the circuit opens again.</summary>
     private const int FirstAttemptsPerSuccess = 1_000;
 
     /// <summary>How many untried messages a success lets through for each failed message that preceded it.</summary>
@@ -31,10 +31,10 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     private long _firstFailureOnlyHereAt;
     private long _lastProbeAt;
     private int _probes;
-    private long _spreadProbes; // never reset, so that a new pause does not search the same places again
+    private long _spreadProbes; // never reset, so that the next open circuit tries other messages
     private long _newestAtProbe = -1; // the position of the newest untried message when probes last looked
     private (long UpTo, int Count) _allowance;
-    private bool _probesAtOnce; // from the success that ended the last pause until the next probe
+    private bool _probesAtOnce; // from the success that last closed the circuit until the next probe
     private (long Position, int Probes) _nearSuccess;
     private bool _isFailingElsewhere; // another member has failed since the last success on another member
     private long _standbyUntil;
@@ -44,7 +44,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
 
     public long Successes { get; private set; }
 
-    public bool IsPaused => _failing.Count >= context.Policy.PauseAfterFailures;
+    public bool IsOpen => _failing.Count >= context.Policy.PauseAfterFailures;
 
     /// <summary>
     /// The time of the first handler failure in the current series of failures; null if there is no such series.
@@ -55,10 +55,10 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
 
     public void OnSuccess(long position, long startedAt = 0)
     {
-        if (IsPaused) (_probesAtOnce, context.LastFinishedPosition) = (true, position);
+        if (IsOpen) (_probesAtOnce, context.LastFinishedPosition) = (true, position);
         // A call that started before the first failure may only have preceded an outage.
         if (startedAt >= FailingSince)
-            Allow(IsPaused ? FirstAttemptsPerSuccess : _failing.Count * FirstAttemptsPerFailure);
+            Allow(IsOpen ? FirstAttemptsPerSuccess : _failing.Count * FirstAttemptsPerFailure);
         Successes++;
         OnIdle();
         ClearEvidence();
@@ -81,7 +81,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     public void OnRecovered() => _allowance.Count /= 2;
 
     /// <summary>
-    /// Whether an untried message may start although delivery is paused. A success between failures suggests bad
+    /// Whether an untried message may start although the circuit is open. A success between failures suggests bad
     /// messages and not an outage, so some of the messages that were waiting then get their first attempts.
     /// </summary>
     public bool Allows(WorkItem item) => !item.IsRetry && _allowance.Count > 0 && item.Position <= _allowance.UpTo;
@@ -103,8 +103,8 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     }
 
     /// <summary>
-    /// Forgets the recent handler failures, which resumes delivery if they had paused it. Called, for example, when the
-    /// member has no messages left to handle.
+    /// Forgets the recent handler failures, which closes the circuit. Called, for example, when the member has no
+    /// messages left to handle.
     /// </summary>
     public void OnIdle()
     {
@@ -113,8 +113,8 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         FailingSince = null;
     }
 
-    /// <summary>Forgets all failures, because no call can show whether their cause lasts.</summary>
-    public void OnPausedByOperator()
+    /// <summary>Forgets all failures during a pause, because no call can show whether their cause lasts.</summary>
+    public void OnPaused()
     {
         OnIdle();
         ClearEvidence();
@@ -122,7 +122,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     }
 
     /// <summary>
-    /// Whether a trial message may start while delivery is paused. Retries back off exponentially, so that an outage
+    /// Whether a trial message may start while the circuit is open. Retries back off exponentially, so that an outage
     /// uses up few attempts. New messages are tried more often, so that a run of poison messages does not block the
     /// rest for long.
     /// </summary>
@@ -155,7 +155,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         return untried.OrderBy(item => item.Position).ElementAt((int)(fraction * untried.Count));
     }
 
-    /// <summary>Notes that a message starts while delivery is paused.</summary>
+    /// <summary>Notes that a message starts while the circuit is open.</summary>
     public void OnProbe(bool isRetry)
     {
         if (!MayProbe(isRetry))

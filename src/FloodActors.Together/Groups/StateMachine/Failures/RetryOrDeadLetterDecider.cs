@@ -14,7 +14,7 @@ internal sealed class RetryOrDeadLetterDecider(
     private const int MaxReasonLength = 2_000;
 
     /// <summary>
-    /// The pause between two rounds of a singleton task, so that rounds that return at once do not spin a core.
+    /// The delay between two rounds of a singleton task, so that rounds that return at once do not spin a core.
     /// </summary>
     private const long SingletonRoundGapMs = 100;
 

@@ -267,7 +267,7 @@ internal sealed partial class PostponedMessageKeeper(
         }
         foreach (var owner in queries.GroupBy(query => query.Owner, query => query.Id))
             foreach (var ids in owner.Chunk(GroupRecordBatcher.MaxBatch))
-                context.Outbox.Send(new OverdueMessagesQuery(owner.Key, ids));
+                context.Records.Send(new OverdueMessagesQuery(owner.Key, ids));
     }
 
     private static void AssignRank(WorkItem item)

@@ -38,7 +38,7 @@ internal sealed class MessageOutcomeRecorder(
             Finish(id, isOwn: true);
             return;
         }
-        context.Outbox.AddCompleted(id, sequenceId);
+        context.Records.AddCompleted(id, sequenceId);
         if (sequenceId.Low != 0) AddProgress(sequenceId, isOwn: true);
         FinishContentId(id, isOwn: true);
     }
@@ -47,7 +47,7 @@ internal sealed class MessageOutcomeRecorder(
     public void DeadLetter(MessageId id, string reason, int attempts, bool isSuspected = false)
     {
         var record = new WorkDeadLettered(id, reason, attempts, deadLetters.RequestsFor(id), isSuspected);
-        context.Outbox.Send(record);
+        context.Records.Send(record);
         OnDeadLettered(record, isOwn: true);
     }
 
@@ -87,7 +87,7 @@ internal sealed class MessageOutcomeRecorder(
 
     private void Finish(MessageId id, bool isOwn)
     {
-        if (isOwn) context.Outbox.AddCompleted(id);
+        if (isOwn) context.Records.AddCompleted(id);
         if (AddProgress(id, isOwn)) Close(id, isOwn);
     }
 

@@ -10,7 +10,7 @@ namespace FloodActors.Together.Groups;
 /// Persists postponed messages. They share the dead letters' queue of operations, because one kind of copy can be the
 /// source of the other, and their quota of keyed values.
 /// </content>
-internal sealed partial class DeadLetterStore : IPostponedMessageStore
+internal sealed partial class MessageCopyStore : IPostponedMessageStore
 {
     /// <summary>Postponed messages are replicated only below these totals, to leave room for dead letters.</summary>
     private const int MaxValuesForPostponed = MaxValues / 4;

@@ -7,11 +7,11 @@ using FloodActors.Topics;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Persists the dead-lettered messages of a consumer group member, one operation at a time. Each message is written to
-/// the node's local dead-letter table, which the CLI uses, and replicated as a keyed value. The class also
-/// polls the table for retries and discards that an operator has requested.
+/// Persists a member's copies of the messages that must outlive the log, one operation at a time. These are its dead
+/// letters and its postponed messages. A dead letter is written to the node's dead-letter table, which the CLI uses,
+/// and replicated as a keyed value. The class also polls that table for an operator's retries and discards.
 /// </summary>
-internal sealed partial class DeadLetterStore(
+internal sealed partial class MessageCopyStore(
     Flood flood, GroupDefinition definition, GroupHandler handler, ILoggingAdapter log,
     Action<Action<GroupMemberStateMachine>> enter)
 {
