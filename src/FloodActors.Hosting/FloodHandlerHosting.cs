@@ -122,6 +122,7 @@ public static class FloodHandlerHosting
     {
         ArgumentNullException.ThrowIfNull(services);
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
+        options = (options ?? new SingletonOptions()) with { HandlerClass = typeof(TTask) };
         services.TryAddScoped<TTask>();
         return services.AddRegistration(new(typeof(TTask), Topic: "", flood, name, StartAsync) { IsConsumer = true });
 

@@ -166,7 +166,8 @@ public static class FloodHostingExtensions
     {
         NativeAotCheck.Run();
         if (builder.Setups.OfType<HostedFloodRegistry>().FirstOrDefault() is not { } setup)
-            builder.AddSetup(setup = new HostedFloodRegistry()).AddSetup(RegisteredCodecs.Setup);
+            builder.AddSetup(setup = new HostedFloodRegistry()).AddSetup(RegisteredCodecs.Setup)
+                .AddSetup(HostedFloodRegistry.ApplicationName);
         HostedDefaults.AddTo(
             builder,
             options is DiscoveredFloodHostingOptions

@@ -37,7 +37,7 @@ await withNodes(180, async () => {
   await row("billing").getByRole("link", { name: "3 dead letters" }).waitFor();
   assert.deepEqual(await region("Durable subscriptions").locator("td:first-child").allTextContents(), ["audit"]);
   await follow(page, "billing");
-  await row("north (this node) active 256 0").waitFor();
+  await row("north (this node) active 256 0 DashboardApplication").waitFor();
   await visit(page, "Messages");
   await page.getByRole("log").getByText("'audit' dead-lettered a message from north").first().waitFor();
   await screenshot("messages");

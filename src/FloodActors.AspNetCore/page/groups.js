@@ -68,14 +68,15 @@ function groupTable(groups, isBrief = false) {
 function groupDetails(name, topic) {
   const group = readGroups().find(group => group.name === name && group.topic === topic);
   if (!group) return placeholder(`This node knows no group named ${name}.`);
-  const members = group.members.map(({ node, self, state, partitions, inFlight }) =>
-    ({ cells: [[node, self && " (this node)"], stateBadge(state), number(partitions), number(inFlight)] }));
+  const columns = { Member: "wrap", State: "state", Partitions: "number", "In flight": "number", Application: "wrap" };
+  const members = group.members.map(({ node, self, state, partitions, inFlight, application }) => ({
+    cells: [[node, self && " (this node)"], stateBadge(state), number(partitions), number(inFlight), application],
+  }));
   return [
     link(urlOf("groups"), "← All groups"),
     card(name, group.problems.map(problem => note(problem, "bad")), group.quorum && quorumNote(group.quorum),
       groupTable([group])),
-    card("Members", table({ Member: "wrap", State: "state", Partitions: "number", "In flight": "number" }, members)
-      || note("No member is running.")),
+    card("Members", table(columns, members) || note("No member is running.")),
   ];
 }
 

@@ -49,6 +49,7 @@ function nodeTable() {
     cells: [
       [
         h("b", {}, node.name), node.self && " (this node)",
+        node.application && h("div", {}, node.application),
         // A long address wraps between its parts.
         h("div", { class: "address soft" }, node.address.split(/(?<=[@/])/).map(part => [part, h("wbr", {})])),
         h("div", { class: "soft" }, JSON.stringify(node.about)),

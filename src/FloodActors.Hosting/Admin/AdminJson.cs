@@ -24,8 +24,8 @@ internal sealed partial class AdminJson : JsonSerializerContext
         Write(json, "groups", Default.IEnumerableGroupJson, groups.Select(group => new GroupJson(
             group.Name, group.Topic, group.IsLocal, NameOf(group.State), group.Generation, group.Lag, group.InFlight,
             group.DeadLetters,
-            group.Members.Select(
-                one => new MemberJson(one.Node, one.IsSelf, NameOf(one.State), one.Partitions, one.InFlight)),
+            group.Members.Select(one => new MemberJson(
+                one.Node, one.IsSelf, NameOf(one.State), one.Partitions, one.InFlight, one.Application)),
             group.Quorum is { } quorum ? new(quorum.HasMajority, quorum.Voters, quorum.MissingVoters) : null,
             group.IsHealthy, group.Problems, jobs?.RateOf(group), Time(group.OldestWaitingSince),
             group.Pause is { } pause ? new(Time(pause.Since), Time(pause.Until)) : null)));
@@ -46,7 +46,7 @@ internal sealed partial class AdminJson : JsonSerializerContext
     public static void WriteNodes(Utf8JsonWriter json, IEnumerable<FloodNode> nodes) =>
         Write(json, "nodes", Default.IEnumerableNodeJson, nodes.Select(node => new NodeJson(
             node.Name, node.Address, node.IsSelf, node.Since, NullIfEmpty(node.Links), NullIfEmpty(node.Shares),
-            NullIfEmpty(node.Answers), node.About)));
+            NullIfEmpty(node.Answers), node.About, node.Application)));
 
     public static void WritePeers(Utf8JsonWriter json, IEnumerable<PeerInfo> peers) =>
         Write(json, "peers", Default.IEnumerablePeerJson, peers.Select(peer => new PeerJson(
@@ -89,7 +89,9 @@ internal sealed record GroupJson(
 
 internal sealed record PauseJson(string? Since, string? Until);
 
-internal sealed record MemberJson(string Node, bool Self, string State, int Partitions, int InFlight);
+internal sealed record MemberJson(
+    string Node, bool Self, string State, int Partitions, int InFlight,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Application);
 
 internal sealed record QuorumJson(bool Majority, IReadOnlyList<string> Voters, IReadOnlyList<string> Missing);
 
@@ -104,7 +106,8 @@ internal sealed record NodeJson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? Links,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? Shares,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] IReadOnlyList<string>? Answers,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? About);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JsonElement? About,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? Application);
 
 internal sealed record PeerJson(
     string Peer, string Address, bool Connected, bool Dialled, bool CaughtUp, string? Since, long Behind,

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Actor.Setup;
 using Akka.DependencyInjection;
+using FloodActors.Together.Presence;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -17,6 +18,10 @@ internal sealed class HostedFloodRegistry : Setup
     private readonly object _gate = new();
     private readonly Dictionary<string, Func<ActorSystem, Flood>> _starts = [];
     private readonly Dictionary<string, Flood> _started = [];
+
+    /// <summary>Makes the nodes advertise the host's name for the application.</summary>
+    public static ApplicationNameSetup ApplicationName { get; } =
+        new(system => ServicesOf(system).GetService<IHostEnvironment>()?.ApplicationName);
 
     /// <summary>The names of the registered floods.</summary>
     public IEnumerable<string> Names => _starts.Keys;

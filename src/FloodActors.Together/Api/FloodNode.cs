@@ -20,6 +20,12 @@ public sealed record FloodNode(string Address, string Name)
     /// </summary>
     public DateTimeOffset? Since { get; init; }
 
+    /// <summary>
+    /// The name of the node's application: the host's <c>ApplicationName</c>, or else the name of the entry assembly.
+    /// Null if the node does not advertise itself, or runs an earlier release.
+    /// </summary>
+    public string? Application { get; init; }
+
     /// <summary>The description that the node's application passed to <c>DescribeAsync</c>, or null.</summary>
     public JsonElement? About { get; init; }
 

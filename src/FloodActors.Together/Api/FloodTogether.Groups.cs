@@ -173,9 +173,10 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(flood);
         ArgumentNullException.ThrowIfNull(run);
         SingletonTask? task = null;
+        var handler = new SingletonHandler(RunRoundAsync, options.HandlerClass ?? NameConflictDetector.ClassOf(run));
         var runner = await GroupRunner.StartAsync(
             flood, Define(flood, null, name, "", options.Quorum), new DeliveryPolicy { Backoff = options.Backoff },
-            new SingletonHandler(RunRoundAsync), cancellation).ConfigureAwait(false);
+            handler, cancellation).ConfigureAwait(false);
         return task = new SingletonTask(runner, abandonsOnDispose);
 
         Task RunRoundAsync(SingletonContext context)

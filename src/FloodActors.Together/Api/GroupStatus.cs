@@ -61,6 +61,9 @@ public sealed record GroupMemberStatus(string Node)
     /// <summary>Whether the member runs on this node.</summary>
     public bool IsSelf { get; init; }
 
+    /// <inheritdoc cref="FloodNode.Application"/>
+    public string? Application { get; init; }
+
     /// <summary>The member's state.</summary>
     public GroupState State { get; init; }
 

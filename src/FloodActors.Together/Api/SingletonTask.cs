@@ -77,4 +77,7 @@ public sealed record SingletonOptions
     /// <summary>The delays after failed rounds. The default doubles from 100 ms to 30 s.</summary>
     public RetryBackoff Backoff { get; init => field = value ?? throw new ArgumentNullException(nameof(value)); } =
         new(); // not RetryBackoff.Default, because the configuration binder writes into the existing instance
+
+    /// <summary>The application's class that does the task's work, if the task's function only wraps it.</summary>
+    internal Type? HandlerClass { get; init; }
 }

@@ -101,7 +101,7 @@ public static partial class FloodTogether
         ArgumentNullException.ThrowIfNull(run);
         return await StartSingletonAsync(
             flood, name, context => run(new OneRun(context.FencingToken, context.Cancellation)),
-            new SingletonOptions { Quorum = quorum ?? [] }, abandonsOnDispose: false, CancellationToken.None)
-            .ConfigureAwait(false);
+            new SingletonOptions { Quorum = quorum ?? [], HandlerClass = NameConflictDetector.ClassOf(run) },
+            abandonsOnDispose: false, CancellationToken.None).ConfigureAwait(false);
     }
 }

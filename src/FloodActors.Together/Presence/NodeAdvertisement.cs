@@ -46,6 +46,10 @@ internal sealed record NodeAdvertisement(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsLeaving { get; init; }
 
+    /// <summary>The name of the node's application, escaped for logs; null for an earlier release.</summary>
+    [JsonPropertyName("application")]
+    public string? Application { get; init => field = value is null ? null : UntrustedTextSanitizer.Escape(value); }
+
     /// <summary>The application's description of the node.</summary>
     [JsonPropertyName("about")]
     public JsonElement? About { get; init; }
@@ -89,6 +93,10 @@ internal readonly record struct GroupMembershipDto(
     /// </summary>
     [JsonPropertyName("pausedSince")]
     public long? PausedSince { get; init; }
+
+    /// <summary>The hashes of the member's handler classes; null for an earlier release.</summary>
+    [JsonPropertyName("handlers")]
+    public IReadOnlyList<uint>? Handlers { get; init; }
 
     [JsonIgnore]
     public bool IsPaused => PausedSince is not (null or 0);

@@ -47,7 +47,7 @@ internal sealed class PresenceService
         _database = new LinkStateDatabase(
             new NodeAdvertisement(Address, NameOf(flood), process.StartTime.ToUniversalTime(), [], [])
             {
-                SupportsAddressed = true,
+                SupportsAddressed = true, Application = ApplicationNameSetup.NameIn(BackgroundWork.SystemOf(flood)),
             });
         _timer = new Timer(_ => BackgroundWork.Start(flood, "update the list of nodes", OnTimerAsync));
         EphemeralKeys = new EphemeralKeys(flood, this);
@@ -275,6 +275,7 @@ internal sealed class PresenceService
     {
         IsSelf = record.Address == Address,
         Since = record.Since,
+        Application = record.Application,
         About = record.About,
         Shares = [.. record.Shares.Select(share => share.Name)],
         Answers = record.Answers,

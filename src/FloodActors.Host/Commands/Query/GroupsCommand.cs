@@ -49,6 +49,8 @@ internal static class GroupsCommand
                 : member.GetProperty("partitions").GetInt32() > 0 ? "owns the task" : "waiting";
             yield return $"  member   {Text(member, "node").PadRight(nodeWidth)}  {Text(member, "state")}, {work}";
         }
+        foreach (var nodes in members.ToLookup(one => OptionalText(one, "application"), one => Text(one, "node")))
+            if (nodes.Key is { } application) yield return $"  app      {application} on {string.Join(", ", nodes)}";
         if (group.GetProperty("quorum") is { ValueKind: JsonValueKind.Object } quorum)
         {
             var (voters, missing) = (Texts(quorum, "voters"), Texts(quorum, "missing"));

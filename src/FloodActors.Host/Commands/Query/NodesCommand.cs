@@ -52,9 +52,10 @@ internal static class NodesCommand
                 ? $"since {HumanFormat.Time(time.GetDateTimeOffset(), DateTimeOffset.Now)}" : "no details";
             var links = node.TryGetProperty("links", out var list) ? list.GetArrayLength() : 0;
             var about = node.TryGetProperty("about", out var details) ? $"  {details.GetRawText()}" : "";
+            var application = OptionalText(node, "application") is { } name ? $"  app {name}" : "";
             Console.Out.WriteLine(TerminalSanitizer.Of(
                 $"{Text(node, "name").PadRight(names)}  {Text(node, "address").PadRight(addresses)}  {since}, "
-                + $"{Plural.Count(links, "link")}{about}"));
+                + $"{Plural.Count(links, "link")}{about}{application}"));
         }
     }
 }

@@ -5,7 +5,11 @@ namespace FloodActors.Together.Groups;
 /// <param name="Rule">The member's ordering key version and voters. See <see cref="GroupDefinition.Rule"/>.</param>
 /// <param name="IsActive">Whether the member has been included in a partition assignment.</param>
 /// <param name="IsPaused">Whether the member honours an operator's pause.</param>
-internal readonly record struct ReachableMember(Member Member, string Rule, bool IsActive, bool IsPaused = false);
+internal readonly record struct ReachableMember(Member Member, string Rule, bool IsActive, bool IsPaused = false)
+{
+    /// <inheritdoc cref="FloodNode.Application"/>
+    public string? Application { get; init; }
+}
 
 /// <summary>A group's members according to the presence service, which tracks the reachable nodes.</summary>
 /// <param name="Members">The members that reachable nodes advertise, including this one.</param>

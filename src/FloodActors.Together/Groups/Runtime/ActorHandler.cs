@@ -19,6 +19,8 @@ internal sealed class ActorHandler<T>(
 
     public override IActorRef Actor => actor;
 
+    public override IEnumerable<Type> Classes => actor is ActorRefWithCell local ? [local.Underlying.Props.Type] : [];
+
     public override bool IsCurrent => InternalCurrentActorCellKeeper.Current?.Self is { } self && IsHandler(self.Path);
 
     public override string Name => actor.Path.ToStringWithoutAddress();

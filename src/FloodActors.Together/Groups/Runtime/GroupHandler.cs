@@ -16,6 +16,9 @@ internal abstract class GroupHandler : IDisposable
     /// <summary>The actor that handles the messages; null if the handler is a function.</summary>
     public virtual IActorRef? Actor => null;
 
+    /// <summary>The application's classes that do the work, as far as they are known.</summary>
+    public virtual IEnumerable<Type> Classes => [];
+
     /// <summary>The group skips messages that were published before this time.</summary>
     public virtual DateTimeOffset StartFrom => default;
 
@@ -46,8 +49,10 @@ internal abstract class GroupHandler : IDisposable
 }
 
 /// <summary>Calls the function of a singleton task, which runs on one node at a time and has no message.</summary>
-internal sealed class SingletonHandler(Func<SingletonContext, Task> run) : GroupHandler
+internal sealed class SingletonHandler(Func<SingletonContext, Task> run, Type? source) : GroupHandler
 {
+    public override IEnumerable<Type> Classes => source is null ? [] : [source];
+
     public override Task InvokeAsync(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation) =>
         run(new SingletonContext(call.FencingToken, cancellation));

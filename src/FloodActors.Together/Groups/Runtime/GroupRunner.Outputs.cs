@@ -83,6 +83,7 @@ internal sealed partial class GroupRunner : IGroupDriver
             new GroupMembershipDto(_definition.Id, _self.Id, rule, isActive)
             {
                 PausedSince = _member.Pause?.Since.ToUnixTimeMilliseconds() ?? 0,
+                Handlers = _nameConflicts.ClassHashes,
             }] });
 
     void IGroupDriver.WriteCheckpoint(byte[] finished, GroupStatus status)

@@ -36,6 +36,7 @@ internal sealed partial class GroupRunner
     private readonly GroupMemberStateMachine _member;
     private readonly EscapingLogger _log;
     private readonly MessageCopyStore _copies;
+    private readonly NameConflictDetector _nameConflicts;
     private readonly Timer _timer;
     private readonly List<IAsyncDisposable> _subscriptions = [];
     private readonly TaskCompletionSource _hasReadLog = new(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -62,6 +63,7 @@ internal sealed partial class GroupRunner
         _votes = flood.Topic(VoteRecord.Topic, VoteJsonContext.Default.VoteRecord);
         _orderedStarts = policy.CallsQueueInMailbox ? new() : null;
         _copies = new MessageCopyStore(flood, definition, handler, _log, Enter);
+        _nameConflicts = new(definition, presence.Present[0].Application, [.. handler.Classes], _log);
         _timer = new Timer(_ => OnTimer());
         // Ignore a dispatcher that the application has chosen for its callbacks, which could block the member.
         _readSignal = new ReadLoopSignal(system.Dispatchers.Lookup(new FloodSettings().ListenerDispatcher));
@@ -386,8 +388,14 @@ internal sealed partial class GroupRunner
             foreach (var node in _presence.Present)
             {
                 foreach (var one in node.Shares)
-                    if (one.Name == _definition.Id)
-                        members.Add(new(new Member(one.Id, node.Name), one.Rule, one.IsAtWork, one.IsPaused));
+                {
+                    if (one.Name != _definition.Id) continue;
+                    _nameConflicts.Check(node, one);
+                    members.Add(new(new Member(one.Id, node.Name), one.Rule, one.IsAtWork, one.IsPaused)
+                    {
+                        Application = node.Application,
+                    });
+                }
             }
             var snapshot = new PresenceSnapshot(
                 members, _presence.KnowsNode, _presence.Nodes.Any(node => node.Since is null));

@@ -161,6 +161,9 @@ internal sealed class FunctionHandler<T>(
 
     public override string Name => (Source as Type)?.Name ?? HandlerFailureLog.NameOf(Source ?? handler);
 
+    public override IEnumerable<Type> Classes =>
+        (Source as Type ?? NameConflictDetector.ClassOf(Source as Delegate ?? handler)) is { } type ? [type] : [];
+
     public override Task InvokeAsync(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation) =>
         handler(ContextOf(message!, call, cancellation));

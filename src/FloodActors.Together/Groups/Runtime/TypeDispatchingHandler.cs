@@ -31,6 +31,8 @@ internal sealed class TypeDispatchingHandler : GroupHandler
 
     public override DateTimeOffset StartFrom => _handlers[0].StartFrom;
 
+    public override IEnumerable<Type> Classes => _handlers.SelectMany(one => one.Classes);
+
     public override string TypeName { get; }
 
     public override TypeSet Types { get; }

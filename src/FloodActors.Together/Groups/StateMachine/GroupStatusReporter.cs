@@ -100,17 +100,18 @@ internal sealed class GroupStatusReporter(
         GroupMemberStatus Describe(Member member)
         {
             var isSelf = member.Id == context.Self.Id;
-            var (_, rule, _, isPaused) = detector.Reachable.GetValueOrDefault(member.Id);
+            var advertised = detector.Reachable.GetValueOrDefault(member.Id);
             var (inFlight, handled, failed) =
                 isSelf ? (calls.Count, calls.Handled, calls.Failed) : _callsByMember.GetValueOrDefault(member.Id);
             var partitions = view?.PartitionsOf(member.Id) ?? default;
             return new GroupMemberStatus(member.Node)
             {
                 IsSelf = isSelf,
+                Application = advertised.Application,
                 State = isSelf ? state
-                    : isPaused ? GroupState.PausedByOperator
+                    : advertised.IsPaused ? GroupState.PausedByOperator
                     : view?.Contains(member.Id) == true ? GroupState.Active
-                    : view is not null && rule != view.Rule ? GroupState.Standby : GroupState.Joining,
+                    : view is not null && advertised.Rule != view.Rule ? GroupState.Standby : GroupState.Joining,
                 Partitions = definition.IsSingleton ? (partitions.Contains(0) ? 1 : 0) : partitions.Count(),
                 InFlight = inFlight,
                 Handled = handled,

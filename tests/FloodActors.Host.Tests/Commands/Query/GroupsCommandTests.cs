@@ -58,6 +58,21 @@ public sealed class GroupsCommandTests
         GroupsCommand.LinesOf(JsonOf(Groups)));
 
     [Fact]
+    public void Groups_command_lists_the_members_of_each_application()
+    {
+        GroupMemberStatus[] members =
+        [
+            new("a") { Application = "Shop" }, new("b") { Application = "Mail" }, new("c") { Application = "Shop" },
+            new("earlier-release"),
+        ];
+
+        var groups = JsonOf([new("cleanup", null) { Members = members }]);
+
+        Assert.Equal("Shop", groups[0].GetProperty("members")[0].GetProperty("application").GetString());
+        Assert.Equal(["  app      Shop on a, c", "  app      Mail on b"], GroupsCommand.LinesOf(groups).Skip(5));
+    }
+
+    [Fact]
     public async Task Groups_command_shows_the_dead_letter_count_and_counts_lag_only_for_the_topic_of_the_group()
     {
         using var cli = new InProcessCli();

@@ -20,6 +20,7 @@ public sealed class NodesTests
         Assert.True(exitCode == 0, error);
         Assert.Matches(@"(?m)^far +\S+  since .+, 1 link", output);
         Assert.Matches(@"(?m)^middle +\S+  since .+, 2 links", output);
+        Assert.Matches(@"(?m)^far .+ link  app FloodActors.Host\r?$", output);
         Assert.Matches(@"(?m)^flood_nodes\{.*\} 3", await http.GetStringAsync("/metrics"));
 
         await far.Signal("KILL");
