@@ -64,7 +64,8 @@ public sealed class FloodProbeTopic<T>
         TopicMessage<T>? read = null;
         await _probe.ExpectAsync(
             message => message is { IsRemoval: false } && message.Topic == Name && (key is null || message.Key == key)
-                && _reader.TryRead(message, out read, out _) && matches?.Invoke(read.Value) != false,
+                && _reader.TryRead(message, _reader.Decide(message), out read, out _)
+                && matches?.Invoke(read.Value) != false,
             $"a matching {typeof(T).Name} in the topic '{Name}'" + (key is null ? "" : $" with the key '{key}'"),
             timeout).ConfigureAwait(false);
         return read!;

@@ -29,6 +29,8 @@ internal enum TypeWarning
 /// <param name="TypeName">The name of the message's type; null if the message is delivered without one.</param>
 internal readonly record struct TypeDecision(TypeOutcome Outcome, string? TypeName)
 {
+    public bool PassesOver => Outcome == TypeOutcome.PassOver;
+
     /// <summary>The type of the value to create; null for the reader's own type.</summary>
     public Type? ValueType { get; init; }
 

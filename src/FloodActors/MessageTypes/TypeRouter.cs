@@ -29,8 +29,8 @@ internal sealed class TypeRouter(TypeFamily reader)
     public static TypeDecision Decide(TypeRouter? router, MessageTypeName? recorded, ReadOnlySpan<byte> json)
     {
         var decision = router is null ? default
-            : (recorded ?? router.TypeInBody(json)) is { } type ? router.DecideByName(type, recorded is not null, json)
-            : router.DecideByMembers(json);
+            : (recorded ?? router.TypeOf(router.Family.FindDiscriminator(json), json)) is { } type
+                ? router.DecideByName(type, recorded is not null, json) : router.DecideByMembers(json);
         return decision with { Recorded = recorded };
     }
 
@@ -49,9 +49,9 @@ internal sealed class TypeRouter(TypeFamily reader)
         new(TypeOutcome.Deliver, name) { ValueType = valueType };
 
     /// <summary>Reads the discriminator of a message from an earlier release, or from outside a typed topic.</summary>
-    private MessageTypeName? TypeInBody(ReadOnlySpan<byte> json)
+    private MessageTypeName? TypeOf(JsonDiscriminator? discriminator, ReadOnlySpan<byte> json)
     {
-        if (reader.FindDiscriminator(json) is not { } found) return null;
+        if (discriminator is not { } found) return null;
         var name = ListedType.TextOf(found.Value);
         var member = reader.Contract is { } contract ? found.MemberIn(contract, json) : null;
         // The value may be the data of a member with the same name, or mean something to the application's codec.
@@ -63,11 +63,22 @@ internal sealed class TypeRouter(TypeFamily reader)
     private TypeDecision DecideByName(MessageTypeName type, bool isRecorded, ReadOnlySpan<byte> json)
     {
         // Two base types can give one discriminator to different classes, so a class name that agrees with it wins.
-        if (reader.FindClass(type.ClassName) is { } known
-            && (!type.IsListed || reader.IsListedAs(known, type.Discriminators)))
-            return DecideByType(known);
-        return reader.FindListed(type.Name) is { } listed
-            ? DecideByType(listed.Type, listed.Discriminator) : DecideForUnknownType(type, isRecorded, json);
+        var namesake = reader.FindClass(type.ClassName);
+        if (namesake is not null && (!type.IsListed || reader.IsListedAs(namesake, type.Discriminators)))
+            return DecideByType(namesake);
+        if (reader.FindListed(type.Name) is { } listed) return DecideByType(listed.Type, listed.Discriminator);
+
+        // The JSON can name the type by another of its discriminators.
+        var inJson = reader.FindDiscriminator(json);
+        if (TypeOf(inJson, json)?.Name is { } written && type.Discriminators.Contains(written)
+            && reader.FindListed(written) is { } writtenAs)
+            return DecideByType(writtenAs.Type, written);
+
+        // A discriminator in the JSON is part of the contract, so the reader must know it. If only the header has one,
+        // two services may use different discriminators, so the class name counts too.
+        var isInContract = inJson is not null && reader.Contract is not null;
+        return namesake is not null && (!isInContract || reader.ListingOf(namesake) is null)
+            ? DecideByType(namesake) : DecideForUnknownType(type, isRecorded, isInContract);
     }
 
     private TypeDecision DecideByType(Type type, string? name = null)
@@ -78,32 +89,29 @@ internal sealed class TypeRouter(TypeFamily reader)
         return new(TypeOutcome.PassOver, name) { Warning = warning };
     }
 
-    /// <summary>
-    /// A discriminator in the JSON is part of the contract, so the reader must know it. If only the header has one, two
-    /// services may use different discriminators, so the class name and then the nearest known base type count too.
-    /// </summary>
-    private TypeDecision DecideForUnknownType(MessageTypeName type, bool isRecorded, ReadOnlySpan<byte> json)
+    /// <summary>Decides the rows <c>Refunded</c> and <c>Shipped</c> of the reference's table.</summary>
+    private TypeDecision DecideForUnknownType(MessageTypeName type, bool isRecorded, bool isInContract)
     {
-        var isInContract = reader.Contract is not null && reader.FindDiscriminator(json) is not null;
-        if (TypeInBody(json)?.Name is { } written && type.Discriminators.Contains(written)
-            && reader.FindListed(written) is { } listed)
-            return DecideByType(listed.Type, written);
-        if (reader.FindClass(type.ClassName) is { } known && (!isInContract || reader.ListingOf(known) is null))
-            return DecideByType(known);
         var name = type.Discriminators.FirstOrDefault() ?? type.ClassName;
-        var passedOver = new TypeDecision(TypeOutcome.PassOver, name);
-        var unknown = reader.IgnoresUnknownTypes ? passedOver : new(TypeOutcome.Undecodable, name);
-        var parent = type.Discriminators.Select(reader.FindListed).FirstOrDefault(one => one is not null)?.Type;
-        if (parent is not null && !reader.Accepts(parent)) return passedOver;
-        if (parent?.IsAssignableTo(reader.Type) == true && (!isInContract || reader.IgnoresUnknownTypes))
-            return Deliver(name, parent);
-        if (reader is { IsRoot: false } and not { Contract: null, Type.IsAbstract: true })
-            return !type.IsListed && reader.Own is not null ? passedOver : unknown;
+        var passOver = new TypeDecision(TypeOutcome.PassOver, name);
+        var undecodable = reader.IgnoresUnknownTypes ? passOver : new(TypeOutcome.Undecodable, name);
+        var mustKnowType = isInContract && !reader.IgnoresUnknownTypes;
 
-        // A concrete base type reads the value as itself, unless System.Text.Json wrote a discriminator that it would
-        // refuse. The application's own codec decides for itself.
-        var isRefused = isInContract && isRecorded && !type.HasAddedDiscriminator && !reader.IgnoresUnknownTypes;
-        return reader.Contract is null || !(reader.Type.IsAbstract || isRefused) ? Deliver(name) : unknown;
+        // A type that derives from a known type follows the row of that type.
+        var parent = type.Discriminators.Select(reader.FindListed).FirstOrDefault(one => one is not null)?.Type;
+        if (parent is not null && !reader.Accepts(parent)) return passOver;
+        if (parent is not null && parent.IsAssignableTo(reader.Type) && !mustKnowType) return Deliver(name, parent);
+
+        // The application's own codec for a base type decides for itself.
+        if (reader.Contract is null && (reader.IsRoot || reader.Type.IsAbstract)) return Deliver(name);
+
+        // The columns of Paid, PaidByCard and Refunded: only a listed reader passes over a type that is not listed.
+        if (!reader.IsRoot) return !type.IsListed && reader.Own is not null ? passOver : undecodable;
+
+        // The column of OrderEvent. A concrete base type reads the value as itself, unless System.Text.Json wrote a
+        // discriminator that it would refuse.
+        var isRefused = mustKnowType && isRecorded && !type.HasAddedDiscriminator;
+        return reader.Type.IsAbstract || isRefused ? undecodable : Deliver(name);
     }
 
     private TypeDecision DecideByMembers(ReadOnlySpan<byte> json)

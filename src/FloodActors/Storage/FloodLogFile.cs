@@ -99,8 +99,9 @@ public sealed class FloodLogFile : IDisposable
         range = (range ?? new FloodRange()) with { Topic = topic };
         await foreach (var message in ReadAsync(range, cancellation).ConfigureAwait(false))
         {
-            if (reader.IsSibling(message)) continue;
-            if (reader.TryRead(message, out var read, out var undecodable)) yield return read;
+            var decision = reader.Decide(message);
+            if (decision.PassesOver) continue;
+            if (reader.TryRead(message, decision, out var read, out var undecodable)) yield return read;
             else onUndecodable(undecodable);
         }
     }

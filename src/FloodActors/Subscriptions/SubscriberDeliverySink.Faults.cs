@@ -10,10 +10,14 @@ internal abstract partial class SubscriberDeliverySink
 
     private readonly HandlerFailureLog _failures = new();
     private TypeWarningLog? _typeWarnings;
+    private TypeDecision _decision;
     private FloodCounters _counters = null!;
     private bool _hasWarned;
     private bool _hasLoggedLoss;
     private ILoggingAdapter _log = NoLogger.Instance;
+
+    /// <summary>The decision for the type of the message that is being delivered.</summary>
+    public ref readonly TypeDecision Decision => ref _decision;
 
     private void OnLoss(in SubscriberDeliveryItem notice, FloodEvent loss)
     {
@@ -48,13 +52,18 @@ internal abstract partial class SubscriberDeliverySink
         _failures.Write(_log, e, this, message, consequence);
     }
 
-    /// <summary>Returns true, and counts the message, if it is meant for the readers of another type.</summary>
+    /// <summary>True if <see cref="Decision"/> is a reader's decision for a message.</summary>
+    public bool HasDecided(IMessageTypeFilter reader, FloodMessage message) =>
+        ReferenceEquals(message, _current) && reader == TypeFilter;
+
+    /// <summary>Sets <see cref="Decision"/>. Returns true, and counts the message, if it has another type.</summary>
     protected bool PassesOver(IMessageTypeFilter? reader, FloodMessage message)
     {
-        if (reader?.Decide(message) is not { } decision) return false;
-        if (decision.Warning != TypeWarning.None && (_typeWarnings ??= new()).IsDue(decision))
-            _typeWarnings.Write(_log, decision, message, DisplayName, reader.Type);
-        if (decision.Outcome != TypeOutcome.PassOver) return false;
+        if (reader is null) return false;
+        _decision = reader.Decide(message);
+        if (_decision.Warning != TypeWarning.None && (_typeWarnings ??= new()).IsDue(_decision))
+            _typeWarnings.Write(_log, _decision, message, DisplayName, reader.Type);
+        if (!_decision.PassesOver) return false;
         _passedOver++;
         _countsAsHandled = false;
         return true;

@@ -25,8 +25,9 @@ public sealed partial class FloodTopic<T>
         onUndecodable ??= UndecodableValueLog.LogFirst(Flood);
         await foreach (var message in Flood.ReadAsync(range, cancellation).ConfigureAwait(false))
         {
-            if (_reader.IsSibling(message)) continue;
-            if (_reader.TryRead(message, out var read, out var undecodable)) yield return read;
+            var decision = _reader.Decide(message);
+            if (decision.PassesOver) continue;
+            if (_reader.TryRead(message, decision, out var read, out var undecodable)) yield return read;
             else onUndecodable(undecodable);
         }
     }

@@ -39,7 +39,9 @@ public sealed partial class FloodTopic<T>
     {
         ArgumentNullException.ThrowIfNull(key);
         var message = await Flood.Invoke(node => node.State.Keys.LatestOf(Name, key)).ConfigureAwait(false);
-        return message is null || _reader.IsSibling(message) ? null : Read(message);
+        if (message is null || _reader.Decide(message) is not { PassesOver: false } decision) return null;
+        return _reader.TryRead(message, decision, out var read, out var undecodable)
+            ? read : throw new UndecodablePayloadException(undecodable.Reason);
     }
 
     /// <summary>
@@ -59,8 +61,9 @@ public sealed partial class FloodTopic<T>
         var values = new List<TopicMessage<T>>();
         foreach (var message in await Flood.Invoke(node => node.State.Keys.Latest(Name)).ConfigureAwait(false))
         {
-            if (_reader.IsSibling(message)) continue;
-            if (_reader.TryRead(message, out var read, out var undecodable)) values.Add(read);
+            var decision = _reader.Decide(message);
+            if (decision.PassesOver) continue;
+            if (_reader.TryRead(message, decision, out var read, out var undecodable)) values.Add(read);
             else onUndecodable(undecodable);
         }
         return values;
@@ -90,8 +93,4 @@ public sealed partial class FloodTopic<T>
         }
         return new FloodMap<T>(this, sink, subscription);
     }
-
-    private TopicMessage<T> Read(FloodMessage message) =>
-        _reader.TryRead(message, out var read, out var undecodable)
-            ? read : throw new UndecodablePayloadException(undecodable.Reason);
 }

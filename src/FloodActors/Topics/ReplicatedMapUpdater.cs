@@ -66,7 +66,8 @@ internal sealed class ReplicatedMapUpdater<T>(
             ? TryGetValue(key, update, out value) : Values.TryGetValue(key, out value);
 
     public string? WhyUndecodable(FloodMessage value) =>
-        reader.IsSibling(value) || TryRead(value, out _, out var undecodable) ? null : undecodable.Reason;
+        reader.Decide(value) is { PassesOver: false } decision && !TryRead(value, decision, out _, out var undecodable)
+            ? undecodable.Reason : null;
 
     public override void OnMessage(FloodMessage message, bool isDrop)
     {
@@ -84,8 +85,8 @@ internal sealed class ReplicatedMapUpdater<T>(
     private bool TryGetValue(string key, FloodMessage update, [MaybeNullWhen(false)] out T value)
     {
         value = default;
-        return !update.IsRemoval && !reader.IsSibling(update)
-            && (TryRead(update, out value, out _) || Values.TryGetValue(key, out value));
+        return !update.IsRemoval && reader.Decide(update) is { PassesOver: false } decision
+            && (TryRead(update, decision, out value, out _) || Values.TryGetValue(key, out value));
     }
 
     private int CountWith(UnappliedMapUpdates unapplied)
@@ -143,15 +144,15 @@ internal sealed class ReplicatedMapUpdater<T>(
     private void Set(string key, FloodMessage message)
     {
         if (PassesOver(reader, message)) Remove(key);
-        else if (TryRead(message, out var value, out var undecodable)) Set(key, value);
+        else if (TryRead(message, Decision, out var value, out var undecodable)) Set(key, value);
         else OnUndecodable(key, undecodable);
     }
 
     private bool TryRead(
-        FloodMessage message, [MaybeNullWhen(false)] out T value,
+        FloodMessage message, in TypeDecision decision, [MaybeNullWhen(false)] out T value,
         [NotNullWhen(false)] out MessageUndecodable? undecodable)
     {
-        if (!reader.TryRead(message, out var read, out undecodable)) return TryConvert(message, out value);
+        if (!reader.TryRead(message, decision, out var read, out undecodable)) return TryConvert(message, out value);
         value = read.Value;
         return true;
     }

@@ -37,20 +37,20 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     public IReadOnlyList<Type> RelatedTypes => codec is JsonCodec<T> { IsObject: true }
         ? [typeof(T), .. Family?.Listed.Select(listed => listed.Type) ?? []] : [];
 
-    public TypeDecision Decide(FloodMessage message) =>
-        _router is null || message.IsRemoval ? default : DecideForValue(message);
-
-    public bool IsSibling(FloodMessage message) => Decide(message).Outcome == TypeOutcome.PassOver;
+    public TypeDecision Decide(FloodMessage message) => IsPlain(message) || message.IsRemoval ? default
+        : TypeRouter.Decide(
+            _router, MessageTypeName.Parse(MessageHeader.TypeOf(message.Header)),
+            _router is not null && message.Kind is PayloadKind.Json or PayloadKind.Text ? message.Body.Span : default);
 
     /// <summary>Decodes a message, or reports why it is undecodable.</summary>
     public bool TryRead(
-        FloodMessage message, [NotNullWhen(true)] out TopicMessage<T>? read,
+        FloodMessage message, in TypeDecision decision, [NotNullWhen(true)] out TopicMessage<T>? read,
         [NotNullWhen(false)] out MessageUndecodable? undecodable)
     {
         (read, undecodable) = (null, null);
         try
         {
-            read = Read(message);
+            read = MessageOf(Decode(message, decision), message);
             return true;
         }
         catch (UnreadableMessageException e)
@@ -60,30 +60,43 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
         }
     }
 
-    /// <inheritdoc cref="Decode"/>
-    public TopicMessage<T> Read(FloodMessage message) =>
-        new(Decode(message), message) { HasNoValue = removalsThrow && message.IsRemoval };
+    /// <inheritdoc cref="Decode(FloodMessage)"/>
+    public TopicMessage<T> Read(FloodMessage message) => MessageOf(Decode(message), message);
+
+    /// <summary>Decodes a message for a subscriber, with the decision that its sink has made.</summary>
+    /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
+    public T Decode(FloodMessage message) =>
+        HandlerCall.SinkOfThread is { } sink && sink.HasDecided(this, message)
+            ? Decode(message, sink.Decision, sink) : Decode(message, Decide(message));
 
     /// <summary>Decodes a message. The value of a tombstone is the type's default.</summary>
     /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
-    public T Decode(FloodMessage message)
+    public T Decode(FloodMessage message, in TypeDecision decision) =>
+        Decode(message, decision, HandlerCall.SinkOfThread);
+
+    private T Decode(FloodMessage message, in TypeDecision decision, SubscriberDeliverySink? sink)
     {
-        if (HandlerCall.SinkOfThread?.Batch.HandlerTime is not { MeasuresDecoding: true } handlerTime)
-            return DecodeUntimed(message);
+        if (sink?.Batch.HandlerTime is not { MeasuresDecoding: true } handlerTime)
+            return DecodeUntimed(message, decision);
         var startedAt = Stopwatch.GetTimestamp();
-        var value = DecodeUntimed(message);
+        var value = DecodeUntimed(message, decision);
         handlerTime.ExcludeDecoding(startedAt);
         return value;
     }
 
-    private T DecodeUntimed(FloodMessage message)
+    private TopicMessage<T> MessageOf(T value, FloodMessage message) =>
+        new(value, message) { HasNoValue = removalsThrow && message.IsRemoval };
+
+    /// <summary>True if the reader has no family, and the message's header is known to need no check.</summary>
+    private bool IsPlain(FloodMessage message) => _router is null && message.Header == _checkedHeader;
+
+    private T DecodeUntimed(FloodMessage message, TypeDecision decision)
     {
-        var (writer, decision) = (codec, default(TypeDecision));
-        if (message.Header != _checkedHeader || _router is not null)
+        var writer = codec;
+        if (!IsPlain(message))
         {
             var isRemoval = message.IsRemoval;
-            if (!isRemoval && (decision = DecideForValue(message)).Outcome != TypeOutcome.Deliver)
-                throw Unreadable(_router!.Explain(decision));
+            if (decision.Outcome != TypeOutcome.Deliver) throw Unreadable(_router!.Explain(decision));
             if (!HasCodec(message))
             {
                 // A topic of strings is exempt, because reading its text as JSON would strip quotation marks.
@@ -136,10 +149,6 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
             return e;
         }
     }
-
-    private TypeDecision DecideForValue(FloodMessage message) => TypeRouter.Decide(
-        _router, MessageTypeName.Parse(MessageHeader.TypeOf(message.Header)),
-        _router is not null && message.Kind is PayloadKind.Json or PayloadKind.Text ? message.Body.Span : default);
 
     /// <summary>
     /// Returns the body without the discriminator that the library has added, for a second attempt to decode it; or

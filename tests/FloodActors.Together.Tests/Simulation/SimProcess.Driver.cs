@@ -11,7 +11,7 @@ internal sealed partial class SimProcess : IGroupDriver
 
     public long UnixTimeMs => 1_800_000_000_000 + _world.Now + Node.ClockSkewMs;
 
-    public ulong? KeyHashOf(object payload)
+    public ulong? KeyHashOf(object payload, MessageRoute? route = null)
     {
         var job = (SimWorkMessage)payload;
         if (job.Kind == SimHandlerBehavior.Unreadable && !_world.IsRepaired) return null;

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Akka.Actor;
 using Akka.Event;
 using FloodActors.Topics;
@@ -7,6 +8,12 @@ namespace FloodActors.Together.Groups;
 /// <summary>Adapts the application's message handler or singleton task for <see cref="GroupRunner"/>.</summary>
 internal abstract class GroupHandler : IDisposable
 {
+    /// <summary>Peers choose the type names, so only this many routes are shared.</summary>
+    private const int MaxSharedRoutes = 1024;
+
+    private readonly ConcurrentDictionary<(TypeDecision, int?), MessageRoute> _routes = [];
+    private int _routeCount;
+
     /// <summary>
     /// Whether the caller is running inside the handler. Actor handlers override this, because the runner's AsyncLocal
     /// does not flow into an actor.
@@ -34,10 +41,10 @@ internal abstract class GroupHandler : IDisposable
     }
 
     /// <summary>Decides whether the member receives a message, and warns of an unexpected decision.</summary>
-    public virtual TypeDecision Decide(FloodMessage message) => default;
+    public virtual MessageRoute RouteOf(FloodMessage message) => MessageRoute.Plain;
 
     /// <inheritdoc cref="IGroupDriver.KeyHashOf"/>
-    public virtual ulong? KeyHashOf(FloodMessage message) => null;
+    public virtual ulong? KeyHashOf(FloodMessage message, MessageRoute route) => null;
 
     /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
     public abstract Task InvokeAsync(
@@ -45,6 +52,17 @@ internal abstract class GroupHandler : IDisposable
 
     public virtual void Dispose()
     {
+    }
+
+    /// <summary>Returns a shared route, because a member can hold a million messages.</summary>
+    protected MessageRoute SharedRoute(in TypeDecision decision, int? handler)
+    {
+        if (handler == 0 && decision == default) return MessageRoute.Plain;
+        if (_routes.TryGetValue((decision, handler), out var route)) return route;
+        route = new MessageRoute(decision, handler);
+        if (_routeCount < MaxSharedRoutes && _routes.TryAdd((decision, handler), route))
+            Interlocked.Increment(ref _routeCount);
+        return route;
     }
 }
 

@@ -4,7 +4,6 @@ using System.Runtime.InteropServices;
 using Akka.Event;
 using FloodActors.Storage;
 using FloodActors.Together.Presence;
-using FloodActors.Topics;
 
 namespace FloodActors.Together.Groups;
 
@@ -59,12 +58,10 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     TypeSet IGroupDriver.Types => _handler.Types;
 
-    bool IGroupDriver.IsSibling(object payload) =>
-        _handler.Decide((FloodMessage)payload).Outcome == TypeOutcome.PassOver;
+    MessageRoute IGroupDriver.RouteOf(object payload) => _handler.RouteOf((FloodMessage)payload);
 
-    string? IGroupDriver.UnhandledTypeOf(object payload) => UnhandledTypeOf(_handler.Decide((FloodMessage)payload));
-
-    ulong? IGroupDriver.KeyHashOf(object payload) => _handler.KeyHashOf((FloodMessage)payload);
+    ulong? IGroupDriver.KeyHashOf(object payload, MessageRoute? route) =>
+        _handler.KeyHashOf((FloodMessage)payload, route ?? _handler.RouteOf((FloodMessage)payload));
 
     void IGroupDriver.Append(GroupMessage record) =>
         _unsent.AddLast((GroupMessageCodec.Encode(Envelope(), record), null));
@@ -143,9 +140,6 @@ internal sealed partial class GroupRunner : IGroupDriver
             _log.Info("{Text}", report.Text);
         else _log.Error(report.Error, "{Text}", report.Text);
     }
-
-    private static string? UnhandledTypeOf(in TypeDecision decision) =>
-        decision.Outcome == TypeOutcome.Deliver ? null : decision.TypeName;
 
     private void OnCheckpointWritten(GroupMemberStateMachine member, AppendResult result)
     {
@@ -350,12 +344,10 @@ internal sealed partial class GroupRunner : IGroupDriver
     private async Task<HandlerCallResult> InvokeAsync(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation)
     {
-        TypeDecision decision = default;
         try
         {
-            if (message is not null) decision = _handler.Decide(message);
-            if (decision.Outcome == TypeOutcome.PassOver)
-                return new HandlerCallResult(HandlerCallOutcome.Sibling) { UnhandledType = decision.TypeName };
+            if (message is not null && (call.Route ??= _handler.RouteOf(message)).IsSibling)
+                return new HandlerCallResult(HandlerCallOutcome.Sibling);
             var isConfirmed = Environment.TickCount64 - call.StartedAt < DelayedStartMs;
             if (!isConfirmed) Enter(member => isConfirmed = member.ConfirmStart(call));
             if (!isConfirmed) return new HandlerCallResult(HandlerCallOutcome.Failed);
@@ -374,8 +366,7 @@ internal sealed partial class GroupRunner : IGroupDriver
                 RetryAfterException retry =>
                     new HandlerCallResult(HandlerCallOutcome.Postponed, e, (long)retry.Delay.TotalMilliseconds),
                 DeadLetterException when message is not null => new HandlerCallResult(HandlerCallOutcome.Rejected, e),
-                UnreadableMessageException or UndecodablePayloadException =>
-                    new(HandlerCallOutcome.Unreadable, e) { UnhandledType = UnhandledTypeOf(decision) },
+                UnreadableMessageException or UndecodablePayloadException => new(HandlerCallOutcome.Unreadable, e),
                 _ => new HandlerCallResult(HandlerCallOutcome.Failed, e),
             };
         }

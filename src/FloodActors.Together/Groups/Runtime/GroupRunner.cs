@@ -87,7 +87,7 @@ internal sealed partial class GroupRunner
         }
     }
 
-    /// <inheritdoc cref="SiblingMessagePolicy.PassedOver"/>
+    /// <inheritdoc cref="MemberTypePolicy.PassedOver"/>
     public long PassedOver => _member.PassedOver;
 
     public static GroupRunner? Find(Flood flood, string groupId) =>

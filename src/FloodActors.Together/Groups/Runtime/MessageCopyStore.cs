@@ -89,7 +89,8 @@ internal sealed partial class MessageCopyStore(
             _copyPositions[message.Id] = message.Position;
             member.RestoreDeadLetterCopy(
                 message.Id, copy.StoredReason, copy.Attempts,
-                message.Position < SyntheticPositions ? message.Position : null, handler.KeyHashOf(message));
+                message.Position < SyntheticPositions ? message.Position : null,
+                handler.KeyHashOf(message, handler.RouteOf(message)));
         }
     }
 
@@ -167,10 +168,11 @@ internal sealed partial class MessageCopyStore(
                 return;
             }
             var row = SetAsideMessage.Of(message, copy.Reason, copy.Attempts, DateTimeOffset.UtcNow);
+            var route = handler.RouteOf(message);
             // The handler has warned of an unknown type.
-            var isLogged = !copy.HasFailedHere || handler.Decide(message).Outcome == TypeOutcome.Undecodable;
+            var isLogged = !copy.HasFailedHere || route.Decision.Outcome == TypeOutcome.Undecodable;
             await WriteCopyAsync(row, isLogged).ConfigureAwait(false);
-            var keyHash = handler.KeyHashOf(message);
+            var keyHash = handler.KeyHashOf(message, route);
             enter(member => member.OnDeadLetterCopied(copy.Id, keyHash));
         }
         catch (FloodStoreException)

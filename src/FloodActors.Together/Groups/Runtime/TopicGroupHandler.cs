@@ -36,7 +36,7 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader, TypeFamily?
     /// </summary>
     public override string TypeName { get; } = family is { Contract: not null }
         && family.Listed.Any(one => one.Base != family.Type && !family.HasMemberNamed(one.Property))
-            ? family.Own?.Discriminator ?? family.Type.Name : SiblingMessagePolicy.AnyType;
+            ? family.Own?.Discriminator ?? family.Type.Name : MemberTypePolicy.AnyType;
 
     protected ILoggingAdapter Log { get; private set; } = NoLogger.Instance;
 
@@ -44,11 +44,11 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader, TypeFamily?
 
     public override void OnStarting(string group, ILoggingAdapter log) => (Group, Log) = (group, log);
 
-    public override TypeDecision Decide(FloodMessage message)
+    public override MessageRoute RouteOf(FloodMessage message)
     {
         var decision = DecideSilently(message);
         WarnOf(decision, message);
-        return decision;
+        return SharedRoute(decision, handler: 0);
     }
 
     /// <summary>Decides without a warning, because another handler of the member may get the message.</summary>
@@ -84,12 +84,12 @@ internal abstract class DecodingGroupHandler<T> : TopicGroupHandler
         UnrelatedTypesWarning.Check(_topic.Flood, _topic.Name, _decoder);
     }
 
-    public override ulong? KeyHashOf(FloodMessage message)
+    public override ulong? KeyHashOf(FloodMessage message, MessageRoute route)
     {
-        if (_orderingKey is null || _decoder.IsSibling(message)) return PartitionSet.KeyHashOf(message.Id);
+        if (_orderingKey is null || route.IsSibling) return PartitionSet.KeyHashOf(message.Id);
         try
         {
-            return XxHash3.HashToUInt64(MemoryMarshal.AsBytes(_orderingKey(Decode(message)).AsSpan()));
+            return XxHash3.HashToUInt64(MemoryMarshal.AsBytes(_orderingKey(Decode(message, route)).AsSpan()));
         }
         catch (UnreadableMessageException)
         {
@@ -111,21 +111,21 @@ internal abstract class DecodingGroupHandler<T> : TopicGroupHandler
 
     protected MessageContext<T> ContextOf(
         FloodMessage message, MessageHandlerInvocation call, CancellationToken cancellation) =>
-        new(Decode(message), message)
+        new(Decode(message, call.Route!), message)
         {
             Attempt = call.Attempt, FencingToken = call.FencingToken, Cancellation = cancellation,
         };
 
-    private T Decode(FloodMessage message)
+    private T Decode(FloodMessage message, MessageRoute route)
     {
         try
         {
             return message.Kind == PayloadKind.Json && !_decoder.HasCodec(message)
-                && FromJson(message.Body.Span) is T value ? value : _decoder.Decode(message);
+                && FromJson(message.Body.Span) is T value ? value : _decoder.Decode(message, route.Decision);
         }
         catch (UnreadableMessageException e)
         {
-            var hasUnknownType = _decoder.Decide(message).Outcome == TypeOutcome.Undecodable;
+            var hasUnknownType = route.Decision.Outcome == TypeOutcome.Undecodable;
             _undecodable.Write(Log, Name, Group, message, e, hasUnknownType);
             throw;
         }

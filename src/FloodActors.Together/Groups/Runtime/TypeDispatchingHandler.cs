@@ -43,19 +43,20 @@ internal sealed class TypeDispatchingHandler : GroupHandler
         foreach (var handler in _handlers) handler.OnStarting(group, log);
     }
 
-    public override TypeDecision Decide(FloodMessage message)
+    public override MessageRoute RouteOf(FloodMessage message)
     {
         var (handler, decision) = Choose(message);
-        handler?.WarnOf(decision, message);
-        return decision;
+        if (handler is { } index) _handlers[index].WarnOf(decision, message);
+        return SharedRoute(decision, handler);
     }
 
-    public override ulong? KeyHashOf(FloodMessage message) => Choose(message).Handler?.KeyHashOf(message);
+    public override ulong? KeyHashOf(FloodMessage message, MessageRoute route) =>
+        route.Handler is { } index ? _handlers[index].KeyHashOf(message, route) : null;
 
     public override Task InvokeAsync(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation)
     {
-        if (Choose(message!).Handler is { } handler) return handler.InvokeAsync(message, call, cancellation);
+        if (call.Route!.Handler is { } index) return _handlers[index].InvokeAsync(message, call, cancellation);
         var error = new UnreadableMessageException(
             "The message records no type, and its members do not identify one of the group's handlers. Publish it "
             + "again with a listed type, or set StartFrom to skip the earlier messages.");
@@ -68,28 +69,28 @@ internal sealed class TypeDispatchingHandler : GroupHandler
         && first.Listed.Select(one => one.Base).Intersect(second.Listed.Select(one => one.Base)).Any();
 
     /// <summary>
-    /// Returns the handler that gets a message. If none does, prefers one that cannot decode the message or has a
-    /// warning. Returns null for a message without a type that unrelated handlers would read equally well.
+    /// Returns the index of the handler that gets a message. If none does, prefers one that cannot decode the message
+    /// or has a warning. Returns null for a message without a type that unrelated handlers would read equally well.
     /// </summary>
-    private (TopicGroupHandler? Handler, TypeDecision Decision) Choose(FloodMessage message)
+    private (int? Handler, TypeDecision Decision) Choose(FloodMessage message)
     {
-        (TopicGroupHandler? Handler, TypeDecision Decision) refusal = default;
-        List<(TopicGroupHandler Handler, TypeDecision Decision)>? guesses = null;
-        foreach (var handler in _handlers)
+        (int? Handler, TypeDecision Decision) refusal = default;
+        List<(int Handler, TypeDecision Decision)>? candidates = null;
+        for (var handler = 0; handler < _handlers.Length; handler++)
         {
-            var decision = handler.DecideSilently(message);
+            var decision = _handlers[handler].DecideSilently(message);
             // A handler that gets the value as its own type precedes one that would only read it as another type.
             if (decision.ValueType is not null) return (handler, decision);
-            if (decision.Outcome == TypeOutcome.Deliver) (guesses ??= []).Add((handler, decision));
+            if (decision.Outcome == TypeOutcome.Deliver) (candidates ??= []).Add((handler, decision));
             else if (refusal.Handler is null || decision.Outcome == TypeOutcome.Undecodable
                 || decision.Warning != TypeWarning.None)
                 refusal = (handler, decision);
         }
-        if (guesses is null) return refusal;
-        if (guesses.Find(guess => guess.Decision.Fit is null) is { Handler: not null } named) return named;
-        var best = guesses.MaxBy(guess => guess.Decision.Fit);
-        return guesses.TrueForAll(
-            other => other.Decision.Fit < best.Decision.Fit || best.Handler.Type.IsAssignableTo(other.Handler.Type))
+        if (candidates is null) return refusal;
+        if (candidates.FindIndex(one => one.Decision.Fit is null) is >= 0 and var named) return candidates[named];
+        var best = candidates.MaxBy(one => one.Decision.Fit);
+        return candidates.TrueForAll(other => other.Decision.Fit < best.Decision.Fit
+                || _handlers[best.Handler].Type.IsAssignableTo(_handlers[other.Handler].Type))
             ? best : (null, new TypeDecision(TypeOutcome.Undecodable, TypeName: null));
     }
 }

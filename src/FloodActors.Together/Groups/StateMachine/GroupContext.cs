@@ -8,8 +8,7 @@ internal sealed class GroupContext
     {
         (Self, Definition, Policy, Timeouts, Driver) = (self, definition, policy, timeouts, driver);
         Records = new GroupRecordBatcher(this);
-        Siblings = new SiblingMessagePolicy(this);
-        AddedTypes = new AddedTypePolicy(this);
+        Types = new MemberTypePolicy(this);
     }
 
     public Member Self { get; }
@@ -24,9 +23,7 @@ internal sealed class GroupContext
 
     public GroupRecordBatcher Records { get; }
 
-    public SiblingMessagePolicy Siblings { get; }
-
-    public AddedTypePolicy AddedTypes { get; }
+    public MemberTypePolicy Types { get; }
 
     public PendingWorkQueues Queues { get; } = new();
 
@@ -58,7 +55,7 @@ internal sealed class GroupContext
     public bool IsOnStandby { get; set; }
 
     /// <summary>Whether this member leaves its partitions to the others, for any reason.</summary>
-    public bool DeclinesPartitions => IsOnStandby || AddedTypes.IsYielding;
+    public bool DeclinesPartitions => IsOnStandby || Types.IsYielding;
 
     public void Report(GroupDiagnosticEventKind kind, string text, Exception? error = null) =>
         Driver.Report(new GroupDiagnosticEvent(kind, text, error));

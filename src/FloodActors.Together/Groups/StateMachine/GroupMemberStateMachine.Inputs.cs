@@ -162,12 +162,9 @@ internal sealed partial class GroupMemberStateMachine
         _status.OnMemberStatus(member, (inFlight, handled, failed));
     }
 
-    /// <inheritdoc cref="SiblingMessagePolicy.OnMember"/>
-    public void OnMemberType(Member member, string? type, bool isStopped, TypeSet? types = null)
-    {
-        _context.Siblings.OnMember(member, type, isStopped, types ?? TypeSet.Empty);
-        _context.AddedTypes.OnCheckpoint(member.Id, types ?? TypeSet.Empty, isStopped);
-    }
+    /// <inheritdoc cref="MemberTypePolicy.OnCheckpoint"/>
+    public void OnMemberType(Member member, string? type, bool isStopped, TypeSet? types = null) =>
+        _context.Types.OnCheckpoint(member, type, isStopped, types ?? TypeSet.Empty);
 
     /// <summary>Receives the progress that the group had when it was deleted.</summary>
     public void OnDeletedProgress(MessageIdRangeSet finished) => _progress.OnCheckpoint(finished);
@@ -176,8 +173,7 @@ internal sealed partial class GroupMemberStateMachine
     {
         _checkpoints.OnRemoved(member);
         _status.OnMemberStatus(member, null);
-        _context.Siblings.OnMemberRemoved(member);
-        _context.AddedTypes.OnMemberRemoved(member);
+        _context.Types.OnMemberRemoved(member);
     }
 
     public void OnCheckpointWritten(bool isAccepted) => _checkpoints.OnWritten(isAccepted);
@@ -206,7 +202,7 @@ internal sealed partial class GroupMemberStateMachine
             case WorkCompleted completed when hasMessages:
                 _progress.OnCompleted(completed);
                 // A message that is passed over for its type also gets this record, although no handler has succeeded.
-                if (_context.Siblings.PassedOver == 0) _failures.OnSuccessElsewhere();
+                if (_context.Types.PassedOver == 0) _failures.OnSuccessElsewhere();
                 break;
             case WorkDeadLettered deadLettered when hasMessages:
                 _progress.OnDeadLettered(deadLettered, isOwn: false);
@@ -220,7 +216,7 @@ internal sealed partial class GroupMemberStateMachine
                 break;
             // A member that has not joined is still reading history, whose authors may be long gone.
             case TypesAnnounced announced when HasJoined:
-                _context.AddedTypes.OnAnnounced(author.Id, announced.Types);
+                _context.Types.OnAnnounced(author, announced.Types);
                 break;
             case MemberJoined or Groups.View or ViewAck:
                 _coordinator.OnProgress();
@@ -242,13 +238,13 @@ internal sealed partial class GroupMemberStateMachine
     /// Returns true if a message must be skipped although no checkpoint lists it as finished. That applies to dead
     /// letters, and to messages that an older release has already handled.
     /// </summary>
-    private bool TryDismiss(LogEntry entry)
+    private bool TryDismiss(LogEntry entry, MessageRoute? route)
     {
         var isAdopted = entry.Position < _adoptBefore;
         if (_deadLetters.Contains(entry.Id) || (isAdopted && _deadLetters.HasCopyOf(entry.Id)))
             _deadLetters.OnMessageFound(entry);
         else if (isAdopted) _progress.Adopt(entry.Id);
-        else return TryPassOver(entry);
+        else return TryPassOver(entry, route);
         return true;
     }
 
@@ -258,20 +254,19 @@ internal sealed partial class GroupMemberStateMachine
     /// </summary>
     private void PassOverQueuedSiblings()
     {
-        foreach (var item in _context.Queues.Items.Where(item => item is { IsSibling: true, IsHeld: false }).ToList())
-            if (_context.Siblings.TryPassOver()) _progress.Complete(item.Id, item.SequenceId);
+        var siblings = _context.Queues.Items.Where(item => item is { Route.IsSibling: true, IsHeld: false }).ToList();
+        foreach (var item in siblings)
+            if (_context.Types.TryPassOver()) _progress.Complete(item.Id, item.SequenceId);
     }
 
     /// <summary>
     /// Finishes a sibling without queueing it, so that it never waits for a busy or paused handler. A sibling is queued
     /// if a checkpoint cannot list it, if this member does not know the other members yet, or if a successor wants it.
     /// </summary>
-    private bool TryPassOver(LogEntry entry)
+    private bool TryPassOver(LogEntry entry, MessageRoute? route)
     {
-        if (!HasJoined || entry.SequenceId.Low == 0 || entry.Payload is not { } payload
-            || !_context.Driver.IsSibling(payload)
-            || _context.AddedTypes.MustHold(_context.Driver.UnhandledTypeOf(payload))
-            || !_context.Siblings.TryPassOver())
+        if (!HasJoined || entry.SequenceId.Low == 0 || route is not { IsSibling: true } || _context.Types.MustHold(route)
+            || !_context.Types.TryPassOver())
             return false;
         // The owner writes a completion record, because another node's copy of the message may have another number.
         if (_coordinator.Owned.Contains(PartitionSet.PartitionOf(PartitionSet.KeyHashOf(entry.Id))))

@@ -115,8 +115,8 @@ internal sealed partial class GroupMemberStateMachine
     /// <summary>Whether the member would keep messages that the driver passes to <see cref="OnPayloads"/>.</summary>
     public bool HasRoomForPayloads => _intake.HasRoomForPayloads;
 
-    /// <inheritdoc cref="SiblingMessagePolicy.PassedOver"/>
-    public long PassedOver => _context.Siblings.PassedOver;
+    /// <inheritdoc cref="MemberTypePolicy.PassedOver"/>
+    public long PassedOver => _context.Types.PassedOver;
 
     /// <inheritdoc cref="HandlerCallScheduler.Handled"/>
     public long Handled => _calls.Handled;
@@ -193,7 +193,7 @@ internal sealed partial class GroupMemberStateMachine
             if (_coordinator.Quorum is not null) StoreView();
             if (!_intake.IsSyncing && !_intake.IsReplaying) TickDeadLetters();
             if (!_coordinator.HasLeft) TickFailures();
-            if (!_coordinator.HasLeft && _context.AddedTypes.Tick(_mayOwnPartitions)) _coordinator.OnStandby();
+            if (!_coordinator.HasLeft && _context.Types.Tick(_mayOwnPartitions)) _coordinator.OnStandby();
             Postponed.PlaceOrderedMirrors();
             _calls.Tick();
             Postponed.Tick(View);

@@ -184,10 +184,10 @@ internal sealed class GroupStatusReporter(
         new(() => queues.UnreadableCount > 0 && !context.IsPaused, stallMs / 3,
             () => $"This member cannot decode {Plural.Count(queues.UnreadableCount, "message")}. Check the topic's "
                 + "codec and type.") { RepeatsWarning = true },
-        new(() => context.AddedTypes.IsWaiting && !context.IsPaused, stallMs,
+        new(() => context.Types.IsWaiting && !context.IsPaused, stallMs,
             () => "Messages wait for a member that also receives their type, but no such member takes work. Check "
                 + "that the updated instances start, and that they have the same OrderingKeyVersion and Quorum."),
-        new(() => context.Siblings.Conflict is not null, 0, () => context.Siblings.Conflict!),
+        new(() => context.Types.Conflict is not null, 0, () => context.Types.Conflict!),
         new(() => intake.IsWindowExhausted && !context.IsPaused, 0,
             () => $"No further messages are read, because {queues.Count} messages wait behind blocked ordering "
                 + "keys or members."),

@@ -21,14 +21,11 @@ internal interface IGroupDriver
     /// <summary>The types that the member's handlers receive, including their derived types.</summary>
     TypeSet Types => TypeSet.Empty;
 
-    /// <summary>Whether a message has a type that the member's handlers pass over.</summary>
-    bool IsSibling(object payload) => false;
-
-    /// <summary>The name of a message's type if it is a sibling or unknown; otherwise null.</summary>
-    string? UnhandledTypeOf(object payload) => null;
+    /// <summary>Decides what to do with a message's type. Returns null if the driver knows no types.</summary>
+    MessageRoute? RouteOf(object payload) => null;
 
     /// <summary>The hash of a message's ordering key; null if this program cannot decode the message.</summary>
-    ulong? KeyHashOf(object payload);
+    ulong? KeyHashOf(object payload, MessageRoute? route = null);
 
     /// <summary>Appends a record to the log, after all earlier ones.</summary>
     void Append(GroupMessage record);

@@ -1,4 +1,5 @@
 using FloodActors.Together.Groups;
+using FloodActors.Topics;
 
 namespace FloodActors.Together.Tests;
 
@@ -61,6 +62,9 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
     /// <summary>The number of messages that the member has loaded into its window so far.</summary>
     public int LoadedCount { get; private set; }
 
+    /// <summary>How often the member has asked for the route of a message.</summary>
+    public int RouteCount { get; private set; }
+
     public long UnixTimeMs => 1_800_000_000_000 + Now + ClockSkewMs;
 
     public IEnumerable<string> Problems =>
@@ -73,12 +77,15 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
 
     public TypeSet Types { get; init; } = TypeSet.Empty;
 
-    /// <summary>The name of every message's sibling type.</summary>
+    /// <summary>The name of every message's type. Without a <see cref="TypeName"/>, that type is unknown.</summary>
     public string? UnhandledType { get; init; }
 
-    public bool IsSibling(object payload) => TypeName is not null;
-
-    public string? UnhandledTypeOf(object payload) => UnhandledType;
+    public MessageRoute? RouteOf(object payload)
+    {
+        RouteCount++;
+        var outcome = TypeName is null ? TypeOutcome.Undecodable : TypeOutcome.PassOver;
+        return (TypeName ?? UnhandledType) is null ? MessageRoute.Plain : new(new TypeDecision(outcome, UnhandledType));
+    }
 
     public MessageId Publish(ulong keyHash = 0, long ageMs = 0)
     {
@@ -143,7 +150,7 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
     public void End(MessageHandlerInvocation call, HandlerCallOutcome outcome) =>
         Member.OnCallEnded(call, new HandlerCallResult(outcome));
 
-    public ulong? KeyHashOf(object payload)
+    public ulong? KeyHashOf(object payload, MessageRoute? route)
     {
         LoadedCount++;
         return (ulong)payload;

@@ -14,7 +14,8 @@ public sealed class UnfinishedMessageLoaderTests
     private readonly GroupContext _context = NewContext(new() { WindowSize = 8 });
     private readonly UnfinishedMessageLoader _intake;
 
-    public UnfinishedMessageLoaderTests() => _intake = new UnfinishedMessageLoader(_context, tryDismiss: _ => false);
+    public UnfinishedMessageLoaderTests() =>
+        _intake = new UnfinishedMessageLoader(_context, tryDismiss: (_, _) => false);
 
     [Fact]
     public void Message_is_not_queued_for_the_handler_until_the_log_has_been_read_to_its_end()

@@ -70,7 +70,7 @@ internal sealed class HandlerCallScheduler(
         if (_calls.Count > 0) Supervise();
         Queues.ReleaseDue(context.Now);
         var needsFlush = false;
-        while (HasRoom && !context.AddedTypes.IsYielding && NextReady() is { } item)
+        while (HasRoom && !context.Types.IsYielding && NextReady() is { } item)
         {
             var history = attempts.Find(item.Id);
             var runsAlone = history?.WasInterrupted == true;

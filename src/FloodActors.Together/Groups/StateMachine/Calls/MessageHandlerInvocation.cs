@@ -12,6 +12,9 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
     /// </summary>
     public object? Payload { get; } = item.Payload;
 
+    /// <summary>The <see cref="WorkItem.Route"/>. If it is null, the driver sets it once it has the message.</summary>
+    public MessageRoute? Route { get; set; } = item.Route;
+
     public int Attempt { get; } = attempt;
 
     public long FencingToken { get; } = fencingToken;
@@ -73,9 +76,6 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
 internal readonly record struct HandlerCallResult(
     HandlerCallOutcome Outcome, Exception? Error = null, long RetryAfterMs = 0)
 {
-    /// <inheritdoc cref="IGroupDriver.UnhandledTypeOf"/>
-    public string? UnhandledType { get; init; }
-
     public string Reason => Error?.Message ?? "";
 
     public bool CountsAsAttempt => Error is not RetryAfterException { CountsAsAttempt: false };

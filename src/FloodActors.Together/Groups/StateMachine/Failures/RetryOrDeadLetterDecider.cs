@@ -72,8 +72,8 @@ internal sealed class RetryOrDeadLetterDecider(
         if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
         if (item.IsClosed) return null;
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
-        item.UnhandledType = result.UnhandledType;
-        if (context.AddedTypes.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
+        item.Route ??= call.Route;
+        if (context.Types.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
         if (result.Outcome == HandlerCallOutcome.Sibling) return OnSibling(item);
         if (result.Outcome == HandlerCallOutcome.StoreFailed || (call.IsCancelled && call.TimedOutAt is null))
             return OnInconclusive(call, result);
@@ -91,7 +91,7 @@ internal sealed class RetryOrDeadLetterDecider(
         var isUnreadable = result is
             { Outcome: HandlerCallOutcome.Unreadable, Error: not UnreadableMessageException { IsCodecFailure: true } };
         if (!isRequested && !isUnreadable) failures.OnFailure(item.Id, history, reason);
-        if (isUnreadable && (result.UnhandledType is not { } type || context.AddedTypes.IsReceivedElsewhere(type)))
+        if (isUnreadable && (item.Route?.UnhandledType is not { } type || context.Types.IsReceivedElsewhere(type)))
             failures.OnLocalFailure(item.Id, history, reason);
 
         var hasSucceededSince = failures.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
@@ -161,8 +161,8 @@ internal sealed class RetryOrDeadLetterDecider(
     /// <summary>A sibling is neither a success nor a failure, because it says nothing about an outage.</summary>
     private long? OnSibling(WorkItem item)
     {
-        var reason = item.IsHeld ? AddedTypePolicy.SuccessorStopped : context.Siblings.Conflict;
-        if (!item.IsHeld && context.Siblings.TryPassOver()) progress.Complete(item.Id, item.SequenceId);
+        var reason = item.IsHeld ? MemberTypePolicy.SuccessorStopped : context.Types.Conflict;
+        if (!item.IsHeld && context.Types.TryPassOver()) progress.Complete(item.Id, item.SequenceId);
         else if (!TryDeadLetter(item, reason!, count: 1, error: null, mayBeOutage: false))
             return context.Now + StoreRetryMs;
         return null;
@@ -219,7 +219,7 @@ internal sealed class RetryOrDeadLetterDecider(
         var text = $"Message {item.Id} is dead-lettered after {Plural.Count(count, "attempt")}: {reason}";
         context.Driver.Report(new(GroupDiagnosticEventKind.DeadLettered, text, error)
         {
-            RepeatsWarning = item.UnhandledType is not null && error is UnreadableMessageException,
+            RepeatsWarning = item.Route?.UnhandledType is not null && error is UnreadableMessageException,
         });
         progress.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected);
         return true;

@@ -71,7 +71,7 @@ internal sealed record PeerSyncSnapshot(
 /// also wait until the initial sync with that peer has ended, because the sync includes the checkpoints. Old messages
 /// that a synced peer relays from a third node are recognised by their age, and wait until no more arrive.
 /// </remarks>
-internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntry, bool> tryDismiss)
+internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntry, MessageRoute?, bool> tryDismiss)
 {
     private const long MaxBufferBytes = 16 << 20;
     private const long MaxWindowPayloadBytes = 16 << 20;
@@ -86,6 +86,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     private readonly HashSet<ulong> _publishers = []; // the origins that have published to the group's topic
     private readonly Dictionary<string, (long FromPosition, long? LostAt)> _syncs = [];
     private readonly Dictionary<ulong, long> _lateAges = []; // by origin
+    private MessageRoute? _firstRoute; // of the buffer's first message, which may wait for room in the window
     private long _bufferBytes;
     private long _bufferedUpTo;
     private long _unbuffered; // the group's messages between _bufferedUpTo and Head
@@ -246,13 +247,15 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
             if (!context.Finished.Match(entry.Id, entry.SequenceId))
             {
                 if (!IsCompletionKnown(entry)) break;
-                if (!tryDismiss(entry) && context.Queues.Find(entry.Id) is null)
+                _firstRoute ??= context.Driver.RouteOf(entry.Payload!);
+                if (!tryDismiss(entry, _firstRoute) && context.Queues.Find(entry.Id) is null)
                 {
                     if (context.Queues.Count >= limit) break;
-                    Admit(entry);
+                    Admit(entry, _firstRoute, context.Driver.KeyHashOf(entry.Payload!, _firstRoute));
                 }
             }
             _bufferBytes -= _buffer.Dequeue().Size;
+            _firstRoute = null;
         }
         if (_isBacklogRequested || BacklogRequest is null) return;
         _isBacklogRequested = true;
@@ -264,8 +267,8 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         while (_relocated.TryPeek(out var next) && IsCompletionKnown(next.Entry))
         {
             var (entry, keyHash) = _relocated.Dequeue();
-            if (!context.Finished.Match(entry.Id, entry.SequenceId) && !tryDismiss(entry))
-                Relocate(context.Queues.Find(entry.Id) ?? Admit(entry, keyHash), entry);
+            if (!context.Finished.Match(entry.Id, entry.SequenceId) && !tryDismiss(entry, null))
+                Relocate(context.Queues.Find(entry.Id) ?? Admit(entry, route: null, keyHash), entry);
         }
     }
 
@@ -301,20 +304,20 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     /// <summary>Queues a message for delivery, unless it is queued already.</summary>
     public void Admit(in LogEntry entry)
     {
-        if (context.Queues.Find(entry.Id) is null) Admit(entry, context.Driver.KeyHashOf(entry.Payload!));
+        if (context.Queues.Find(entry.Id) is not null) return;
+        var route = context.Driver.RouteOf(entry.Payload!);
+        Admit(entry, route, context.Driver.KeyHashOf(entry.Payload!, route));
     }
 
-    private WorkItem Admit(in LogEntry entry, ulong? keyHash)
+    private WorkItem Admit(in LogEntry entry, MessageRoute? route, ulong? keyHash)
     {
-        var (queues, driver) = (context.Queues, context.Driver);
+        var queues = context.Queues;
         var item = new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))
         {
             SequenceId = entry.SequenceId, IsUnreadable = keyHash is null, AdmittedAt = context.Now,
-            ReceivedUnixMs = entry.StoredUnixMs, AppendedUnixMs = entry.AppendedUnixMs,
-            IsSibling = driver.TypeName is not null && entry.Payload is not null && driver.IsSibling(entry.Payload),
-            UnhandledType = entry.Payload is null ? null : driver.UnhandledTypeOf(entry.Payload),
+            ReceivedUnixMs = entry.StoredUnixMs, AppendedUnixMs = entry.AppendedUnixMs, Route = route,
         };
-        context.AddedTypes.TryHold(item);
+        context.Types.TryHold(item);
         // A message that is read ahead may wait for long, so it leaves room for the payloads that are needed sooner.
         var keepsPayload = queues.Count < context.Timeouts.WindowSize
             ? HasRoomForPayloads : queues.MayStart(item) && queues.PayloadBytes < MaxWindowPayloadBytes / 2;

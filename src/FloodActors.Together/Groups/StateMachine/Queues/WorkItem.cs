@@ -38,11 +38,8 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
     /// <summary>Whether this program cannot decode the message, and so does not know its ordering key.</summary>
     public bool IsUnreadable { get; init; }
 
-    /// <inheritdoc cref="IGroupDriver.IsSibling"/>
-    public bool IsSibling { get; init; }
-
-    /// <inheritdoc cref="IGroupDriver.UnhandledTypeOf"/>
-    public string? UnhandledType { get; set; }
+    /// <summary>The decision for the message's type. An item without a payload gets it from its first call.</summary>
+    public MessageRoute? Route { get; set; }
 
     /// <summary>Whether the message has waited for a member that receives its type. It is never passed over.</summary>
     public bool IsHeld { get; set; }

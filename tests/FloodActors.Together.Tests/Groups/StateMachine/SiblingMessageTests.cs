@@ -3,7 +3,7 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Tests;
 
 /// <summary>Tests when a member finishes messages of a sibling type, given the types of the other members.</summary>
-public sealed class SiblingMessagePolicyTests
+public sealed class SiblingMessageTests
 {
     private static readonly Member Other = new(2, "node2");
 
@@ -25,6 +25,17 @@ public sealed class SiblingMessagePolicyTests
 
         Assert.Empty(_group.Calls);
         Assert.Equal((0, warnings), (_group.Member.Status.Lag, _group.Events.Count));
+    }
+
+    [Theory, InlineData("refunded"), InlineData(null)]
+    public void Type_of_a_message_is_decided_once_even_if_the_message_is_retried(string? siblingsOf)
+    {
+        var group = new GroupMemberTestHarness
+        {
+            TypeName = siblingsOf, Handler = _ => new HandlerCallResult(HandlerCallOutcome.Failed),
+        }.Run(5_000);
+        for (var i = 0; i < 3; i++) group.Publish();
+        Assert.Equal(3, group.Run(10_000).RouteCount);
     }
 
     [Theory, InlineData(true), InlineData(false)]
@@ -49,7 +60,7 @@ public sealed class SiblingMessagePolicyTests
         Assert.Equal(isPassedOver ? 0 : 20, group.Run(5_000).Member.Status.Lag);
     }
 
-    [Theory, InlineData("paid"), InlineData(SiblingMessagePolicy.AnyType)]
+    [Theory, InlineData("paid"), InlineData(MemberTypePolicy.AnyType)]
     public void Siblings_are_dead_lettered_until_the_checkpoint_of_a_crashed_member_is_removed(string type)
     {
         _group.Member.OnMemberType(Other, type, isStopped: false);

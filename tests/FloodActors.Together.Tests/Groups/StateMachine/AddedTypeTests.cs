@@ -3,7 +3,7 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Tests;
 
 /// <summary>Tests a member of the type "placed" while another member adds the type "cancelled".</summary>
-public sealed class AddedTypePolicyTests
+public sealed class AddedTypeTests
 {
     private static readonly Member Successor = new(2, "node2");
     private static readonly TypeSet BothTypes = TypeSet.Of("placed", "cancelled");
@@ -11,7 +11,7 @@ public sealed class AddedTypePolicyTests
     private readonly GroupMemberTestHarness _group = new GroupMemberTestHarness
     {
         TypeName = "placed", Types = TypeSet.Of("placed"), UnhandledType = "cancelled",
-        Handler = _ => new HandlerCallResult(HandlerCallOutcome.Sibling) { UnhandledType = "cancelled" },
+        Handler = _ => new HandlerCallResult(HandlerCallOutcome.Sibling),
     }.Run(5_000);
 
     private GroupStatus Status => _group.Member.Status;
@@ -49,8 +49,8 @@ public sealed class AddedTypePolicyTests
         // The other member lacks the obsolete type, so it is no successor.
         var group = new GroupMemberTestHarness
         {
-            Types = TypeSet.Of("placed", "obsolete"),
-            Handler = _ => new HandlerCallResult(HandlerCallOutcome.Unreadable) { UnhandledType = "cancelled" },
+            Types = TypeSet.Of("placed", "obsolete"), UnhandledType = "cancelled",
+            Handler = _ => new HandlerCallResult(HandlerCallOutcome.Unreadable),
         };
         group.Member.OnMemberType(group.AddResponsiveMember(2), null, isStopped: false, TypeSet.Of("placed", known));
         group.Run(10_000);
@@ -80,7 +80,7 @@ public sealed class AddedTypePolicyTests
         _group.Receive(Successor, new TypesAnnounced(BothTypes));
         _group.Publish();
 
-        _group.Run(AddedTypePolicy.JoinTimeoutMs - 1_000);
+        _group.Run(MemberTypePolicy.JoinTimeoutMs - 1_000);
         Assert.Equal((1, 0), (Status.Lag, Status.DeadLetters));
         Assert.Contains("no such member takes work", Assert.Single(Status.Problems));
 
