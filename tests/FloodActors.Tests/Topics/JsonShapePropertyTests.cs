@@ -16,19 +16,28 @@ public sealed class JsonShapePropertyTests
 {
     private const int ShapeCount = 50;
 
+    /// <summary>The fewest shapes that source generation must support, and the fewest that it may refuse.</summary>
+    private const int MinOfEachKind = ShapeCount / 5;
+
     [Fact]
     [Trait("Tier", "Integration")]
     public void Value_of_a_generated_type_round_trips_completely_or_is_refused()
     {
         var seed = int.Parse(Environment.GetEnvironmentVariable("FLOOD_SHAPE_SEED") ?? "1");
         var generator = new TypeShapeGenerator(seed);
-        var shapes = Enumerable.Range(0, ShapeCount).Select(i => generator.NextObject(depth: i % 3)).ToList();
+        List<TypeShape> shapes = [];
+        while (shapes.Count < ShapeCount || shapes.Count(shape => shape.WithGenerator) < MinOfEachKind
+            || shapes.Count(shape => !shape.WithGenerator) < MinOfEachKind)
+            shapes.Add(generator.NextObject(depth: shapes.Count % 3));
+        // The source generator would give List<int>[] and List<int[]> one name, and then omit one of them (SYSLIB1031).
+        var attributes = generator.Types.Select(
+            (type, i) => $"[JsonSerializable(typeof({type}), TypeInfoPropertyName = \"Info{i}\")]");
         var assembly = Compile($$"""
             using System.Collections.Generic;
             using System.Collections.ObjectModel;
             using System.Text.Json.Serialization;
             {{generator.Declarations}}
-            {{string.Concat(generator.Types.Select(type => $"[JsonSerializable(typeof({type}))]"))}}
+            {{string.Concat(attributes)}}
             public partial class Context : JsonSerializerContext
             {
                 public static object[] Values => [{{string.Join(", ", shapes.Select(shape => shape.Value))}}];
@@ -50,7 +59,6 @@ public sealed class JsonShapePropertyTests
                 failures.Add($"{type} with source generation: {generated}");
         }
         Assert.True(failures.Count == 0, $"Seed {seed}:\n{string.Join('\n', failures)}\n{generator.Declarations}");
-        Assert.InRange(shapes.Count(shape => shape.WithGenerator), ShapeCount / 5, ShapeCount * 4 / 5);
     }
 
     private static string? FindFailure<T>(T value, JsonTypeInfo<T>? contract, bool isSupported)

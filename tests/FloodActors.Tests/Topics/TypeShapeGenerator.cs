@@ -44,8 +44,8 @@ internal sealed class TypeShapeGenerator(int seed)
     /// <summary>The declarations of all types that were generated so far.</summary>
     public StringBuilder Declarations { get; } = new();
 
-    /// <summary>The types that were declared so far.</summary>
-    public List<string> Types { get; } = [];
+    /// <summary>The types that were declared so far, and the collections that they use.</summary>
+    public HashSet<string> Types { get; } = [];
 
     /// <summary>Declares a type whose members nest up to the given depth.</summary>
     public TypeShape NextObject(int depth) => _random.Next(6) switch
@@ -77,6 +77,7 @@ internal sealed class TypeShapeGenerator(int seed)
                 $"new Dictionary<string, {inner.Type}> {{ [\"k\"] = {inner.Value}, [\"K\"] = {inner.Value} }}"),
             _ => (inner.Type, inner.Value),
         };
+        Types.Add(type);
         return inner with { Type = type, Value = value };
     }
 
@@ -118,6 +119,7 @@ internal sealed class TypeShapeGenerator(int seed)
                 var view = CollectionViews[_random.Next(CollectionViews.Length)];
                 code = $"private readonly {view.Field} _NAME = new(); public {view.Property} NAME => {view.Getter};";
                 (target, value) = ("_NAME", $"new(new TYPE[] {{ {value}, default }})");
+                Types.Add(view.Property.Replace("TYPE", member.Type));
                 withGenerator = view.IsSupported;
                 member = member with { WithReflection = member.WithReflection && view.IsSupported };
             }
@@ -139,7 +141,8 @@ internal sealed class TypeShapeGenerator(int seed)
 
     private string NewType()
     {
-        Types.Add($"Type{_names++}");
-        return Types[^1];
+        var name = $"Type{_names++}";
+        Types.Add(name);
+        return name;
     }
 }
