@@ -50,6 +50,8 @@ function groupTable(groups, isBrief = false) {
     cells: [
       [
         link(groupUrl(group), h("b", {}, group.name)), " ", !group.healthy && badge("bad", "unhealthy"),
+        group.passedOverByGuess > 0
+          && h("small", { class: "warn" }, `${count(group.passedOverByGuess, "message")} passed over on a guess`),
         !isBrief && group.pause && [
           h("small", { class: "soft" }, "Paused " + pausePeriod(group.pause)),
           h("small", { class: "bad" }, unpausedText(group)),

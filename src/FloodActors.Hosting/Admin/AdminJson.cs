@@ -28,7 +28,7 @@ internal sealed partial class AdminJson : JsonSerializerContext
                 one.Node, one.IsSelf, NameOf(one.State), one.Partitions, one.InFlight, one.Application)),
             group.Quorum is { } quorum ? new(quorum.HasMajority, quorum.Voters, quorum.MissingVoters) : null,
             group.IsHealthy, group.Problems, jobs?.RateOf(group), Time(group.OldestWaitingSince),
-            group.Pause is { } pause ? new(Time(pause.Since), Time(pause.Until)) : null)));
+            group.Pause is { } pause ? new(Time(pause.Since), Time(pause.Until)) : null, group.PassedOverByGuess)));
 
     public static void WritePauseResult(Utf8JsonWriter json, GroupPauseResult result)
     {
@@ -85,7 +85,8 @@ internal sealed record GroupJson(
     IEnumerable<MemberJson> Members, QuorumJson? Quorum, bool Healthy, IReadOnlyList<string> Problems,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] double? Rate,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] string? OldestWaiting,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PauseJson? Pause);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PauseJson? Pause,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] long PassedOverByGuess);
 
 internal sealed record PauseJson(string? Since, string? Until);
 

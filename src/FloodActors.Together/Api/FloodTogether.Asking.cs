@@ -141,8 +141,9 @@ public static partial class FloodTogether
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
         return await service.Responders.RegisterAsync(
-            name, async request =>
-                answers.Encode(await answer(questions.Decode(request.Body, request.Type)).ConfigureAwait(false), flood))
+            name, async request => answers.Encode(
+                await answer(questions.Decode(request.Body, request.Type, isQuestion: true)).ConfigureAwait(false),
+                flood))
             .ConfigureAwait(false);
     }
 

@@ -41,6 +41,12 @@ public sealed record GroupStatus(string Name, string? Topic)
     /// <summary>When the oldest unfinished message arrived or came due; null if none is due.</summary>
     internal DateTimeOffset? OldestWaitingSince { get; init; }
 
+    /// <summary>
+    /// The least number of messages that the group has passed over on a guess, although they may be meant for it. Every
+    /// member sees every message, so this is the highest count of any present or former member, and not their sum.
+    /// </summary>
+    internal long PassedOverByGuess { get; init; }
+
     /// <summary>The successful calls of all <see cref="Members"/>. The sum falls when a member leaves.</summary>
     internal long Handled => Members.Aggregate(0L, (sum, member) => sum + member.Handled);
 

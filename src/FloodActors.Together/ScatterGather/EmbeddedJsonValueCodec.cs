@@ -105,12 +105,15 @@ internal sealed class EmbeddedJsonValueCodec<T>
     }
 
     /// <summary>Decodes a value. A missing body stands for the JSON value <c>null</c>.</summary>
+    /// <param name="body">The JSON.</param>
+    /// <param name="type">The recorded type, or null.</param>
+    /// <param name="isQuestion">True if the value is for a handler, which must not get a sibling type.</param>
     /// <exception cref="JsonException">The JSON does not match the type.</exception>
-    public T Decode(byte[]? body, byte[]? type = null)
+    public T Decode(byte[]? body, byte[]? type = null, bool isQuestion = false)
     {
         body ??= "null"u8.ToArray();
         return _lossless is JsonCodec<T> codec
-            ? codec.Reader.Decode(body, MessageTypeName.Parse(type)) : _plain.Decode(body);
+            ? codec.Reader.Decode(body, MessageTypeName.Parse(type), hasOneType: !isQuestion) : _plain.Decode(body);
     }
 
     private sealed class PlainCodec(JsonTypeInfo<T> type) : IFloodCodec<T>

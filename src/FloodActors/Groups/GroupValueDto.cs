@@ -147,6 +147,10 @@ internal sealed record CheckpointDto(
     /// <summary>When the oldest unfinished message arrived or came due. Null if none is due.</summary>
     [JsonPropertyName("waitingSince")]
     public DateTimeOffset? OldestWaitingSince { get; init; }
+
+    /// <summary>The messages that the group has passed over on a guess, as far as the author knows.</summary>
+    [JsonPropertyName("guessed"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public long Guessed { get; init; }
 }
 
 /// <summary>A dead-lettered message with its payload. It is void once a checkpoint lists the message as finished.

@@ -28,6 +28,9 @@ internal static class JsonRoundTripValidator
     private const string Trimmed =
         "A member that was trimmed away is not found, and holds no value that could be lost.";
 
+    private const string ObjectCastHint =
+        "To publish a whole message as its runtime type, cast it to object, as in PublishAsync(topic, (object)value)";
+
     private const string AkkaCodecHint =
         "Unless the actor system is hardened, flood.Topic(name, FloodCodec.Akka<T>(system)) uses Akka's serializers, "
         + "which can send actor references, and several types in one topic";
@@ -73,7 +76,7 @@ internal static class JsonRoundTripValidator
         throw new NotSupportedException(
             $"{lost} would be lost, because the value is declared as {declared.Name}: add "
             + $"[JsonDerivedType(typeof({actual.Name}), \"{actual.Name}\")] to {declared.Name}, including the "
-            + $"discriminator, or declare the value as {actual.Name}. {AkkaCodecHint}.");
+            + $"discriminator, or declare the value as {actual.Name}. {ObjectCastHint}. {AkkaCodecHint}.");
     }
 
     /// <summary>Describes what a value loses if it is written as its base type; null if it loses nothing.</summary>
@@ -203,7 +206,8 @@ internal static class JsonRoundTripValidator
             if (type.IsAbstract)
                 return $"{path} is declared as {type.Name}, which has no instances; name the types that it can be with "
                     + $"[JsonDerivedType] on {type.Name}, each with a discriminator, as in "
-                    + $"[JsonDerivedType(typeof(Card), \"card\")]. {AkkaCodecHint}";
+                    + $"[JsonDerivedType(typeof(Card), \"card\")]. {(path == type.Name ? $"{ObjectCastHint}. " : "")}"
+                    + AkkaCodecHint;
             if (FindConstructorDefect(contract, path) is { } missing) return missing;
 
             var sent = contract.Properties.Where(IsSerialized).ToList();

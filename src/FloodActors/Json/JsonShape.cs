@@ -5,7 +5,7 @@ using System.Text.Json.Serialization.Metadata;
 namespace FloodActors.Topics;
 
 /// <summary>How well the top-level names of a JSON object match the members of a type.</summary>
-internal enum JsonFit
+internal enum JsonFit : byte
 {
     /// <summary>The object has an unknown name, or lacks a member without which the type cannot be created.</summary>
     None,

@@ -77,10 +77,12 @@ internal sealed class JsonValueReader<T>
     /// <summary>Deserializes a value that has no fallback, and that cannot be passed over.</summary>
     /// <param name="json">The value.</param>
     /// <param name="recorded">The type that the writer has recorded, or null.</param>
+    /// <param name="hasOneType">True for an answer. See <see cref="TypeRouter.WithoutGuess"/>.</param>
     /// <exception cref="JsonException">The value is invalid, or has another type.</exception>
-    public T Decode(ReadOnlySpan<byte> json, MessageTypeName? recorded = null)
+    public T Decode(ReadOnlySpan<byte> json, MessageTypeName? recorded = null, bool hasOneType = false)
     {
         var decision = TypeRouter.Decide(Router, recorded, json);
+        if (hasOneType && Router is not null) decision = Router.WithoutGuess(decision);
         return decision.Outcome == TypeOutcome.Deliver
             ? Decode(json, decision) : throw new JsonException(Router!.Explain(decision));
     }

@@ -6,6 +6,9 @@ internal interface IMessageTypeFilter
     /// <summary>The subscriber's type.</summary>
     Type Type { get; }
 
+    /// <summary>The family of <see cref="Type"/>, or null.</summary>
+    TypeFamily? Family { get; }
+
     /// <summary>
     /// The subscriber's type, followed by the types that discriminators tell apart from it. Empty unless the type is a
     /// JSON object with named members.

@@ -1,7 +1,7 @@
 namespace FloodActors.Topics;
 
 /// <summary>What a reader does with a message, given the message's type.</summary>
-internal enum TypeOutcome
+internal enum TypeOutcome : byte
 {
     Deliver,
 
@@ -13,7 +13,7 @@ internal enum TypeOutcome
 }
 
 /// <summary>A reason to warn of a decision that the application may not expect.</summary>
-internal enum TypeWarning
+internal enum TypeWarning : byte
 {
     None,
 
@@ -22,6 +22,15 @@ internal enum TypeWarning
 
     /// <summary>The reader gets a message without a type that fits another listed type too.</summary>
     AmbiguousMembers,
+
+    /// <summary>The reader passes over a message without a type, because its members fit another type.</summary>
+    UntypedPassedOver,
+
+    /// <summary>The reader passes over an unknown type whose members fit the reader's type exactly.</summary>
+    UnknownTypePassedOver,
+
+    /// <summary>A class without a family gets a recorded type. The warning is due at the second type.</summary>
+    Unrouted,
 }
 
 /// <summary>The result of <see cref="TypeRouter.Decide"/>. The default delivers a message as it is.</summary>
@@ -31,10 +40,16 @@ internal readonly record struct TypeDecision(TypeOutcome Outcome, string? TypeNa
 {
     public bool PassesOver => Outcome == TypeOutcome.PassOver;
 
+    /// <summary>False if the reader knows the message's type, or has no family and so reads every message.</summary>
+    public bool IsGuess { get; init; }
+
+    /// <summary>True for a guess that passes over a message that may be meant for the reader.</summary>
+    public bool MayLoseMessage => Warning is TypeWarning.UntypedPassedOver or TypeWarning.UnknownTypePassedOver;
+
     /// <summary>The type of the value to create; null for the reader's own type.</summary>
     public Type? ValueType { get; init; }
 
-    /// <summary>How well a message without a type fits the reader's type; null for other messages.</summary>
+    /// <summary>How well a message fits the reader's type, if it has no type or is refused on a guess.</summary>
     public JsonFit? Fit { get; init; }
 
     public TypeWarning Warning { get; init; }

@@ -34,12 +34,26 @@ internal sealed class TypeRouter(TypeFamily reader)
         return decision with { Recorded = recorded };
     }
 
+    /// <summary>
+    /// Revises a decision for a map or an answer. Those have one type, so they pass over only a type that the reader
+    /// knows. They refuse an unknown type only where other readers do, and only if its members differ.
+    /// </summary>
+    public TypeDecision WithoutGuess(in TypeDecision decision) => decision switch
+    {
+        { IsGuess: false } => decision,
+        { Warning: TypeWarning.UntypedPassedOver or TypeWarning.AmbiguousMembers } => default,
+        { PassesOver: true } or { Outcome: TypeOutcome.Undecodable, Fit: JsonFit.Exact } when !reader.Type.IsAbstract =>
+            Deliver(decision.TypeName!) with { Recorded = decision.Recorded },
+        _ => decision,
+    };
+
     /// <summary>Explains a decision other than <see cref="TypeOutcome.Deliver"/>.</summary>
     public string Explain(in TypeDecision decision)
     {
         var name = UntrustedTextSanitizer.Sanitize(decision.TypeName!, maxLength: 128);
         if (decision.Outcome == TypeOutcome.PassOver)
-            return $"The value has the type {reader.FindListed(name)?.Type.Name ?? name}, not {reader.Type.Name}.";
+            return $"The value {(decision.IsGuess ? "seems to have" : "has")} the type "
+                + $"{reader.FindListed(name)?.Type.Name ?? name}, not {reader.Type.Name}.";
         return $"The type '{name}' is unknown. List it on {reader.BaseName} with [JsonDerivedType]. To pass over "
             + "unknown types, add [JsonPolymorphic(IgnoreUnrecognizedTypeDiscriminators = true)] to "
             + $"{reader.BaseName}.";
@@ -77,8 +91,14 @@ internal sealed class TypeRouter(TypeFamily reader)
         // A discriminator in the JSON is part of the contract, so the reader must know it. If only the header has one,
         // two services may use different discriminators, so the class name counts too.
         var isInContract = inJson is not null && reader.Contract is not null;
-        return namesake is not null && (!isInContract || reader.ListingOf(namesake) is null)
-            ? DecideByType(namesake) : DecideForUnknownType(type, isRecorded, isInContract);
+        if (namesake is not null && (!isInContract || reader.ListingOf(namesake) is null))
+            return DecideByType(namesake);
+
+        var decision = DecideForUnknownType(type, isRecorded, isInContract);
+        if (decision is not { IsGuess: true, Outcome: not TypeOutcome.Deliver } || !FitsReader(type, inJson, json))
+            return decision;
+        var warning = decision.PassesOver ? TypeWarning.UnknownTypePassedOver : TypeWarning.None;
+        return decision with { Fit = JsonFit.Exact, Warning = warning };
     }
 
     private TypeDecision DecideByType(Type type, string? name = null)
@@ -93,17 +113,20 @@ internal sealed class TypeRouter(TypeFamily reader)
     private TypeDecision DecideForUnknownType(MessageTypeName type, bool isRecorded, bool isInContract)
     {
         var name = type.Discriminators.FirstOrDefault() ?? type.ClassName;
-        var passOver = new TypeDecision(TypeOutcome.PassOver, name);
-        var undecodable = reader.IgnoresUnknownTypes ? passOver : new(TypeOutcome.Undecodable, name);
+        var deliver = Deliver(name) with { IsGuess = true };
+        var passOver = deliver with { Outcome = TypeOutcome.PassOver };
+        var undecodable = reader.IgnoresUnknownTypes ? passOver : deliver with { Outcome = TypeOutcome.Undecodable };
         var mustKnowType = isInContract && !reader.IgnoresUnknownTypes;
 
-        // A type that derives from a known type follows the row of that type.
+        // A type that derives from a known type follows the row of that type. That is certain, unless the reader's type
+        // derives from the same type.
         var parent = type.Discriminators.Select(reader.FindListed).FirstOrDefault(one => one is not null)?.Type;
-        if (parent is not null && !reader.Accepts(parent)) return passOver;
+        if (parent is not null && !reader.Accepts(parent))
+            return passOver with { IsGuess = reader.Type.IsAssignableTo(parent) };
         if (parent is not null && parent.IsAssignableTo(reader.Type) && !mustKnowType) return Deliver(name, parent);
 
         // The application's own codec for a base type decides for itself.
-        if (reader.Contract is null && (reader.IsRoot || reader.Type.IsAbstract)) return Deliver(name);
+        if (reader.Contract is null && (reader.IsRoot || reader.Type.IsAbstract)) return deliver;
 
         // The columns of Paid, PaidByCard and Refunded: only a listed reader passes over a type that is not listed.
         if (!reader.IsRoot) return !type.IsListed && reader.Own is not null ? passOver : undecodable;
@@ -111,12 +134,27 @@ internal sealed class TypeRouter(TypeFamily reader)
         // The column of OrderEvent. A concrete base type reads the value as itself, unless System.Text.Json wrote a
         // discriminator that it would refuse.
         var isRefused = mustKnowType && isRecorded && !type.HasAddedDiscriminator;
-        return reader.Type.IsAbstract || isRefused ? undecodable : Deliver(name);
+        return reader.Type.IsAbstract || isRefused ? undecodable : deliver;
+    }
+
+    /// <summary>True if a message has exactly the members of the reader's type, apart from its discriminator.</summary>
+    private bool FitsReader(MessageTypeName type, JsonDiscriminator? inJson, ReadOnlySpan<byte> json)
+    {
+        if (ShapeOf(reader.Type) is not { } shape || JsonShape.NamesIn(json, reader.Options) is not { } names)
+            return false;
+        if (shape.FitOf(JsonShape.Normalize(names)) == JsonFit.Exact) return true;
+        // The writer's family may give the discriminator another name. It is then the first member.
+        if (inJson is null && JsonDiscriminator.Find(json, properties: null, reader.Options) is { } first
+            && (type.HasAddedDiscriminator || type.Discriminators.Contains(ListedType.TextOf(first.Value))))
+            inJson = first;
+        return inJson is { Property: not ['$', ..] and var property } && names.Remove(property)
+            && shape.FitOf(JsonShape.Normalize(names)) == JsonFit.Exact;
     }
 
     private TypeDecision DecideByMembers(ReadOnlySpan<byte> json)
     {
-        if (JsonShape.NamesIn(json, reader.Options) is not { } names) return new() { Fit = JsonFit.None };
+        if (JsonShape.NamesIn(json, reader.Options) is not { } names)
+            return new() { Fit = JsonFit.None, IsGuess = true };
         var key = string.Join('\0', names);
         if (_decisionsByNames.TryGetValue(key, out var decision)) return decision;
         decision = DecideByMembers(JsonShape.Normalize(names));
@@ -129,20 +167,23 @@ internal sealed class TypeRouter(TypeFamily reader)
     /// <summary>Passes over a message without a type if it fits another type exactly, and not the reader's.</summary>
     private TypeDecision DecideByMembers(HashSet<string> names)
     {
-        var delivered = new TypeDecision { Fit = FitOf(reader.Type) };
+        var delivered = new TypeDecision { Fit = FitOf(reader.Type), IsGuess = true };
         var others = reader.Listed.Where(one => !reader.Accepts(one.Type) && FitOf(one.Type) == JsonFit.Exact).ToList();
         if (others.Count == 0) return delivered;
         if (delivered.Fit == JsonFit.None
             && !reader.Listed.Any(one => reader.Accepts(one.Type) && FitOf(one.Type) != JsonFit.None))
-            return DecideByType(others[0].Type);
+            return DecideByType(others[0].Type) with { IsGuess = true, Warning = TypeWarning.UntypedPassedOver };
         // A derived type that only adds optional members is expected to fit the messages of its base type.
         return others.TrueForAll(one => one.Type.IsAssignableFrom(reader.Type))
             ? delivered : delivered with { Warning = TypeWarning.AmbiguousMembers };
 
-        JsonFit FitOf(Type type) => _shapes.GetOrAdd(type, ShapeOf)?.FitOf(names) ?? JsonFit.None;
+        JsonFit FitOf(Type type) => ShapeOf(type)?.FitOf(names) ?? JsonFit.None;
     }
 
-    private JsonShape? ShapeOf(Type type) => !type.IsAbstract
+    private JsonShape? ShapeOf(Type type) =>
+        _shapes.GetOrAdd(type, static (type, router) => router.CreateShape(type), this);
+
+    private JsonShape? CreateShape(Type type) => !type.IsAbstract
         && (type == reader.Contract?.Type ? reader.Contract : TypeFamilyResolver.ContractOf(type, reader.Options))
             is { Kind: JsonTypeInfoKind.Object } contract
         ? new JsonShape(contract) : null;

@@ -61,12 +61,21 @@ internal abstract partial class SubscriberDeliverySink
     {
         if (reader is null) return false;
         _decision = reader.Decide(message);
-        if (_decision.Warning != TypeWarning.None && (_typeWarnings ??= new()).IsDue(_decision))
-            _typeWarnings.Write(_log, _decision, message, DisplayName, reader.Type);
+        if (_decision.Warning != TypeWarning.None) WarnOfDecision(reader, message);
         if (!_decision.PassesOver) return false;
         _passedOver++;
         _countsAsHandled = false;
         return true;
+    }
+
+    private void WarnOfDecision(IMessageTypeFilter reader, FloodMessage message)
+    {
+        var warnings = _typeWarnings ??= new();
+        if (warnings.TryClaim(_decision)) warnings.Write(_log, _decision, message, HandlerName(), reader.Type);
+        else if (_decision.MayLoseMessage && warnings.TryClaimGuess(message.Topic))
+            TypeWarningLog.WriteGuess(_log, _decision, message.Topic, HandlerName(), reader.Family!);
+
+        string HandlerName() => Name is null ? DisplayName : $"{DisplayName} of the durable subscription '{Name}'";
     }
 
     /// <summary>Counts an undecodable message and notifies the subscriber.</summary>

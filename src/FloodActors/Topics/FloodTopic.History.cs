@@ -26,9 +26,17 @@ public sealed partial class FloodTopic<T>
         await foreach (var message in Flood.ReadAsync(range, cancellation).ConfigureAwait(false))
         {
             var decision = _reader.Decide(message);
+            if (decision.MayLoseMessage && Flood.StateOf<HistoryWarnings>().Log.TryClaimGuess(Name))
+                TypeWarningLog.WriteGuess(Flood.Log, decision, Name, nameof(ReadAsync), _reader.Family!);
             if (decision.PassesOver) continue;
             if (_reader.TryRead(message, decision, out var read, out var undecodable)) yield return read;
             else onUndecodable(undecodable);
         }
+    }
+
+    /// <summary>All reads of one type on a node count as one reader, because an application may poll.</summary>
+    private sealed class HistoryWarnings
+    {
+        public TypeWarningLog Log { get; } = new();
     }
 }

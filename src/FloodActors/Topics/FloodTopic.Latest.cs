@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using FloodActors.Actors;
 using FloodActors.Log;
 using FloodActors.Subscriptions;
 using FloodActors.Topics;
@@ -8,6 +9,9 @@ namespace FloodActors;
 /// <content>The latest value of each key.</content>
 public sealed partial class FloodTopic<T>
 {
+    private TopicMessageDecoder<T> MapReader =>
+        field ??= new(Codec, flood: Flood) { Fallback = Fallback, HasOneType = true };
+
     /// <summary>
     /// Returns a live dictionary of the latest value of each key. Waits for the initial sync
     /// (<see cref="Flood.WhenCaughtUpAsync"/>), so the dictionary is complete when it is returned.
@@ -23,13 +27,13 @@ public sealed partial class FloodTopic<T>
     [EditorBrowsable(EditorBrowsableState.Never)]
     public Task<FloodMap<T>> LatestMapAsync(
         Action<MessageUndecodable>? onUndecodable = null, CancellationToken cancellation = default) =>
-        OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, _reader, onUndecodable), cancellation);
+        OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, MapReader, onUndecodable), cancellation);
 
     /// <summary>Opens a map whose reads reflect every value that this node has accepted.</summary>
     internal Task<FloodMap<T>> OpenUpToDateMapAsync()
     {
         ThrowIfPattern("open a map on");
-        return OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, _reader, null) { Unapplied = new() }, default);
+        return OpenMapAsync(new ReplicatedMapUpdater<T>(Flood, Name, MapReader, null) { Unapplied = new() }, default);
     }
 
     /// <summary>Returns the latest value of a key on this node, or null if the key has no value.</summary>
@@ -39,8 +43,8 @@ public sealed partial class FloodTopic<T>
     {
         ArgumentNullException.ThrowIfNull(key);
         var message = await Flood.Invoke(node => node.State.Keys.LatestOf(Name, key)).ConfigureAwait(false);
-        if (message is null || _reader.Decide(message) is not { PassesOver: false } decision) return null;
-        return _reader.TryRead(message, decision, out var read, out var undecodable)
+        if (message is null || MapReader.Decide(message) is not { PassesOver: false } decision) return null;
+        return MapReader.TryRead(message, decision, out var read, out var undecodable)
             ? read : throw new UndecodablePayloadException(undecodable.Reason);
     }
 
@@ -61,9 +65,9 @@ public sealed partial class FloodTopic<T>
         var values = new List<TopicMessage<T>>();
         foreach (var message in await Flood.Invoke(node => node.State.Keys.Latest(Name)).ConfigureAwait(false))
         {
-            var decision = _reader.Decide(message);
+            var decision = MapReader.Decide(message);
             if (decision.PassesOver) continue;
-            if (_reader.TryRead(message, decision, out var read, out var undecodable)) values.Add(read);
+            if (MapReader.TryRead(message, decision, out var read, out var undecodable)) values.Add(read);
             else onUndecodable(undecodable);
         }
         return values;

@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Diagnostics;
 using System.Diagnostics.CodeAnalysis;
 using System.Text;
@@ -16,6 +17,9 @@ namespace FloodActors.Actors;
 internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removalsThrow = false, Flood? flood = null)
     : IMessageTypeFilter
 {
+    private static readonly bool IsApplicationClass = !typeof(T).IsAbstract
+        && !JsonRoundTripValidator.IsOfSystem(typeof(T)) && !typeof(T).IsAssignableTo(typeof(IEnumerable));
+
     private readonly TypeRouter? _router = TypeRouter.Of(codec);
 
     // A header that names this codec, and has neither a type nor a tombstone. Consecutive messages share their header.
@@ -26,21 +30,35 @@ internal sealed class TopicMessageDecoder<T>(IFloodCodec<T> codec, bool removals
     /// <summary>Whether a message that decodes as null is delivered, instead of being undecodable.</summary>
     public bool AllowsNull { get; init; }
 
+    /// <summary>Whether the values are those of a map. See <see cref="TypeRouter.WithoutGuess"/>.</summary>
+    public bool HasOneType { get; init; }
+
     /// <summary>The fallback of a registered codec, or else that of the codec's own options; or null.</summary>
     public CodecFallback<T>? Fallback { get; init => field = value ?? field; } = (codec as JsonCodec<T>)?.Fallback;
 
     public Type Type => typeof(T);
 
-    /// <summary>The family of <typeparamref name="T"/>, or null.</summary>
     public TypeFamily? Family => _router?.Family;
 
     public IReadOnlyList<Type> RelatedTypes => codec is JsonCodec<T> { IsObject: true }
         ? [typeof(T), .. Family?.Listed.Select(listed => listed.Type) ?? []] : [];
 
-    public TypeDecision Decide(FloodMessage message) => IsPlain(message) || message.IsRemoval ? default
-        : TypeRouter.Decide(
-            _router, MessageTypeName.Parse(MessageHeader.TypeOf(message.Header)),
-            _router is not null && message.Kind is PayloadKind.Json or PayloadKind.Text ? message.Body.Span : default);
+    /// <summary>False for a type that can hold any event, such as a dictionary, text or a JSON element.</summary>
+    private bool IsEventClass { get; } = codec is JsonCodec<T> json ? json.IsObject : IsApplicationClass;
+
+    public TypeDecision Decide(FloodMessage message)
+    {
+        if (IsPlain(message) || message.IsRemoval) return default;
+        var recorded = MessageTypeName.Parse(MessageHeader.TypeOf(message.Header));
+        if (_router is null)
+        {
+            var warning = recorded is not null && IsEventClass ? TypeWarning.Unrouted : TypeWarning.None;
+            return new TypeDecision { Recorded = recorded, Warning = warning };
+        }
+        var json = message.Kind is PayloadKind.Json or PayloadKind.Text ? message.Body.Span : default;
+        var decision = TypeRouter.Decide(_router, recorded, json);
+        return HasOneType ? _router.WithoutGuess(decision) : decision;
+    }
 
     /// <summary>Decodes a message, or reports why it is undecodable.</summary>
     public bool TryRead(

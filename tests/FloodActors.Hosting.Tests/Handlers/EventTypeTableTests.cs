@@ -58,9 +58,17 @@ public sealed class EventTypeTableTests : EventTypeTest
 
         await Eventually.HoldsAsync(HaveAllFinishedAsync, "every reader has finished");
         Assert.All(_readers, reader => Assert.Equal(
-            Table.Skip(1).Select(row => $"{row[0]}: {row[Array.IndexOf(Table[0], reader.Column)]}"),
+            Table.Skip(1).Select(row => $"{row[0]}: {Expected(row, reader.Form, reader.Column)}"),
             Table.Index().Skip(1).Select(row =>
                 $"{row.Item[0]}: {_outcomes.GetValueOrDefault((reader.Form, reader.Column, row.Index), PassOver)}")));
+    }
+
+    /// <summary>A map reads what other readers pass over on a guess, as the text below the table says.</summary>
+    private static string Expected(string[] row, string form, string column)
+    {
+        var cell = row[Array.IndexOf(Table[0], column)];
+        var isGuess = row[0] == "Refunded" || row[0].StartsWith("No type", StringComparison.Ordinal);
+        return form == "map" && cell == PassOver && isGuess ? Deliver : cell;
     }
 
     private static void RegisterCodecs(IServiceCollection services) => services

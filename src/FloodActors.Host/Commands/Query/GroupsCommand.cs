@@ -59,6 +59,9 @@ internal static class GroupsCommand
                 + (missing.Count > 0 ? $"; missing: {string.Join(", ", missing)}" : "");
         }
         foreach (var problem in Texts(group, "problems")) yield return $"  problem  {problem}";
+        if (group.TryGetProperty("passedOverByGuess", out _))
+            yield return $"  guessed  {Count(group, "passedOverByGuess", "message")} passed over on a guess; "
+                + "the members' logs name the types";
         if (PauseOf(group) is { } pause) yield return $"  paused   {pause}";
         if (Time(group, "oldestWaiting") is { } oldest) yield return $"  oldest   waiting since {oldest}";
         if (group.TryGetProperty("rate", out var rate) && rate.GetDouble() > 0) yield return $"  handled  {rate}/s";

@@ -43,6 +43,11 @@ internal abstract class GroupHandler : IDisposable
     /// <summary>Decides whether the member receives a message, and warns of an unexpected decision.</summary>
     public virtual MessageRoute RouteOf(FloodMessage message) => MessageRoute.Plain;
 
+    /// <inheritdoc cref="IGroupDriver.WarnOfGuess"/>
+    public virtual void WarnOfGuess(MessageRoute route, string topic)
+    {
+    }
+
     /// <inheritdoc cref="IGroupDriver.KeyHashOf"/>
     public virtual ulong? KeyHashOf(FloodMessage message, MessageRoute route) => null;
 

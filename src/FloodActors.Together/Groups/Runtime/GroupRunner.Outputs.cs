@@ -60,6 +60,8 @@ internal sealed partial class GroupRunner : IGroupDriver
 
     MessageRoute IGroupDriver.RouteOf(object payload) => _handler.RouteOf((FloodMessage)payload);
 
+    void IGroupDriver.WarnOfGuess(MessageRoute route) => _handler.WarnOfGuess(route, _definition.Topic!);
+
     ulong? IGroupDriver.KeyHashOf(object payload, MessageRoute? route) =>
         _handler.KeyHashOf((FloodMessage)payload, route ?? _handler.RouteOf((FloodMessage)payload));
 
@@ -91,7 +93,7 @@ internal sealed partial class GroupRunner : IGroupDriver
             _definition.Voters, status.Problems)
         {
             StartFrom = _handler.StartFrom == default ? null : _handler.StartFrom, DueUnixMs = status.DueUnixMs,
-            TypeName = _handler.TypeName, Types = _handler.Types.Encode(),
+            TypeName = _handler.TypeName, Types = _handler.Types.Encode(), Guessed = status.PassedOverByGuess,
             Handled = _member.Handled, Failed = _member.Failed, OldestWaitingSince = status.OldestWaitingSince,
         };
         var key = ConsumerGroupKeyFormat.Checkpoint(_definition.KeyHash, _self.Id);

@@ -98,6 +98,7 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
             OldestWaitingSince = oldest,
             InFlight = members.Sum(one => one.InFlight),
             DeadLetters = DeadLetters.Count(),
+            PassedOverByGuess = Checkpoints.Select(one => one.Guessed).Append(0).Max(),
             Members = members,
             Quorum = latest is { Voters: { Count: > 0 } voters }
                 ? new QuorumStatus(voters, [.. voters.Except(members.Select(one => one.Node))]) : null,

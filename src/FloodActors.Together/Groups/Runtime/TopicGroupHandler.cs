@@ -10,8 +10,7 @@ namespace FloodActors.Together.Groups;
 
 /// <summary>A handler that consumes one type of a topic.</summary>
 /// <param name="reader">Selects the messages of the type.</param>
-/// <param name="family">The type's family, or null.</param>
-internal abstract class TopicGroupHandler(IMessageTypeFilter reader, TypeFamily? family) : GroupHandler
+internal abstract class TopicGroupHandler(IMessageTypeFilter reader) : GroupHandler
 {
     private readonly TypeWarningLog _typeWarnings = new();
 
@@ -20,7 +19,7 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader, TypeFamily?
 
     public Type Type => reader.Type;
 
-    public TypeFamily? Family { get; } = family;
+    public TypeFamily? Family => reader.Family;
 
     /// <summary>The names of the types that the handler receives; empty without a family.</summary>
     public IEnumerable<string> ReceivedTypes => Family is not { } known ? []
@@ -34,7 +33,7 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader, TypeFamily?
     /// <c>*</c> unless the codec is a built-in JSON codec, and a base type lists discriminators under a name that is
     /// not also a JSON property of the type.
     /// </summary>
-    public override string TypeName { get; } = family is { Contract: not null }
+    public override string TypeName { get; } = reader.Family is { Contract: not null } family
         && family.Listed.Any(one => one.Base != family.Type && !family.HasMemberNamed(one.Property))
             ? family.Own?.Discriminator ?? family.Type.Name : MemberTypePolicy.AnyType;
 
@@ -51,12 +50,15 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader, TypeFamily?
         return SharedRoute(decision, handler: 0);
     }
 
+    public override void WarnOfGuess(MessageRoute route, string topic) =>
+        TypeWarningLog.WriteGuess(Log, route.Decision, topic, $"{Name} of the group '{Group}'", Family!);
+
     /// <summary>Decides without a warning, because another handler of the member may get the message.</summary>
     public TypeDecision DecideSilently(FloodMessage message) => reader.Decide(message);
 
     public void WarnOf(in TypeDecision decision, FloodMessage message)
     {
-        if (_typeWarnings.IsDue(decision)) _typeWarnings.Write(Log, decision, message, Name, Type);
+        if (_typeWarnings.TryClaim(decision)) _typeWarnings.Write(Log, decision, message, Name, Type);
     }
 }
 
@@ -74,7 +76,7 @@ internal abstract class DecodingGroupHandler<T> : TopicGroupHandler
         (_orderingKey, StartFrom) = (orderingKey, startFrom);
 
     private DecodingGroupHandler(FloodTopic<T> topic, TopicMessageDecoder<T> decoder)
-        : base(decoder, decoder.Family) => (_topic, _decoder) = (topic, decoder);
+        : base(decoder) => (_topic, _decoder) = (topic, decoder);
 
     public override DateTimeOffset StartFrom { get; }
 

@@ -50,6 +50,16 @@ internal sealed class TypeDispatchingHandler : GroupHandler
         return SharedRoute(decision, handler);
     }
 
+    public override void WarnOfGuess(MessageRoute route, string topic)
+    {
+        // A message without a type may be meant for any of the handlers.
+        var handlers =
+            route.Decision.Warning == TypeWarning.UntypedPassedOver ? _handlers : [_handlers[route.Handler!.Value]];
+        TypeWarningLog.WriteGuess(
+            _log, route.Decision, topic, $"{NamesOf(handlers)} of the group '{_group}'",
+            [.. handlers.Select(one => one.Family!)]);
+    }
+
     public override ulong? KeyHashOf(FloodMessage message, MessageRoute route) =>
         route.Handler is { } index ? _handlers[index].KeyHashOf(message, route) : null;
 
@@ -60,10 +70,12 @@ internal sealed class TypeDispatchingHandler : GroupHandler
         var error = new UnreadableMessageException(
             "The message records no type, and its members do not identify one of the group's handlers. Publish it "
             + "again with a listed type, or set StartFrom to skip the earlier messages.");
-        var names = string.Join(" or ", _handlers.Select(one => one.Name).Distinct());
-        _undecodable.Write(_log, names, _group, message!, error, hasUnknownType: false);
+        _undecodable.Write(_log, NamesOf(_handlers), _group, message!, error, hasUnknownType: false);
         throw error;
     }
+
+    private static string NamesOf(TopicGroupHandler[] handlers) =>
+        string.Join(" or ", handlers.Select(one => one.Name).Distinct());
 
     private static bool AreRelated(TypeFamily? first, TypeFamily? second) => first is not null && second is not null
         && first.Listed.Select(one => one.Base).Intersect(second.Listed.Select(one => one.Base)).Any();
@@ -83,7 +95,8 @@ internal sealed class TypeDispatchingHandler : GroupHandler
             if (decision.ValueType is not null) return (handler, decision);
             if (decision.Outcome == TypeOutcome.Deliver) (candidates ??= []).Add((handler, decision));
             else if (refusal.Handler is null || decision.Outcome == TypeOutcome.Undecodable
-                || decision.Warning != TypeWarning.None)
+                || decision.Warning == TypeWarning.BaseTypePassedOver
+                || (decision.MayLoseMessage && refusal.Decision is { PassesOver: true, Warning: TypeWarning.None }))
                 refusal = (handler, decision);
         }
         if (candidates is null) return refusal;

@@ -166,6 +166,9 @@ internal sealed partial class GroupMemberStateMachine
     public void OnMemberType(Member member, string? type, bool isStopped, TypeSet? types = null) =>
         _context.Types.OnCheckpoint(member, type, isStopped, types ?? TypeSet.Empty);
 
+    /// <inheritdoc cref="MemberTypePolicy.OnGuessCount"/>
+    public void OnGuessCount(long count) => _context.Types.OnGuessCount(count);
+
     /// <summary>Receives the progress that the group had when it was deleted.</summary>
     public void OnDeletedProgress(MessageIdRangeSet finished) => _progress.OnCheckpoint(finished);
 
@@ -256,7 +259,7 @@ internal sealed partial class GroupMemberStateMachine
     {
         var siblings = _context.Queues.Items.Where(item => item is { Route.IsSibling: true, IsHeld: false }).ToList();
         foreach (var item in siblings)
-            if (_context.Types.TryPassOver()) _progress.Complete(item.Id, item.SequenceId);
+            if (_context.Types.TryPassOver(item.Route)) _progress.Complete(item.Id, item.SequenceId);
     }
 
     /// <summary>
@@ -265,8 +268,8 @@ internal sealed partial class GroupMemberStateMachine
     /// </summary>
     private bool TryPassOver(LogEntry entry, MessageRoute? route)
     {
-        if (!HasJoined || entry.SequenceId.Low == 0 || route is not { IsSibling: true } || _context.Types.MustHold(route)
-            || !_context.Types.TryPassOver())
+        if (!HasJoined || entry.SequenceId.Low == 0 || route is not { IsSibling: true }
+            || _context.Types.MustHold(route) || !_context.Types.TryPassOver(route))
             return false;
         // The owner writes a completion record, because another node's copy of the message may have another number.
         if (_coordinator.Owned.Contains(PartitionSet.PartitionOf(PartitionSet.KeyHashOf(entry.Id))))

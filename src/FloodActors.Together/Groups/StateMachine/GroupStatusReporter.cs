@@ -91,6 +91,7 @@ internal sealed class GroupStatusReporter(
             OldestWaitingSince = lag > 0 ? FindOldestWaiting() : null,
             InFlight = calls.Count,
             DeadLetters = deadLetters.Count,
+            PassedOverByGuess = context.Types.PassedOverByGuess,
             DueUnixMs = postponed.DueUnixMs,
             Members = members,
             Quorum = coordinator.Quorum is null ? null : new QuorumStatus(definition.Voters, MissingVoters),

@@ -24,6 +24,11 @@ internal interface IGroupDriver
     /// <summary>Decides what to do with a message's type. Returns null if the driver knows no types.</summary>
     MessageRoute? RouteOf(object payload) => null;
 
+    /// <summary>Logs that the member has passed over a message on a guess. Called at most once.</summary>
+    void WarnOfGuess(MessageRoute route)
+    {
+    }
+
     /// <summary>The hash of a message's ordering key; null if this program cannot decode the message.</summary>
     ulong? KeyHashOf(object payload, MessageRoute? route = null);
 

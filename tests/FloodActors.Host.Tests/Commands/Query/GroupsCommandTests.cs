@@ -73,6 +73,15 @@ public sealed class GroupsCommandTests
     }
 
     [Fact]
+    public void Groups_command_shows_the_messages_that_were_passed_over_on_a_guess()
+    {
+        var json = JsonElement.Parse($$"""[{"passedOverByGuess":1200,{{JsonOf(Groups)[0].GetRawText()[1..]}}]""");
+        Assert.Contains(
+            "  guessed  1,200 messages passed over on a guess; the members' logs name the types",
+            GroupsCommand.LinesOf(json));
+    }
+
+    [Fact]
     public async Task Groups_command_shows_the_dead_letter_count_and_counts_lag_only_for_the_topic_of_the_group()
     {
         using var cli = new InProcessCli();

@@ -162,7 +162,7 @@ internal sealed class RetryOrDeadLetterDecider(
     private long? OnSibling(WorkItem item)
     {
         var reason = item.IsHeld ? MemberTypePolicy.SuccessorStopped : context.Types.Conflict;
-        if (!item.IsHeld && context.Types.TryPassOver()) progress.Complete(item.Id, item.SequenceId);
+        if (!item.IsHeld && context.Types.TryPassOver(item.Route)) progress.Complete(item.Id, item.SequenceId);
         else if (!TryDeadLetter(item, reason!, count: 1, error: null, mayBeOutage: false))
             return context.Now + StoreRetryMs;
         return null;

@@ -97,6 +97,7 @@ internal sealed class CheckpointPublisher(
         return progress.HasOwnProgress || context.Now - progress.UncoveredSince >= spacing + (2 * interval)
             || status.InFlight != written.InFlight || status.Lag < written.Lag || status.DueUnixMs != written.DueUnixMs
             || (status.Lag > written.Lag && hasOwnWork) || OwnFailures(status) != OwnFailures(written)
+            || status.PassedOverByGuess != written.PassedOverByGuess
             || (status.OldestWaitingSince != written.OldestWaitingSince
                 && (hasOwnWork || written.OldestWaitingSince is not null));
 

@@ -42,6 +42,7 @@ internal sealed class MemberTypePolicy(GroupContext context)
     private bool _hasWarnedOfStopped;
     private bool _hasWarnedOfUnknown;
     private bool _hasWarnedOfSuccessor;
+    private bool _hasWarnedOfGuess;
 
     private enum Relation
     {
@@ -59,6 +60,9 @@ internal sealed class MemberTypePolicy(GroupContext context)
 
     /// <summary>The number of messages that this member has passed over.</summary>
     public long PassedOver { get; private set; }
+
+    /// <inheritdoc cref="GroupStatus.PassedOverByGuess"/>
+    public long PassedOverByGuess { get; private set; }
 
     /// <summary>Whether this member leaves its partitions to a successor, and starts no calls.</summary>
     public bool IsYielding { get; private set; }
@@ -109,13 +113,21 @@ internal sealed class MemberTypePolicy(GroupContext context)
     }
 
     /// <summary>Returns whether the caller may finish a sibling without a handler call.</summary>
-    public bool TryPassOver()
+    public bool TryPassOver(MessageRoute? route)
     {
         if (Conflict is not null) return false;
         if (_hasMemberOfUnknownType) WarnOfUnknownType();
         PassedOver++;
+        if (route is not { Decision.MayLoseMessage: true }) return true;
+        // The warning waits until now, because a message that is held for a successor is not lost.
+        if (!_hasWarnedOfGuess) context.Driver.WarnOfGuess(route);
+        _hasWarnedOfGuess = true;
+        PassedOverByGuess++;
         return true;
     }
+
+    /// <summary>Continues from a checkpoint's count, whose messages that checkpoint also lists as finished.</summary>
+    public void OnGuessCount(long count) => PassedOverByGuess = Math.Max(PassedOverByGuess, count);
 
     /// <summary>Whether any member with a checkpoint receives a type, even one that is no successor.</summary>
     public bool IsReceivedElsewhere(string type) =>
