@@ -76,7 +76,7 @@ public sealed partial class ExampleTests
 
     public static TheoryData<string> Pages =>
     [
-        .. MarkdownPageReader.Pages().Except([TutorialTests.Page, .. s_callers.Keys])
+        .. MarkdownPageReader.Pages().Except([TutorialTests.Page, SeveralServicesGuideTests.Page, .. s_callers.Keys])
             .Where(page => BlocksToRun(page).Any(block => block.Language == "csharp")),
     ];
 

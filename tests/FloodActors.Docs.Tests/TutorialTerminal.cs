@@ -32,5 +32,12 @@ internal sealed class TutorialTerminal : IAsyncDisposable
         Assert.True(await SucceedsAsync(), Output);
     }
 
+    /// <summary>Ends the process as <c>kill -9</c> does.</summary>
+    public Task KillAsync()
+    {
+        _process.Kill();
+        return _process.WaitForExitAsync();
+    }
+
     public ValueTask DisposeAsync() => _process.DisposeAsync();
 }

@@ -21,7 +21,7 @@ internal sealed class TutorialWorkspace : IDisposable
     public void WriteSettings(string json) =>
         File.WriteAllText(_folder.PathOf("appsettings.json"), json);
 
-    public void BuildService(string program) => Build("Orders", [program, ExampleCompiler.WebSdk]);
+    public void BuildService(string program, string name = "Orders") => Build(name, [program, ExampleCompiler.WebSdk]);
 
     /// <summary>Builds a program that runs the test, with the implicit usings of <c>dotnet new xunit</c>.</summary>
     public void BuildTest(string test) => Build("Orders.Tests", [test, """
