@@ -54,8 +54,8 @@ public static class FloodHandlerHosting
                 Action<FloodEvent> notify = loss => NotifyInScope(provider, typeof(THandler), loss);
                 registered = registered with { OnMessagesLost = notify + registered.OnMessagesLost };
             }
-            var subscription = await TopicOf<T>(provider, node, topic).SubscribeAsync(
-                context => HandleInScopeAsync<THandler, T>(provider, context, group: null), registered, cancellation)
+            var handler = PipelineOf<THandler, T>(provider, flood, group: null, registered.DurableName);
+            var subscription = await TopicOf<T>(provider, node, topic).SubscribeAsync(handler, registered, cancellation)
                 .ConfigureAwait(false);
             return subscription.DrainAsync;
         }
@@ -93,7 +93,7 @@ public static class FloodHandlerHosting
         });
 
         TopicGroupHandler CreateHandler(IServiceProvider provider, Flood node) => options.ToHandler(
-            TopicOf<T>(provider, node, topic), context => HandleInScopeAsync<THandler, T>(provider, context, group));
+            TopicOf<T>(provider, node, topic), PipelineOf<THandler, T>(provider, flood, group, group));
 
         Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken _)
         {
@@ -183,14 +183,25 @@ public static class FloodHandlerHosting
         }
     }
 
+    private static Func<MessageContext<T>, Task> PipelineOf<THandler, T>(
+        IServiceProvider provider, string flood, string? group, string? durableName)
+        where THandler : IFloodHandler<T>
+    {
+        var inbox = durableName is null
+            ? null : provider.GetServices<IHandlerInbox>().FirstOrDefault(one => one.Covers(flood, durableName));
+        return context => HandleInScopeAsync<THandler, T>(provider, context, group, inbox, durableName);
+    }
+
     private static async Task HandleInScopeAsync<THandler, T>(
-        IServiceProvider provider, MessageContext<T> context, string? group)
+        IServiceProvider provider, MessageContext<T> context, string? group, IHandlerInbox? inbox, string? durableName)
         where THandler : IFloodHandler<T>
     {
         var scope = provider.CreateAsyncScope();
         await using (scope.ConfigureAwait(false))
         {
-            var call = () => scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(context);
+            var handle = () => scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(context);
+            var call = inbox is null ? handle : () =>
+                inbox.HandleAsync(scope.ServiceProvider, durableName!, context.Message, handle, context.Cancellation);
             MessageContext<T>? described = null;
             foreach (var filter in scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Reverse())
             {

@@ -2,18 +2,12 @@ using System.Data.Common;
 using System.Diagnostics;
 using System.Text;
 using Microsoft.EntityFrameworkCore;
-using Microsoft.EntityFrameworkCore.Infrastructure;
-using Microsoft.EntityFrameworkCore.Storage;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Logging.Abstractions;
 
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The relay's access to the database, in a scope of its own.</summary>
-/// <remarks>
-/// If possible, the statements run on a second instance of the application's context, which shares the first one's
-/// connection but neither logs nor retries. EF Core would otherwise log every poll, and every attempt in an outage.
-/// </remarks>
+/// <remarks>If possible, the statements run on a <see cref="QuietContext"/>.</remarks>
 internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application, DbContext? quiet) : IAsyncDisposable
 {
     /// <summary>A measurement reads only this many of the oldest rows, so that a large backlog adds no cost.</summary>
@@ -50,7 +44,7 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         {
             var application = scope.ServiceProvider.GetRequiredService<TContext>();
             ThrowIfMissing(application);
-            return new OutboxTable(scope, application, CreateQuietContext(scope.ServiceProvider, application));
+            return new OutboxTable(scope, application, QuietContext.TryCreate(scope.ServiceProvider, application));
         }
         catch
         {
@@ -163,35 +157,6 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     {
         await using (scope.ConfigureAwait(false))
             if (quiet is not null) await quiet.DisposeAsync().ConfigureAwait(false);
-    }
-
-    /// <summary>Returns null if the context cannot be created from its registered options.</summary>
-    private static DbContext? CreateQuietContext(IServiceProvider scope, DbContext application)
-    {
-        var type = application.GetType();
-        // EF Core allows no other logger factory if the application supplies the internal services.
-        if (scope.GetService(typeof(DbContextOptions<>).MakeGenericType(type)) is not DbContextOptions options
-            || options.FindExtension<CoreOptionsExtension>() is not { InternalServiceProvider: null } core)
-            return null;
-        options = options.WithExtension(
-            core.WithModel(application.Model).WithLoggerFactory(NullLoggerFactory.Instance).WithDbContextLogger(null));
-        if (options.Extensions.OfType<RelationalOptionsExtension>().FirstOrDefault() is { } relational)
-            options = options.WithExtension(
-                relational.WithExecutionStrategyFactory(services => new NonRetryingExecutionStrategy(services)));
-        DbContext? quiet = null;
-        try
-        {
-            quiet = (DbContext)ActivatorUtilities.CreateInstance(scope, type, options);
-            quiet.Database.SetDbConnection(application.Database.GetDbConnection());
-            return quiet;
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            // The context takes no options, or needs something that only the application's factory supplies. The
-            // first instance works all the same.
-            quiet?.Dispose();
-            return null;
-        }
     }
 
     /// <summary>

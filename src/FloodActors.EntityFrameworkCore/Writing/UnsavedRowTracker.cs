@@ -53,6 +53,14 @@ internal sealed class UnsavedRowTracker
         if (Trackers.TryGetValue(context, out var tracker)) tracker.EndAttempt();
     }
 
+    /// <summary>Called when an inbox has discarded the context's changes, whose rows are then no mistake.</summary>
+    public static void OnChangesDiscarded(DbContext context)
+    {
+        if (!Trackers.TryGetValue(context, out var tracker)) return;
+        tracker.EndAttempt();
+        tracker._failedAttempts.Clear();
+    }
+
     public void Add(OutboxCall call)
     {
         var transaction = _context.Database.CurrentTransaction ?? (object?)Transaction.Current;

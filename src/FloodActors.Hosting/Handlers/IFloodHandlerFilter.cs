@@ -4,14 +4,15 @@ namespace FloodActors.Hosting;
 /// Runs around every attempt of a handler class. The filter is resolved from the attempt's scope before the handler is
 /// created, so it can prepare the handler's scoped services, for example by selecting a tenant from a header.
 /// </summary>
-/// <remarks>If several filters are registered, the first one is outermost.</remarks>
+/// <remarks>
+/// If several filters are registered, the first one is outermost. An inbox's transaction is inside all filters.
+/// </remarks>
 /// <example><code>builder.Services.AddScoped&lt;IFloodHandlerFilter, TenantFilter&gt;();</code></example>
 public interface IFloodHandlerFilter
 {
     /// <summary>Filters one attempt. An exception counts as a failed attempt.</summary>
     /// <param name="context">
-    /// The message. Each group and each handler gets it, so an inbox must include <see cref="MessageContext{T}.Group"/>
-    /// and <see cref="MessageContext{T}.HandlerType"/> in its key.
+    /// The message, with its <see cref="MessageContext{T}.Group"/> and <see cref="MessageContext{T}.HandlerType"/>.
     /// </param>
     /// <param name="handler">Creates and calls the handler. Without this call, the message counts as handled.</param>
     /// <typeparam name="T">The type of the topic's values.</typeparam>

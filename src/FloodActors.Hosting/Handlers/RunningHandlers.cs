@@ -112,6 +112,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         {
             Flood flood;
             lock (_gate) flood = (_floods ??= Prepare())[registration];
+            foreach (var inbox in services.GetServices<IHandlerInbox>()) await inbox.CheckAsync().ConfigureAwait(false);
             var scope = services.CreateAsyncScope();
             await using (scope.ConfigureAwait(false))
             {

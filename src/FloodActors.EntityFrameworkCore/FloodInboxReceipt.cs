@@ -1,0 +1,36 @@
+using System.Security.Cryptography;
+using System.Text;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// A row of the inbox table, which records that a consumer has handled a message. Use this entity type to rename the
+/// table, and to find or delete receipts. Only the inbox creates rows.
+/// </summary>
+/// <remarks>The type is public and unsealed, because compiled models and lazy loading require that.</remarks>
+public class FloodInboxReceipt
+{
+    internal const int MaxConsumerLength = 256;
+
+    /// <summary>The key: a hash of the consumer's name and the message's identity.</summary>
+    public Guid Id { get; set; }
+
+    /// <summary>The consumer's name, for queries.</summary>
+    public string Consumer { get; set; } = "";
+
+    /// <summary>The message's id as 32 hexadecimal digits, for queries.</summary>
+    public string MessageId { get; set; } = "";
+
+    /// <summary>When the receipt may be deleted, in Unix milliseconds.</summary>
+    public long ExpiresAtUnixMs { get; set; }
+
+    /// <summary>
+    /// Returns a receipt's key, which compares exactly under every collation. Tables hold these keys, so the function
+    /// must never change. It includes the topic and the key of a map value, whose id is unique only within these.
+    /// </summary>
+    internal static Guid KeyOf(string consumer, MessageId id, string? topic, string? key)
+    {
+        var text = $"{id}{consumer.Length}:{consumer}{topic?.Length}:{topic}{key}";
+        return new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16), bigEndian: true);
+    }
+}

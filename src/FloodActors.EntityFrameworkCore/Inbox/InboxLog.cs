@@ -1,0 +1,30 @@
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>The log messages of an inbox.</summary>
+internal static partial class InboxLog
+{
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The inbox of {Context} postpones message {MessageId} of '{Consumer}', because it could not insert the receipt "
+            + "within {Timeout}. If this recurs, look for a frozen instance or a handler that ignores its "
+            + "cancellation, and end its transaction")]
+    public static partial void ReceiptHeld(
+        this ILogger logger, string context, MessageId messageId, string consumer, TimeSpan timeout);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The inbox of {Context} cannot delete expired receipts, and retries with backoff. See the exception, and check "
+            + "that the database is reachable and has the inbox's table")]
+    public static partial void CleanUpFailing(this ILogger logger, Exception exception, string context);
+
+    [LoggerMessage(LogLevel.Information, "The inbox of {Context} deletes expired receipts again")]
+    public static partial void CleanUpRecovered(this ILogger logger, string context);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The inbox of {Context} covers no handler on this instance. It applies only to classes that are registered "
+            + "with AddFloodConsumer, or with AddFloodSubscriber and a DurableName")]
+    public static partial void NothingCovered(this ILogger logger, string context);
+}

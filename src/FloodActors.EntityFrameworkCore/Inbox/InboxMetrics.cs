@@ -1,0 +1,29 @@
+using System.Collections.Concurrent;
+using System.Diagnostics.Metrics;
+using FloodActors.Diagnostics;
+using FloodActors.Together.Presence;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Counts an inbox's duplicates for each consumer, starting at zero so that the first one shows.</summary>
+internal sealed class InboxMetrics(IEnumerable<string> consumers)
+{
+    private static readonly Meter Meter = new(FloodDiagnostics.MeterName);
+    private static readonly ConcurrentDictionary<InboxMetrics, KeyValuePair<string, object?>[]> Running = new();
+
+    private readonly ConcurrentDictionary<string, long> _duplicates =
+        new(consumers.Distinct().Select(consumer => KeyValuePair.Create(consumer, 0L)));
+
+    static InboxMetrics() => Meter.CreateObservableCounter(
+        "flood.inbox.duplicates",
+        () => from inbox in Running
+              from count in inbox.Key._duplicates
+              select new Measurement<long>(count.Value, [.. inbox.Value, new("flood.consumer", count.Key)]),
+        "{message}", "Messages that an inbox has finished without a call, because they had a receipt.");
+
+    public void Start(Flood flood) => Running[this] = ReachableNodesGauge.TagsOf(flood);
+
+    public void Stop() => Running.TryRemove(this, out _);
+
+    public void OnDuplicate(string consumer) => _duplicates.AddOrUpdate(consumer, 1, (_, count) => count + 1);
+}

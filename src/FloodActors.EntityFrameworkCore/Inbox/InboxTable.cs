@@ -1,0 +1,72 @@
+using System.Data.Common;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>The statements on the table of receipts.</summary>
+internal sealed class InboxTable(DbContext context)
+{
+    private const string Savepoint = "flood_inbox";
+
+    public TableSql Sql { get; } = new(context, context.Set<FloodInboxReceipt>().EntityType);
+
+    private IQueryable<FloodInboxReceipt> Rows => context.Set<FloodInboxReceipt>().IgnoreQueryFilters();
+
+    /// <summary>
+    /// Inserts a receipt in the current transaction, and waits while another transaction holds its key. If the key
+    /// exists, the call returns false, or throws for a provider without a conditional insert.
+    /// </summary>
+    /// <remarks>The command bypasses EF Core, which would log a conflict as an error.</remarks>
+    public async Task<bool> TryInsertAsync(FloodInboxReceipt receipt, CancellationToken cancellation)
+    {
+        var command = context.Database.GetDbConnection().CreateCommand();
+        await using var disposal = command.ConfigureAwait(false);
+        command.Transaction = context.Database.CurrentTransaction!.GetDbTransaction();
+        if (context.Database.GetCommandTimeout() is { } seconds) command.CommandTimeout = seconds;
+        var into = Sql.IntoValues(
+            Sql.AddParameter(command, nameof(receipt.Id), receipt.Id),
+            Sql.AddParameter(command, nameof(receipt.Consumer), receipt.Consumer),
+            Sql.AddParameter(command, nameof(receipt.MessageId), receipt.MessageId),
+            Sql.AddParameter(command, nameof(receipt.ExpiresAtUnixMs), receipt.ExpiresAtUnixMs));
+        // The row count of ON DUPLICATE KEY UPDATE would depend on the connection's UseAffectedRows.
+        command.CommandText = Sql.IsMySql ? $"INSERT IGNORE {into}; SAVEPOINT {Savepoint}"
+            : Sql.IsPostgres || Sql.IsSqlite ? $"INSERT {into} ON CONFLICT DO NOTHING"
+            : $"INSERT {into}";
+        return await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false) != 0;
+    }
+
+    /// <summary>
+    /// Makes the commit fail if the server has aborted the transaction. PostgreSQL and MySQL would report success,
+    /// whereas the drivers of SQLite and SQL Server throw. Npgsql sends the savepoint together with the commit.
+    /// </summary>
+    /// <exception cref="DbException">The transaction has been aborted.</exception>
+    public Task RequireIntactAsync(IDbContextTransaction transaction, CancellationToken cancellation) =>
+        Sql.IsPostgres ? transaction.GetDbTransaction().SaveAsync(Savepoint, cancellation)
+        : Sql.IsMySql ? transaction.GetDbTransaction().ReleaseAsync(Savepoint, cancellation)
+        : Task.CompletedTask;
+
+    public Task<bool> ContainsAsync(Guid id, CancellationToken cancellation) =>
+        Rows.AnyAsync(row => row.Id == id, cancellation);
+
+    /// <summary>
+    /// Deletes up to <see cref="TableSql.MaxListLength"/> expired receipts, and returns their number. The statement
+    /// selects them by key, because a range of the expiry index would be locked against new receipts.
+    /// </summary>
+    public async Task<int> DeleteExpiredAsync(long nowUnixMs, CancellationToken cancellation)
+    {
+        var expired = Rows.Where(row => row.ExpiresAtUnixMs <= nowUnixMs);
+        var ids = await expired.OrderBy(row => row.ExpiresAtUnixMs).Select(row => row.Id).Take(TableSql.MaxListLength)
+            .ToListAsync(cancellation).ConfigureAwait(false);
+        if (ids.Count == 0) return 0;
+        if (!Sql.NeedsIndexHint)
+            return await expired.Where(row => ids.Contains(row.Id)).ExecuteDeleteAsync(cancellation)
+                .ConfigureAwait(false);
+        const string key = nameof(FloodInboxReceipt.Id), expiry = nameof(FloodInboxReceipt.ExpiresAtUnixMs);
+        var statement = $"{Sql.HintedDelete} WHERE {Sql.HintedColumn(expiry)} <= {{0}} AND {Sql.HintedColumn(key)} IN ("
+            + string.Join(", ", ids.Select((_, index) => $"{{{index + 1}}}")) + ")";
+        return await context.Database.ExecuteSqlRawAsync(
+            statement, [Sql.Stored(expiry, nowUnixMs), .. ids.Select(id => Sql.Stored(key, id))], cancellation)
+            .ConfigureAwait(false);
+    }
+}
