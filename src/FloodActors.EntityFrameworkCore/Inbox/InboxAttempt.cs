@@ -51,7 +51,7 @@ internal sealed class InboxAttempt(DbContext context, FloodInboxReceipt receipt,
             }).ConfigureAwait(false);
             // A handler that ignores its token may have been given up, and its message may be a dead letter by now.
             cancellation.ThrowIfCancellationRequested();
-            await _table.RequireIntactAsync(_transaction!, cancellation).ConfigureAwait(false);
+            await _table.RequireIntactAsync(_transaction!.GetDbTransaction(), cancellation).ConfigureAwait(false);
             await _transaction!.CommitAsync(cancellation).ConfigureAwait(false);
             return InboxOutcome.Committed;
         }

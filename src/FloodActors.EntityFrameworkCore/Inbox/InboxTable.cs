@@ -40,11 +40,18 @@ internal sealed class InboxTable(DbContext context)
     /// Makes the commit fail if the server has aborted the transaction. PostgreSQL and MySQL would report success,
     /// whereas the drivers of SQLite and SQL Server throw. Npgsql sends the savepoint together with the commit.
     /// </summary>
-    /// <exception cref="DbException">The transaction has been aborted.</exception>
-    public Task RequireIntactAsync(IDbContextTransaction transaction, CancellationToken cancellation) =>
-        Sql.IsPostgres ? transaction.GetDbTransaction().SaveAsync(Savepoint, cancellation)
-        : Sql.IsMySql ? transaction.GetDbTransaction().ReleaseAsync(Savepoint, cancellation)
-        : Task.CompletedTask;
+    public async Task RequireIntactAsync(DbTransaction transaction, CancellationToken cancellation)
+    {
+        try
+        {
+            if (Sql.IsPostgres) await transaction.SaveAsync(Savepoint, cancellation).ConfigureAwait(false);
+            else if (Sql.IsMySql) await transaction.ReleaseAsync(Savepoint, cancellation).ConfigureAwait(false);
+        }
+        catch (DbException e)
+        {
+            throw new InvalidOperationException(TransactionGuard.EndedTransaction, e);
+        }
+    }
 
     public Task<bool> ContainsAsync(Guid id, CancellationToken cancellation) =>
         Rows.AnyAsync(row => row.Id == id, cancellation);

@@ -15,6 +15,10 @@ namespace FloodActors.EntityFrameworkCore;
 /// </param>
 internal sealed class TransactionGuard(DbContext context, bool isMySql)
 {
+    public const string EndedTransaction =
+        "The inbox's transaction has ended before the handler, so the attempt has failed. Do not roll back or dispose "
+        + "of Database.CurrentTransaction, and do not catch database errors such as a deadlock or a lost connection.";
+
     private const string OwnTransaction =
         "The inbox runs the handler in a transaction, so the handler must not begin, commit or roll back one. Remove "
         + "these calls, or skip them while Database.CurrentTransaction is set. To roll back, throw an exception.";
@@ -87,10 +91,7 @@ internal sealed class TransactionGuard(DbContext context, bool isMySql)
     {
         if (_fatalError is null && context.Database.CurrentTransaction == _transaction
             && _shared.Connection is not null) return;
-        throw Refuse(
-            "The inbox's transaction has ended before the handler, so the attempt has failed. Do not roll back or "
-            + "dispose of Database.CurrentTransaction, and do not catch database errors such as a deadlock or a lost "
-            + "connection.");
+        throw Refuse(EndedTransaction);
     }
 
     private InvalidOperationException RefuseOther(DbContext other) => Refuse(
