@@ -1,0 +1,77 @@
+using FloodActors.EntityFrameworkCore.Tests.Postgres;
+using FloodActors.EntityFrameworkCore.Tests.Servers;
+using Microsoft.EntityFrameworkCore.Storage;
+
+namespace FloodActors.EntityFrameworkCore.Tests.Inbox;
+
+/// <summary>Adds the tests that need concurrent writers.</summary>
+public abstract class InboxServerTests : InboxTests
+{
+    /// <summary>After the deadlock, MariaDB would commit each further statement by itself.</summary>
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Handler_that_catches_a_deadlock_is_retried_and_takes_effect_once(bool isRaw)
+    {
+        TaskCompletionSource[] locked = [Signal(), Signal()];
+        var service = await StartAsync(
+            async call =>
+            {
+                var self = int.Parse(call.Value, null);
+                await call.SaveAsync();
+                if (call.Context.Attempt == 1)
+                {
+                    await LockAsync(call.Db, self);
+                    locked[self - 1].SetResult();
+                    await locked[2 - self].Task;
+                    await Record.ExceptionAsync(() => LockAsync(call.Db, 3 - self));
+                }
+                if (!isRaw) await Record.ExceptionAsync(() => call.SaveAsync($"{self} after"));
+            },
+            new());
+        await service.RunAsync("1", "2");
+        await ExpectAsync(receipts: 2, isRaw ? ["1", "2"] : ["1", "1 after", "2", "2 after"]);
+        AssertContains("transaction", Assert.Single(service.Failures.Failures).Error.Message);
+
+        async Task LockAsync(WorkDb db, int id)
+        {
+            var sql = db.Database.IsNpgsql()
+                ? $"""UPDATE "Stocks" SET "Count" = 1 WHERE "Id" = {id}"""
+                : $"UPDATE Stocks SET Count = 1 WHERE Id = {id}";
+            await using var command = db.Database.GetDbConnection().CreateCommand();
+            (command.Transaction, command.CommandText) = (db.Database.CurrentTransaction!.GetDbTransaction(), sql);
+            await (isRaw ? command.ExecuteNonQueryAsync() : db.Database.ExecuteSqlRawAsync(sql));
+        }
+    }
+}
+
+[Trait("Tier", "Integration")]
+public sealed class PostgresInboxTests(PostgresFixture postgres) : InboxServerTests, IClassFixture<PostgresFixture>
+{
+    private string _connection = "";
+
+    protected override string WaitersSql =>
+        "SELECT count(*) FROM pg_stat_activity WHERE wait_event_type = 'Lock' AND datname = current_database()";
+
+    public override async Task InitializeAsync()
+    {
+        _connection = await postgres.NewConnectionStringAsync();
+        await base.InitializeAsync();
+    }
+
+    protected override DbContextOptionsBuilder Use(DbContextOptionsBuilder options) => options.UseNpgsql(
+        $"{_connection};Connection Idle Lifetime=2;Connection Pruning Interval=1;Command Timeout=120",
+        npgsql => npgsql.EnableRetryOnFailure());
+}
+
+[Collection(nameof(MariaDb)), Trait("Tier", "Integration")]
+public sealed class MariaDbInboxTests(MariaDb server) : InboxServerTests
+{
+    private readonly string _database = $"work{Guid.NewGuid():N}";
+
+    protected override string WaitersSql =>
+        "SELECT CAST(VARIABLE_VALUE AS SIGNED) FROM information_schema.GLOBAL_STATUS "
+        + "WHERE VARIABLE_NAME = 'INNODB_ROW_LOCK_CURRENT_WAITS'";
+
+    protected override DbContextOptionsBuilder Use(DbContextOptionsBuilder options) => server.Use(options, _database)
+        .UseMySql(new MariaDbServerVersion("10.11"), mysql => mysql.EnableRetryOnFailure());
+}
