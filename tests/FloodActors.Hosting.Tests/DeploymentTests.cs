@@ -197,6 +197,7 @@ public sealed partial class DeploymentTests
         string[] lazy =
         [
             "FloodActors.Diagnostics.SubscriberCounter, FloodActors",
+            "FloodActors.EntityFrameworkCore.InboxMetrics, FloodActors.EntityFrameworkCore",
             "FloodActors.EntityFrameworkCore.OutboxMonitor, FloodActors.EntityFrameworkCore",
             "FloodActors.Together.Groups.GroupTelemetry, FloodActors.Together",
             "FloodActors.Together.Presence.InvalidRecords, FloodActors.Together",
@@ -216,7 +217,7 @@ public sealed partial class DeploymentTests
     private static IEnumerable<string> NamesIn(string expression) => Metric().Matches(expression)
         .Select(match => match.Value)
         .Where(name => name is not ("flood_node" or "flood_name" or "flood_peer" or "flood_subscriber" or "flood_topic"
-            or "flood_version" or "flood_group" or "flood_outbox"))
+            or "flood_version" or "flood_group" or "flood_outbox" or "flood_consumer"))
         .Select(name => Regex.Replace(name, "_(bucket|count|sum)$", ""));
 
     private static IEnumerable<string> Expressions(JsonElement element) => element.ValueKind switch
