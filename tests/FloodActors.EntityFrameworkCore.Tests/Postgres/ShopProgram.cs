@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using FloodActors.EntityFrameworkCore.Tests.Ledger.Services;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -16,7 +17,11 @@ internal static class ShopProgram
 
     private static readonly TimeSpan WriteInterval = TimeSpan.FromMilliseconds(200);
 
-    public static async Task Main(string[] args)
+    /// <summary>The test assembly's entry point, which also starts the services of the ledger test.</summary>
+    public static Task Main(string[] args) =>
+        args is [ReplicaProgram.Name, .. var rest] ? ReplicaProgram.RunAsync(rest) : RunAsync(args);
+
+    private static async Task RunAsync(string[] args)
     {
         var gate = new RelayGate(point => Console.WriteLine($"{point}"));
         using var host = await CreateBuilder(args, gate).BuildAndStartAsync();

@@ -1,0 +1,52 @@
+using System.ComponentModel.DataAnnotations.Schema;
+
+namespace FloodActors.EntityFrameworkCore.Tests.Ledger.Services;
+
+internal sealed record Account([property: DatabaseGenerated(DatabaseGeneratedOption.None)] int Id, long Balance);
+
+/// <summary>Has a generated key, so that only the inbox prevents a second row for a transfer.</summary>
+internal sealed record Credit(int TransferId, int AccountId, int Amount, int Id = 0);
+
+internal sealed class AccountsDb(DbContextOptions<AccountsDb> options) : DbContext(options)
+{
+    public DbSet<Account> Accounts => Set<Account>();
+
+    public DbSet<Credit> Credits => Set<Credit>();
+
+    protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+        modelBuilder.AddFloodOutbox().AddFloodInbox();
+}
+
+/// <summary>Credits each transfer to its account, and tells <see cref="PaymentsService"/>.</summary>
+internal sealed class AccountsService(AccountsDb db, IFloodOutbox outbox, HandlerGate.Call call)
+    : IFloodHandler<AccountsService.TransferSent>
+{
+    public const string Name = "accounts";
+
+    public const int AccountCount = 20;
+
+    /// <summary>A transfer to this account becomes a dead letter, after its handler has already saved.</summary>
+    public const int ClosedAccount = 0;
+
+    public static void Register(IServiceCollection services, string database) => services
+        .AddDbContext<AccountsDb>(options => options.UseLedgerDatabase(database))
+        .AddFloodOutbox<AccountsDb>()
+        .AddFloodInbox<AccountsDb>()
+        .AddFloodConsumer<AccountsService, TransferSent>("transfers", Name);
+
+    public async Task HandleAsync(MessageContext<TransferSent> context)
+    {
+        var (id, accountId, amount) = context.Value;
+        await db.Accounts.Where(account => account.Id == accountId).ExecuteUpdateAsync(
+            update => update.SetProperty(account => account.Balance, account => account.Balance + amount));
+        db.Credits.Add(new Credit(id, accountId, amount));
+        await outbox.PublishAsync("credits", new TransferCredited(id));
+        await db.SaveChangesAsync();
+        if (accountId == ClosedAccount) throw new DeadLetterException($"Account {accountId} is closed.");
+        await call.OnSavedAsync();
+    }
+
+    internal sealed record TransferSent(int TransferId, int AccountId, int Amount);
+
+    internal sealed record TransferCredited(int TransferId);
+}
