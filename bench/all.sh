@@ -18,7 +18,7 @@ cd "$(dirname "$script")/.." || exit
 
 page=docs/benchmarks.md
 # Only the summary is on the page.
-summary=(documented-path replicas queries groups outbox schedule)
+summary=(documented-path replicas queries groups outbox inbox schedule)
 all_sections=("${summary[@]}" cold large throughput latency start-up ready-to-run backlog transport
   store scaling signalr fusioncache mediator steady store-cost burst growth)
 
@@ -43,6 +43,7 @@ command_of() {
     burst) echo "FloodActors.Benchmarks burst $fleet" ;;
     groups) echo "SharedWork compare --runs $runs --systems flood flood-quorum flood-31-groups jetstream" ;;
     outbox) echo "Outbox --runs $runs" ;;
+    inbox) echo "Outbox --runs $runs --systems no-inbox inbox --backlogs 30000" ;;
     schedule) echo "SharedWork schedule --runs $runs" ;;
     backlog) echo "SharedWork backlog --messages 250000 1000000 --runs $runs" ;;
     transport) echo "FloodActors.Benchmarks processes --systems akka akka-sockets --nodes 2" \

@@ -26,7 +26,7 @@ internal static class CommandLineOptions
     public static Option<string[]> Systems { get; } = new Option<string[]>("--systems")
     {
         Description = "The systems to compare.", AllowMultipleArgumentsPerToken = true,
-        DefaultValueFactory = _ => [.. IOutboxSystem.All.Keys],
+        DefaultValueFactory = _ => ["flood", "cap", "cap-loop"],
     }.AcceptOnlyFromAmong([.. IOutboxSystem.All.Keys]);
 
     public static Option[] All => [Systems, Runs, WarmUp, Samples, Rate, Backlogs, CapSeconds, Timeout];

@@ -8,7 +8,7 @@ using Npgsql;
 namespace Outbox;
 
 /// <summary>The FloodActors outbox, with a store on each replica and default settings otherwise.</summary>
-internal sealed class FloodSystem : IOutboxSystem
+internal sealed class FloodSystem(bool writesRow = false, bool hasInbox = false) : IOutboxSystem
 {
     public string WaitingRows => "\"FloodOutbox\"";
 
@@ -23,7 +23,9 @@ internal sealed class FloodSystem : IOutboxSystem
             node[$"Peers:{i}"] = $"127.0.0.1:{port}";
         services.AddFloodNode(new ConfigurationBuilder().AddInMemoryCollection(node).Build());
         services.AddFloodOutbox<ShopDb>();
-        services.AddFloodConsumer<Billing, Order>(Order.Topic, Billing.Group);
+        if (hasInbox) services.AddFloodInbox<ShopDb>();
+        if (writesRow) services.AddFloodConsumer<Invoicing, Order>(Order.Topic, Billing.Group);
+        else services.AddFloodConsumer<Billing, Order>(Order.Topic, Billing.Group);
     }
 
     public async Task FillAsync(IServiceProvider scope, ShopDb db, int rows)

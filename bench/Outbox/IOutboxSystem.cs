@@ -10,6 +10,8 @@ internal interface IOutboxSystem
         ["flood"] = new FloodSystem(),
         ["cap"] = new CapSystem(HasRetryLoop: false),
         ["cap-loop"] = new CapSystem(HasRetryLoop: true),
+        ["no-inbox"] = new FloodSystem(writesRow: true),
+        ["inbox"] = new FloodSystem(writesRow: true, hasInbox: true),
     };
 
     /// <summary>The SQL after FROM that selects the rows that have not been relayed.</summary>

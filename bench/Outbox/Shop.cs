@@ -15,11 +15,16 @@ internal sealed record Order([property: DatabaseGenerated(DatabaseGeneratedOptio
     public static Order Of(int id) => new(id, new string('x', 80));
 }
 
+internal sealed record Invoice(int OrderId, int Id = 0);
+
 internal sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(options)
 {
     public DbSet<Order> Orders => Set<Order>();
 
-    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodOutbox();
+    public DbSet<Invoice> Invoices => Set<Invoice>();
+
+    protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+        modelBuilder.AddFloodOutbox().AddFloodInbox();
 }
 
 /// <summary>The consumer group's handler, in both systems.</summary>
@@ -35,5 +40,23 @@ internal sealed class Billing(SharedMemoryDeliveryTracker tracker) : IFloodHandl
     {
         Handle(context.Value);
         return Task.CompletedTask;
+    }
+}
+
+/// <summary>Writes one row. The event counts as handled when the scope ends, after the inbox's commit.</summary>
+internal sealed class Invoicing(ShopDb db, SharedMemoryDeliveryTracker tracker) : IFloodHandler<Order>, IDisposable
+{
+    private Order? _saved;
+
+    public async Task HandleAsync(MessageContext<Order> context)
+    {
+        db.Invoices.Add(new Invoice(context.Value.Id));
+        await db.SaveChangesAsync();
+        _saved = context.Value;
+    }
+
+    public void Dispose()
+    {
+        if (_saved is not null) tracker.OnHandled(_saved.Id);
     }
 }
