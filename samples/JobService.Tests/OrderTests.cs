@@ -1,5 +1,6 @@
 using System.Net.Http.Json;
 using FloodActors;
+using FloodActors.EntityFrameworkCore;
 using FloodActors.Hosting;
 using Microsoft.AspNetCore.Mvc.Testing;
 using Microsoft.AspNetCore.TestHost;
@@ -51,6 +52,17 @@ public sealed class OrderTests : IAsyncLifetime
 
         var groups = await _app.Services.GetRequiredService<Flood>().GetGroupsAsync();
         Assert.Equal(1, groups.Single(group => group.Name == "billing").DeadLetters);
+    }
+
+    [Fact]
+    public async Task Invoice_is_committed_with_a_receipt()
+    {
+        await _client.PostAsJsonAsync("/orders", new Order(1, "Ann"));
+        Assert.Equal("open", await StateAfterAsync(days: 0));
+
+        using var scope = _app.Services.CreateScope();
+        var receipts = scope.ServiceProvider.GetRequiredService<ShopDb>().Set<FloodInboxReceipt>();
+        Assert.Equal("billing", Assert.Single(receipts).Consumer);
     }
 
     public Task InitializeAsync() => Task.CompletedTask;

@@ -5,18 +5,16 @@ using Microsoft.EntityFrameworkCore;
 
 namespace JobService;
 
-/// <summary>Writes an order's invoice, and schedules its due date in the same transaction.</summary>
+/// <summary>Writes an order's invoice and schedules its due date. The inbox saves and commits both, once.</summary>
 public sealed class PlacedHandler(ShopDb db, IFloodOutbox outbox, TimeProvider clock) : IFloodHandler<Placed>
 {
     public async Task HandleAsync(MessageContext<Placed> context)
     {
         var (id, customer) = context.Value;
         if (customer == "") throw new DeadLetterException($"Order {id} has no customer.");
-        if (await db.Invoices.FindAsync(id) is not null) return;
         db.Invoices.Add(new Invoice { Id = id });
         var dueAt = clock.GetUtcNow().AddDays(14);
         await outbox.ScheduleAsync("orders", new PaymentDue(id), dueAt, new() { Id = $"due-{id}" });
-        await db.SaveChangesAsync();
     }
 }
 
@@ -28,7 +26,6 @@ public sealed class PaidHandler(ShopDb db, IFloodOutbox outbox) : IFloodHandler<
         var invoice = await db.Invoices.FindAsync(id) ?? throw new DeadLetterException($"Order {id} has no invoice.");
         invoice.State = "paid";
         await outbox.CancelScheduledAsync("orders", $"due-{id}");
-        await db.SaveChangesAsync();
     }
 }
 

@@ -5,13 +5,14 @@ using Microsoft.EntityFrameworkCore;
 
 namespace JobService;
 
-/// <summary>Publishes the events of orders through the outbox, and handles them in one consumer group.</summary>
+/// <summary>Publishes the events of orders through the outbox, and handles them in a group with an inbox.</summary>
 public static class Orders
 {
     public static void AddOrders(this IServiceCollection services, string database) => services
         .AddSingleton(TimeProvider.System)
         .AddDbContext<ShopDb>(options => options.UseSqlite(database))
         .AddFloodOutbox<ShopDb>()
+        .AddFloodInbox<ShopDb>(new() { AppliesTo = ["billing"] }) // the group "workers" uses no database
         .AddFloodConsumer<PlacedHandler, Placed>("orders", "billing", ByOrder<Placed>())
         .AddFloodConsumer<PaidHandler, Paid>("orders", "billing", ByOrder<Paid>())
         .AddFloodConsumer<PaymentDueHandler, PaymentDue>("orders", "billing", ByOrder<PaymentDue>());

@@ -9,7 +9,7 @@ public sealed record Payment(int Id);
 
 public sealed class Invoice
 {
-    /// <summary>The order's id, so that a redelivered event cannot create a second invoice.</summary>
+    /// <summary>The order's id.</summary>
     public int Id { get; init; }
 
     public string State { get; set; } = "open";
@@ -24,5 +24,6 @@ public sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(options
 
     public DbSet<Invoice> Invoices => Set<Invoice>();
 
-    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodOutbox();
+    protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+        modelBuilder.AddFloodOutbox().AddFloodInbox();
 }
