@@ -11,8 +11,10 @@
   items:
     - href: guides/consumer-groups.md
     - href: guides/outbox.md
+    - href: guides/inbox.md
     - href: guides/scheduling.md
     - href: guides/change-an-event.md
+    - href: guides/several-services.md
     - href: guides/incidents.md
     - href: guides/dead-letters.md
 - name: More messaging

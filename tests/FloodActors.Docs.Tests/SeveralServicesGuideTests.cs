@@ -49,6 +49,7 @@ public sealed partial class SeveralServicesGuideTests(ITestOutputHelper log) : I
         // The killed service may repeat the orders that it had just handled.
         var shipped = shipping.Output.Split('\n').Where(line => line.StartsWith(Shipped, StringComparison.Ordinal));
         Assert.Equal([$"{Shipped}1", $"{Shipped}3", $"{Shipped}5"], shipped.Distinct().Order());
+        Assert.All(_started, service => Assert.DoesNotMatch("on a guess|different types|both use", service.Output));
 
         Task PostOrderAsync(int id, int cents) =>
             PostAsync(Body().Replace(curl, $$"""'{"id":{{id}},"customer":"Bob","cents":{{cents}}}'"""));
