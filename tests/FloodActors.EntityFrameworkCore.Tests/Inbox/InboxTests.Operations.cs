@@ -7,11 +7,12 @@ namespace FloodActors.EntityFrameworkCore.Tests.Inbox;
 /// <content>The clean-up, a rolling update and a restore.</content>
 public partial class InboxTests
 {
-    /// <summary>The variable <c>FLOOD_EXPIRED_RECEIPTS</c> raises the number, for example to a million.</summary>
+    /// <summary>The variable <c>FLOOD_EXPIRED_RECEIPTS</c> raises the number of receipts.</summary>
     [Fact]
     public async Task Clean_up_deletes_only_expired_receipts_and_neither_blocks_nor_awaits_a_handler()
     {
         var count = int.Parse(Environment.GetEnvironmentVariable("FLOOD_EXPIRED_RECEIPTS") ?? "1200", null);
+        var batches = (count + 499) / 500;
         await InsertReceiptsAsync(count, DateTimeOffset.UtcNow.AddDays(-1));
         // Another service's receipt, which a short retention of this service must not affect.
         await InsertReceiptsAsync(1, DateTimeOffset.UtcNow.AddDays(1));
@@ -40,13 +41,14 @@ public partial class InboxTests
         deletes.Open.SetResult();
         await service.AppendAsync("held", "a", "b");
         await Eventually.HoldsAsync(async () => await db.Effects.CountAsync() >= 2, "other messages are handled");
-        while (await db.Receipts.CountAsync(row => row.Consumer == "other") is > 1 and var left)
-            await Eventually.HoldsAsync(
-                async () => await db.Receipts.CountAsync(row => row.Consumer == "other") < left, "a batch is deleted");
+        while (deletes.Count is var begun && begun < batches)
+            await Eventually.Holds(() => deletes.Count > begun, "the next batch begins");
+        await Eventually.HoldsAsync(
+            async () => await db.Receipts.CountAsync(row => row.Consumer == "other") == 1, "the last batch is deleted");
         release.TrySetResult();
         await service.WhenIdleAsync();
         await ExpectAsync(receipts: 4, "held", "a", "b");
-        Assert.Equal((count + 499) / 500, deletes.Count);
+        Assert.Equal(batches, deletes.Count);
         Assert.Empty(service.Log.Warnings);
     }
 
