@@ -58,6 +58,8 @@ public sealed partial record IntendedDifference
             "WhenFloodIdleAsync threw because a job was postponed by 90 days."),
         new([Main10], "ScheduleIndexTests.Message_stays_until_it_is_durable", "Assert.True",
             "A due message left the schedule at its second attempt, although no peer had stored it."),
+        new([Main10], "EventTypeTableTests.Every_reader_follows_the_table.*MapWrite", null,
+            "A map omitted values on a guess: those without a type, and those of a type that is not listed."),
 
         // These tests are unbound in effect. The current tests have the same assertions and a complete driver.
         new([Main7], "ReplicaTests.(Load_balanced|Shared_.*_reported|Replicas_that_share|Seed_is_found|Seed_probes)",
