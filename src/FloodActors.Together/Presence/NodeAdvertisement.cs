@@ -94,10 +94,6 @@ internal readonly record struct GroupMembershipDto(
     [JsonPropertyName("pausedSince")]
     public long? PausedSince { get; init; }
 
-    /// <summary>The hashes of the member's handler classes; null for an earlier release.</summary>
-    [JsonPropertyName("handlers")]
-    public IReadOnlyList<uint>? Handlers { get; init; }
-
     [JsonIgnore]
     public bool IsPaused => PausedSince is not (null or 0);
 }

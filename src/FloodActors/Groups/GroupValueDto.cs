@@ -151,6 +151,14 @@ internal sealed record CheckpointDto(
     /// <summary>The messages that the group has passed over on a guess, as far as the author knows.</summary>
     [JsonPropertyName("guessed"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public long Guessed { get; init; }
+
+    /// <summary>The name of the author's application; null for an earlier release.</summary>
+    [JsonPropertyName("application")]
+    public string? Application { get; init; }
+
+    /// <summary>The hashes of the author's handler classes; null for an earlier release.</summary>
+    [JsonPropertyName("handlers")]
+    public IReadOnlyList<uint>? Handlers { get; init; }
 }
 
 /// <summary>A dead-lettered message with its payload. It is void once a checkpoint lists the message as finished.

@@ -12,12 +12,13 @@ public sealed class NameConflictTests : EventTypeTest
     [Fact]
     public async Task Group_that_other_applications_use_with_other_classes_causes_one_warning()
     {
-        var shop = await StartAsync("Shop", Consume<Recorder<Paid>>);
+        await StartAsync("Shop", Consume<Recorder<Paid>>);
         await StartAsync("Mail", Consume<Mailer>);
         await Log.ExpectAsync(Conflict);
-        await StartAsync("Stock", Consume<Mailer>);
+        await StartAsync("Stock", Consume<Restocker>);
+        await Log.ExpectAsync("The applications 'Stock' and");
 
-        var warning = Assert.Single(await ConflictsAsync(shop, members: 3));
+        var warning = await SingleConflictAsync();
         Assert.Contains("'Mail' (node node-1) both use the name 'work'", warning);
         Assert.Contains("only a part of the topic 'events'", warning);
     }
@@ -25,10 +26,10 @@ public sealed class NameConflictTests : EventTypeTest
     [Fact]
     public async Task Singleton_task_that_another_application_runs_with_another_class_causes_a_warning()
     {
-        var shop = await StartAsync("Shop", services => services.AddFloodSingleton<DeleteCarts>("work"));
+        await StartAsync("Shop", services => services.AddFloodSingleton<DeleteCarts>("work"));
         await StartAsync("Mail", services => services.AddFloodSingleton<DeleteDrafts>("work"));
 
-        var warning = Assert.Single(await ConflictsAsync(shop));
+        var warning = await SingleConflictAsync();
         Assert.Contains($"only one of their singleton tasks runs. If {nameof(DeleteCarts)} does", warning);
     }
 
@@ -41,30 +42,30 @@ public sealed class NameConflictTests : EventTypeTest
         await using var first = await shop.Topic<Paid>("events").ConsumeAsync("work", actor);
         await using var second = await mail.Topic<Paid>("events").ConsumeAsync("work", _ => Task.CompletedTask);
 
-        Assert.Contains($"If {nameof(Acknowledger)} does", Assert.Single(await ConflictsAsync(shop)));
+        Assert.Contains($"If {nameof(Acknowledger)} does", await SingleConflictAsync());
         await Log.ExpectAsync($"If {nameof(NameConflictTests)} does");
     }
 
     [Fact]
     public async Task Applications_that_share_a_handler_class_cause_no_warning()
     {
-        var shop = await StartAsync("Shop", Consume<Recorder<Paid>>);
-        await StartAsync("Worker", services =>
+        await StartAsync("Shop", Consume<Recorder<Paid>>);
+        var worker = await StartAsync("Worker", services =>
         {
             Consume<Recorder<Paid>>(services);
             services.AddFloodConsumer<Recorder<Refunded>, Refunded>("events", "work");
         });
 
-        Assert.Empty(await ConflictsAsync(shop));
+        await ExpectNoConflictAsync(worker);
     }
 
     [Fact]
     public async Task Application_that_renames_its_handler_class_causes_no_warning()
     {
-        var shop = await StartAsync("Shop", Consume<Recorder<Paid>>);
-        await StartAsync("Shop", Consume<Mailer>);
+        await StartAsync("Shop", Consume<Recorder<Paid>>);
+        var updated = await StartAsync("Shop", Consume<Mailer>);
 
-        Assert.Empty(await ConflictsAsync(shop));
+        await ExpectNoConflictAsync(updated);
     }
 
     [Fact]
@@ -75,7 +76,7 @@ public sealed class NameConflictTests : EventTypeTest
         foreach (var flood in new[] { shop, mail })
             await flood.Topic<Paid>("events").ScheduleAsync(new Paid(1), DateTimeOffset.UtcNow.AddHours(1));
 
-        Assert.Empty(await ConflictsAsync(shop, name: "flood-scheduler"));
+        await ExpectNoConflictAsync(mail, "flood-scheduler");
     }
 
     [Fact]
@@ -103,17 +104,27 @@ public sealed class NameConflictTests : EventTypeTest
         register(services);
     });
 
-    /// <summary>Returns the first node's warnings, once its member knows the others' applications.</summary>
-    private async Task<List<string>> ConflictsAsync(Flood first, int members = 2, string name = "work")
+    private async Task<string> SingleConflictAsync()
     {
-        await Eventually.Holds(
-            () => first.GetLocalGroups().Any(
-                group => group.Name == name && group.Members.Count(one => one.Application is not null) == members),
-            "the member knows the other members");
-        return await WarningsAsync(Conflict);
+        await Log.ExpectAsync(Conflict);
+        return Assert.Single(await WarningsAsync(Conflict));
     }
 
-    private sealed class Mailer : IFloodHandler<Paid>
+    /// <summary>Adds a real conflict. A member warns once, so an earlier warning would take its place.</summary>
+    private async Task ExpectNoConflictAsync(Flood other, string name = "work")
+    {
+        await Eventually.Holds(
+            () => other.GetLocalGroups().Any(
+                group => group.Name == name && group is { State: GroupState.Active, Members.Count: 2 }),
+            "the other member has joined");
+        await StartAsync("Stock", Consume<Restocker>);
+        await Log.ExpectAsync($"{Conflict} 'Stock'");
+        Assert.All(await WarningsAsync(Conflict), warning => Assert.Contains($"{Conflict} 'Stock'", warning));
+    }
+
+    private sealed class Restocker : Mailer;
+
+    private class Mailer : IFloodHandler<Paid>
     {
         public Task HandleAsync(MessageContext<Paid> context) => Task.CompletedTask;
     }

@@ -82,7 +82,6 @@ internal sealed partial class GroupRunner : IGroupDriver
             new GroupMembershipDto(_definition.Id, _self.Id, rule, isActive)
             {
                 PausedSince = _member.Pause?.Since.ToUnixTimeMilliseconds() ?? 0,
-                Handlers = _nameConflicts.ClassHashes,
             }] });
 
     void IGroupDriver.WriteCheckpoint(byte[] finished, GroupStatus status)
@@ -95,6 +94,7 @@ internal sealed partial class GroupRunner : IGroupDriver
             StartFrom = _handler.StartFrom == default ? null : _handler.StartFrom, DueUnixMs = status.DueUnixMs,
             TypeName = _handler.TypeName, Types = _handler.Types.Encode(), Guessed = status.PassedOverByGuess,
             Handled = _member.Handled, Failed = _member.Failed, OldestWaitingSince = status.OldestWaitingSince,
+            Application = _nameConflicts.Application, Handlers = _nameConflicts.ClassHashes,
         };
         var key = ConsumerGroupKeyFormat.Checkpoint(_definition.KeyHash, _self.Id);
         // A singleton task removes its checkpoint when it stops, because it has no progress to preserve.

@@ -320,6 +320,7 @@ internal sealed partial class GroupRunner
             Enter(member =>
             {
                 member.OnMemberType(author, checkpoint.TypeName, checkpoint.State == (int)GroupState.Stopped, types);
+                _nameConflicts.Check(checkpoint);
                 member.OnGuessCount(checkpoint.Guessed);
                 member.OnCheckpoint(
                     author.Id, message.Id, finished, checkpoint.Generation, checkpoint.InFlight, checkpoint.Handled,

@@ -390,7 +390,6 @@ internal sealed partial class GroupRunner
                 foreach (var one in node.Shares)
                 {
                     if (one.Name != _definition.Id) continue;
-                    _nameConflicts.Check(node, one);
                     members.Add(new(new Member(one.Id, node.Name), one.Rule, one.IsAtWork, one.IsPaused)
                     {
                         Application = node.Application,

@@ -1,7 +1,6 @@
 using System.IO.Hashing;
 using System.Text;
 using Akka.Event;
-using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Groups;
 
@@ -18,7 +17,9 @@ internal sealed class NameConflictDetector(
 {
     private bool _hasWarned;
 
-    /// <summary>The hashes of the handler classes, which keep the advertisement of many groups small.</summary>
+    public string? Application => application;
+
+    /// <summary>The hashes of the handler classes, which the member's checkpoints list.</summary>
     public IReadOnlyList<uint> ClassHashes { get; } = [.. classes.Select(HashOf).Distinct()];
 
     /// <summary>Returns the class that contains a function, instead of the compiler's class for a lambda.</summary>
@@ -29,15 +30,17 @@ internal sealed class NameConflictDetector(
         return type;
     }
 
-    public void Check(NodeAdvertisement node, GroupMembershipDto member)
+    public void Check(CheckpointDto other)
     {
-        if (_hasWarned || !IsOtherApplication(node) || !SharesNoClassWith(member)) return;
+        if (_hasWarned || other.State == (int)GroupState.Stopped) return;
+        if (!IsOtherApplication(other) || !SharesNoClassWith(other)) return;
         _hasWarned = true;
         log.Warning(
             "The applications '{Application}' and '{OtherApplication}' (node {Node}) both use the name '{Name}', with "
                 + "different handler classes, so {Consequence}. If {Classes} does other work, give it another name. "
                 + "Ignore this warning if an application is being renamed",
-            application, node.Application, node.Name, definition.Name,
+            application, UntrustedTextSanitizer.Escape(other.Application), UntrustedTextSanitizer.Escape(other.Node),
+            definition.Name,
             definition.IsSingleton ? "only one of their singleton tasks runs"
                 : $"each receives only a part of the topic '{definition.Topic}'",
             string.Join(" or ", classes.Select(type => type.Name).Distinct()));
@@ -47,10 +50,10 @@ internal sealed class NameConflictDetector(
     private static uint HashOf(Type type) =>
         XxHash32.HashToUInt32(Encoding.UTF8.GetBytes($"{type}, {type.Assembly.GetName().Name}"));
 
-    /// <summary>False for a node of an earlier release, which advertises no application.</summary>
-    private bool IsOtherApplication(NodeAdvertisement node) =>
-        application is not null && node.Application is not null && node.Application != application;
+    /// <summary>False for a member of an earlier release, which names no application.</summary>
+    private bool IsOtherApplication(CheckpointDto other) =>
+        application is not null && other.Application is not null && other.Application != application;
 
-    private bool SharesNoClassWith(GroupMembershipDto member) =>
-        ClassHashes.Count > 0 && member.Handlers is [_, ..] others && !others.Any(ClassHashes.Contains);
+    private bool SharesNoClassWith(CheckpointDto other) =>
+        ClassHashes.Count > 0 && other.Handlers is [_, ..] hashes && !hashes.Any(ClassHashes.Contains);
 }
