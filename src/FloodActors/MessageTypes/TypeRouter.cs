@@ -35,15 +35,15 @@ internal sealed class TypeRouter(TypeFamily reader)
     }
 
     /// <summary>
-    /// Revises a decision for a map or an answer. Those have one type, so they pass over only a type that the reader
-    /// knows. They refuse an unknown type only where other readers do, and only if its members differ.
+    /// Revises a decision for a map or an answer. Those have one type, so they read a value without a type, and one
+    /// whose writer does not list its type. A listed type that is unknown here must have the reader's members.
     /// </summary>
     public TypeDecision WithoutGuess(in TypeDecision decision) => decision switch
     {
         { IsGuess: false } => decision,
         { Warning: TypeWarning.UntypedPassedOver or TypeWarning.AmbiguousMembers } => default,
-        { PassesOver: true } or { Outcome: TypeOutcome.Undecodable, Fit: JsonFit.Exact } when !reader.Type.IsAbstract =>
-            Deliver(decision.TypeName!) with { Recorded = decision.Recorded },
+        { PassesOver: true, Recorded.IsListed: false } or { Outcome: not TypeOutcome.Deliver, Fit: JsonFit.Exact }
+            when !reader.Type.IsAbstract => Deliver(decision.TypeName!) with { Recorded = decision.Recorded },
         _ => decision,
     };
 

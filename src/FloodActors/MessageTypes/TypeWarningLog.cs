@@ -51,10 +51,10 @@ internal sealed class TypeWarningLog
                 handler, message.Id, message.Topic, name);
         else
             log.Warning(
-                "The handler {Handler} reads every message of the topic '{Topic}' as {Type}, and has received the "
-                    + "different types '{FirstType}' and '{SecondType}'. Unless that is intended, give its class a "
-                    + "base type with {Attributes}. Further occurrences are not logged",
-                handler, message.Topic, name, NameOf(_firstType!), NameOf(decision.Recorded!),
+                "The handler {Handler} reads every message as {Type}, and has received the different types "
+                    + "'{FirstType}' and '{SecondType}', the second in the topic '{Topic}'. Unless that is intended, "
+                    + "give its class a base type with {Attributes}. Further occurrences are not logged",
+                handler, name, NameOf(_firstType!), NameOf(decision.Recorded!), message.Topic,
                 AttributesFor(name, _firstType!, decision.Recorded!));
     }
 

@@ -150,6 +150,8 @@ public sealed class TypeGuessTests : EventTypeTest
         await flood.Topic<Crm.Customer>("events").AppendAsync(new(1, "Ann"), "listed");
         await flood.Topic<Crm.Unlisted>("events").AppendAsync(new(2, "Bob"), "unlisted");
         await flood.Topic<Tolerant.Sender>("events").AppendAsync(new(3, "Cy"), "sibling");
+        await flood.Topic<Crm.Supplier>("events").AppendAsync(new(4, "DE89"), "listed, with other members");
+        await flood.AnswerAsync<int, Crm.Supplier>("supplier", id => Task.FromResult(new Crm.Supplier(id, "DE89")));
         await flood.AnswerAsync<int, Crm.Customer>("listed", id => Task.FromResult(new Crm.Customer(id, "Ann")));
         await flood.AnswerAsync<int, Tolerant.Sender>("sibling", id => Task.FromResult(new Tolerant.Sender(id, "Cy")));
 
@@ -161,6 +163,7 @@ public sealed class TypeGuessTests : EventTypeTest
         Assert.Equal(new Tolerant.Recipient(7, "Ann"), await AskAsync<Tolerant.Recipient>(flood, "listed"));
         Assert.Equal(new Mail.Recipient(7, "Ann"), await AskAsync<Mail.Recipient>(flood, "listed"));
         Assert.Null(await AskAsync<Tolerant.Recipient>(flood, "sibling"));
+        Assert.Null(await AskAsync<Tolerant.Recipient>(flood, "supplier"));
     }
 
     [Fact, Trait("Tier", "Integration")]
