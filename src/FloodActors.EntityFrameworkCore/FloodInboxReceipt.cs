@@ -24,6 +24,9 @@ public class FloodInboxReceipt
     /// <summary>When the receipt may be deleted, in Unix milliseconds.</summary>
     public long ExpiresAtUnixMs { get; set; }
 
+    /// <summary>A random number by which an attempt tells its own receipt from that of another attempt.</summary>
+    public int Nonce { get; set; }
+
     /// <summary>
     /// Returns a receipt's key, which compares exactly under every collation. Tables hold these keys, so the function
     /// must never change. It includes the topic and the key of a map value, whose id is unique only within these.

@@ -10,6 +10,11 @@ namespace FloodActors.EntityFrameworkCore;
 /// <param name="writers">The queue in which the attempt waits for its turn.</param>
 internal sealed class InboxAttempt(DbContext context, FloodInboxReceipt receipt, SqliteWriterQueue writers)
 {
+    private const string CommittedEarly =
+        "The handler's SQL has committed the inbox's transaction, so some or all of its work has taken effect, and a "
+        + "retry repeats that work. Remove statements that commit, such as COMMIT or MySQL's TRUNCATE, or leave the "
+        + "handler out of FloodInboxOptions.AppliesTo.";
+
     private readonly InboxTable _table = new(context);
     private IDisposable? _turn;
     private IDbContextTransaction? _transaction;
@@ -44,6 +49,21 @@ internal sealed class InboxAttempt(DbContext context, FloodInboxReceipt receipt,
         try
         {
             if (await ClaimWithinAsync(lockTimeout, cancellation).ConfigureAwait(false) is { } refusal) return refusal;
+            await HandleAsync(handler, lockTimeout, cancellation).ConfigureAwait(false);
+            await _transaction!.CommitAsync(cancellation).ConfigureAwait(false);
+            return InboxOutcome.Committed;
+        }
+        finally
+        {
+            using (_turn) await EndTransactionAsync().ConfigureAwait(false);
+            await context.Database.CloseConnectionAsync().ConfigureAwait(false);
+        }
+    }
+
+    private async Task HandleAsync(Func<Task> handler, TimeSpan lockTimeout, CancellationToken cancellation)
+    {
+        try
+        {
             await new TransactionGuard(context, _table.Sql.IsMySql).RunAsync(async () =>
             {
                 await handler().ConfigureAwait(false);
@@ -52,13 +72,31 @@ internal sealed class InboxAttempt(DbContext context, FloodInboxReceipt receipt,
             // A handler that ignores its token may have been given up, and its message may be a dead letter by now.
             cancellation.ThrowIfCancellationRequested();
             await _table.RequireIntactAsync(_transaction!.GetDbTransaction(), cancellation).ConfigureAwait(false);
-            await _transaction!.CommitAsync(cancellation).ConfigureAwait(false);
-            return InboxOutcome.Committed;
         }
-        finally
+        catch (Exception e) when (e is not OutOfMemoryException)
         {
-            using (_turn) await EndTransactionAsync().ConfigureAwait(false);
-            await context.Database.CloseConnectionAsync().ConfigureAwait(false);
+            if (await TryRevokeReceiptAsync(lockTimeout).ConfigureAwait(false))
+                throw new DeadLetterException(CommittedEarly, e);
+            throw;
+        }
+    }
+
+    /// <summary>
+    /// Rolls back a failed attempt, and returns true if its receipt had to be deleted. The handler's own SQL has then
+    /// committed the receipt, so a retry would skip the rest of the work as a duplicate.
+    /// </summary>
+    private async Task<bool> TryRevokeReceiptAsync(TimeSpan timeout)
+    {
+        using var wait = new CancellationTokenSource(timeout);
+        try
+        {
+            await EndTransactionAsync().ConfigureAwait(false);
+            return await _table.TryDeleteAsync(receipt, wait.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            // The database is failing. The caller throws the attempt's own exception, which is the more useful one.
+            return false;
         }
     }
 
@@ -110,7 +148,19 @@ internal sealed class InboxAttempt(DbContext context, FloodInboxReceipt receipt,
     }
 
     /// <summary>Rolls back, unless the transaction has committed.</summary>
-    private ValueTask EndTransactionAsync() => Interlocked.Exchange(ref _transaction, null)?.DisposeAsync() ?? default;
+    private async Task EndTransactionAsync()
+    {
+        if (Interlocked.Exchange(ref _transaction, null) is not { } transaction) return;
+        try
+        {
+            await transaction.DisposeAsync().ConfigureAwait(false);
+        }
+        catch (DbException) when (_table.Sql.IsSqlite)
+        {
+            // SQLite refuses to roll back after the handler's SQL has ended the transaction, so the context keeps it.
+            await context.Database.UseTransactionAsync(null).ConfigureAwait(false);
+        }
+    }
 
     /// <summary>
     /// Suspends the context's own execution strategy, which would refuse the transaction. The group or subscription

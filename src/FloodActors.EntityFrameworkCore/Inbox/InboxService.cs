@@ -71,6 +71,7 @@ internal sealed class InboxService<TContext> : IHandlerInbox
             Consumer = consumer,
             MessageId = message.Id.ToString(),
             ExpiresAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + RetentionMs,
+            Nonce = Random.Shared.Next(),
         };
         var outcome = await new InboxAttempt(scope.GetRequiredService<TContext>(), receipt, _writers)
             .RunAsync(handler, _options.LockTimeout, cancellation).ConfigureAwait(false);

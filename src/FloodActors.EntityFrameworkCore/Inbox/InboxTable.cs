@@ -28,7 +28,8 @@ internal sealed class InboxTable(DbContext context)
             Sql.AddParameter(command, nameof(receipt.Id), receipt.Id),
             Sql.AddParameter(command, nameof(receipt.Consumer), receipt.Consumer),
             Sql.AddParameter(command, nameof(receipt.MessageId), receipt.MessageId),
-            Sql.AddParameter(command, nameof(receipt.ExpiresAtUnixMs), receipt.ExpiresAtUnixMs));
+            Sql.AddParameter(command, nameof(receipt.ExpiresAtUnixMs), receipt.ExpiresAtUnixMs),
+            Sql.AddParameter(command, nameof(receipt.Nonce), receipt.Nonce));
         // The row count of ON DUPLICATE KEY UPDATE would depend on the connection's UseAffectedRows.
         command.CommandText = Sql.IsMySql ? $"INSERT IGNORE {into}; SAVEPOINT {Savepoint}"
             : Sql.IsPostgres || Sql.IsSqlite ? $"INSERT {into} ON CONFLICT DO NOTHING"
@@ -55,6 +56,14 @@ internal sealed class InboxTable(DbContext context)
 
     public Task<bool> ContainsAsync(Guid id, CancellationToken cancellation) =>
         Rows.AnyAsync(row => row.Id == id, cancellation);
+
+    /// <summary>Deletes a receipt if it is committed. It reads first, so as not to wait for another attempt.</summary>
+    public async Task<bool> TryDeleteAsync(FloodInboxReceipt receipt, CancellationToken cancellation)
+    {
+        var own = Rows.Where(row => row.Id == receipt.Id && row.Nonce == receipt.Nonce);
+        return await own.AnyAsync(cancellation).ConfigureAwait(false)
+            && await own.ExecuteDeleteAsync(cancellation).ConfigureAwait(false) > 0;
+    }
 
     /// <summary>
     /// Deletes up to <see cref="TableSql.MaxListLength"/> expired receipts, and returns their number. The statement

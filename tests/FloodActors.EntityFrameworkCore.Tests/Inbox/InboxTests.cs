@@ -220,6 +220,31 @@ public partial class InboxTests : InboxTest
     }
 
     [Fact]
+    public async Task Handler_that_commits_with_its_own_SQL_and_then_fails_is_a_dead_letter_and_not_a_duplicate()
+    {
+        var isMended = false;
+        var service = await StartAsync(
+            async call =>
+            {
+                await call.SaveAsync(isMended ? "mended" : null);
+                if (isMended) return;
+                if (call.Value == "sql") await call.Db.Database.ExecuteSqlRawAsync("COMMIT");
+                else await call.Db.Database.CurrentTransaction!.GetDbTransaction().CommitAsync();
+                throw new TimeoutException();
+            },
+            new ConsumerOptions<string>());
+        await service.RunAsync("sql", "driver");
+        Assert.Equal(0, service.Duplicates());
+        await service.WaitForDeadLettersAsync(2);
+        await ExpectAsync(receipts: 0, "sql", "driver");
+        AssertContains("has committed the inbox's transaction", service.Failures.Of("sql").Message);
+        isMended = true;
+        await service.DeadLetters.RetryAsync();
+        await service.WaitForDeadLettersAsync(0);
+        await ExpectAsync(receipts: 2, "sql", "driver", "mended", "mended");
+    }
+
+    [Fact]
     public async Task Another_context_may_read_and_may_join_the_transaction()
     {
         var service = await StartAsync(async call =>
