@@ -38,6 +38,17 @@ await withNodes(180, async () => {
   assert.deepEqual(await region("Durable subscriptions").locator("td:first-child").allTextContents(), ["audit"]);
   await follow(page, "billing");
   await row("north (this node) active 256 0 DashboardApplication").waitFor();
+
+  // A group shows how many messages it has passed over on a guess, and nothing if there are none.
+  assert.equal(await page.getByText("on a guess").count(), 0);
+  await page.route(/api\/groups$/, async route => {
+    const json = await (await route.fetch()).json();
+    json.groups.find(group => group.name === "billing").passedOverByGuess = 20;
+    await route.fulfill({ json });
+  });
+  await row(/^billing 20 messages passed over on a guess/).waitFor();
+  await screenshot("guesses");
+  await page.unrouteAll({ behavior: "wait" });
   await visit(page, "Messages");
   await page.getByRole("log").getByText("'audit' dead-lettered a message from north").first().waitFor();
   await screenshot("messages");
@@ -49,6 +60,7 @@ await withNodes(180, async () => {
   await visit(page, "Nodes");
   await page.getByRole("row", { name: "published on this node 8", exact: true }).waitFor();
   await page.getByRole("row", { name: "internal records" }).waitFor();
+  await row("north (this node) DashboardApplication").waitFor();
   assert.deepEqual(
     await page.evaluate(() => [rates["New messages"], rates.Published].map(read => read(samples.at(-1)))), [8, 8]);
 
