@@ -122,6 +122,7 @@ static async Task<WebApplication> StartWebServiceAsync()
         .AddFloodMap<Order>("last-orders")
         .AddDbContext<Shop>(options => options.UseSqlite("Data Source=shop.db"))
         .AddFloodOutbox<Shop>()
+        .AddFloodInbox<Shop>()
         .ConfigureHttpJsonOptions(json => json.SerializerOptions.TypeInfoResolverChain.Add(ShopJson.Default))
         .AddHealthChecks();
     services.AddSignalR().AddFloodBackplane()

@@ -42,7 +42,8 @@ internal sealed class HandlerFilter : IFloodHandlerFilter
 
 internal sealed class Shop(DbContextOptions<Shop> options) : DbContext(options)
 {
-    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodOutbox();
+    protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+        modelBuilder.AddFloodOutbox().AddFloodInbox();
 }
 
 internal sealed class Chat : Hub;
