@@ -65,6 +65,7 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
     {
         var commands = MarkdownPageReader.Blocks("docs/guides/incidents.md")
             .SelectMany(block => block.Text.TrimEnd().Split('\n')).Select(line => line.Split('#')[0]);
+        var isResumed = false;
         foreach (var command in commands)
         {
             if (command.StartsWith("flood retry", StringComparison.Ordinal))
@@ -72,7 +73,8 @@ public sealed partial class TutorialTests(ITestOutputHelper log) : IAsyncLifetim
                 _isFixed = true;
                 await FollowAsync("# Stop both instances, and start them again");
             }
-            Assert.DoesNotContain(_started, terminal => terminal.Count("Invoiced order 4") > 0);
+            if (!isResumed) Assert.DoesNotContain(_started, terminal => terminal.Count("Invoiced order 4") > 0);
+            isResumed |= command.StartsWith("flood resume", StringComparison.Ordinal);
             await FollowAsync($"{command} --node {node}");
         }
         await FollowAsync("# One instance prints: Invoiced order 4");
