@@ -70,7 +70,9 @@ function groupTable(groups, isBrief = false) {
 function groupDetails(name, topic) {
   const group = readGroups().find(group => group.name === name && group.topic === topic);
   if (!group) return placeholder(`This node knows no group named ${name}.`);
-  const columns = { Member: "wrap", State: "state", Partitions: "number", "In flight": "number", Application: "wrap" };
+  const columns = {
+    Member: "wrap", State: "state", Partitions: "number", "In flight": "number", Application: "wrap optional",
+  };
   const members = group.members.map(({ node, self, state, partitions, inFlight, application }) => ({
     cells: [[node, self && " (this node)"], stateBadge(state), number(partitions), number(inFlight), application],
   }));
