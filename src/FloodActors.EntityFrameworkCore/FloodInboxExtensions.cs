@@ -38,7 +38,7 @@ public static class FloodInboxExtensions
             typeof(IHandlerInbox), Topic: "", flood, $"inbox-{typeof(TContext)}",
             (root, _, _) => Task.FromResult(Resolve(root).Start()))
         {
-            IsConsumer = true, Description = InboxService<TContext>.Description,
+            Kind = HandlerKind.Service, Description = InboxService<TContext>.Description,
         });
 
         InboxService<TContext> Resolve(IServiceProvider root) =>

@@ -39,7 +39,7 @@ public static class FloodOutboxExtensions
             typeof(OutboxService<TContext>), Topic: "", flood, $"outbox-{typeof(TContext)}",
             (root, _, _) => root.GetRequiredService<OutboxService<TContext>>().StartAsync())
         {
-            IsConsumer = true, Description = OutboxService<TContext>.Description,
+            Kind = HandlerKind.Service, Description = OutboxService<TContext>.Description,
         });
     }
 

@@ -44,7 +44,10 @@ public static class FloodHandlerHosting
         string flood = Flood.DefaultName)
         where THandler : class, IFloodHandler<T>
     {
-        return services.AddHandler<THandler>(new(typeof(THandler), topic, flood, options?.DurableName, StartAsync));
+        return services.AddHandler<THandler>(new(typeof(THandler), topic, flood, options?.DurableName, StartAsync)
+        {
+            Kind = HandlerKind.Subscriber,
+        });
 
         async Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken cancellation)
         {
@@ -89,7 +92,7 @@ public static class FloodHandlerHosting
         options = (options ?? new ConsumerOptions<T>()) with { HandlerClass = typeof(THandler) };
         return services.AddHandler<THandler>(new(typeof(THandler), topic, flood, group, StartAsync)
         {
-            IsConsumer = true, Consumer = new(typeof(T), options.MemberOptions, CreateHandler),
+            Kind = HandlerKind.Consumer, Consumer = new(typeof(T), options.MemberOptions, CreateHandler),
         });
 
         TopicGroupHandler CreateHandler(IServiceProvider provider, Flood node) => options.ToHandler(
@@ -124,7 +127,8 @@ public static class FloodHandlerHosting
         ArgumentException.ThrowIfNullOrWhiteSpace(name);
         options = (options ?? new SingletonOptions()) with { HandlerClass = typeof(TTask) };
         services.TryAddScoped<TTask>();
-        return services.AddRegistration(new(typeof(TTask), Topic: "", flood, name, StartAsync) { IsConsumer = true });
+        return services.AddRegistration(
+            new(typeof(TTask), Topic: "", flood, name, StartAsync) { Kind = HandlerKind.Singleton });
 
         Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken _) =>
             ConsumerGroupStarter.StartSingletonAsync(

@@ -47,7 +47,7 @@ public static class FloodRecurringJobHosting
         services.TryAddScoped<THandler>();
         return services.AddSingleton(publisher).AddRegistration(new(typeof(THandler), topic, flood, name, StartAsync)
         {
-            IsConsumer = true, Description = $"The recurring job '{name}'",
+            Kind = HandlerKind.RecurringJob, Description = $"The recurring job '{name}'",
         });
 
         async Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken _)

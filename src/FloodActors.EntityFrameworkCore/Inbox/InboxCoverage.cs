@@ -12,7 +12,7 @@ internal sealed class InboxCoverage(
 {
     private readonly List<HandlerRegistration> _handlers =
     [
-        .. registrations.Where(one => one is { IsDurable: true, IsSingleton: false } && one.FloodName == flood
+        .. registrations.Where(one => one is { IsDurable: true, HandlesMessages: true } && one.FloodName == flood
             && (options.AppliesTo.Count == 0 || options.AppliesTo.Contains(one.DurableName))),
     ];
 
@@ -50,7 +50,8 @@ internal sealed class InboxCoverage(
     /// </summary>
     private string? FindSharedReceipts()
     {
-        var members = _handlers.GroupBy(one => (Name: one.DurableName!, one.Topic, one.IsConsumer), one => one.Handler);
+        var members =
+            _handlers.GroupBy(one => (Name: one.DurableName!, one.Topic, one.IsSubscriber), one => one.Handler);
         return (
             from first in members
             from second in members
@@ -60,7 +61,7 @@ internal sealed class InboxCoverage(
                 + $"have the consumer name '{ConsumerOf(first.Key.Name)}'. Give them different names.")
             .FirstOrDefault();
 
-        static string Describe(IGrouping<(string Name, string Topic, bool IsConsumer), Type> member) =>
-            $"the {(member.Key.IsConsumer ? "group" : "subscription")} '{member.Key.Name}' of '{member.Key.Topic}'";
+        static string Describe(IGrouping<(string Name, string Topic, bool IsSubscriber), Type> member) =>
+            $"the {(member.Key.IsSubscriber ? "subscription" : "group")} '{member.Key.Name}' of '{member.Key.Topic}'";
     }
 }

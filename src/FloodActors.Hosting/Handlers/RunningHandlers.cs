@@ -15,32 +15,6 @@ namespace FloodActors.Hosting;
 internal delegate Task StopHandler(CancellationToken deadline);
 
 /// <summary>
-/// A handler class that <see cref="FloodHandlerService"/> starts. A consumer's durable name is that of its group.
-/// A singleton task is a consumer with an empty topic.
-/// </summary>
-internal sealed record HandlerRegistration(
-    Type Handler, string Topic, string FloodName, string? DurableName,
-    Func<IServiceProvider, Flood, CancellationToken, Task<StopHandler>> StartAsync)
-{
-    public bool IsConsumer { get; init; }
-
-    /// <summary>Null for subscribers and singleton tasks.</summary>
-    public ConsumerRegistration? Consumer { get; init; }
-
-    public bool IsDurable => DurableName is not null;
-
-    public bool IsSingleton => Topic.Length == 0;
-
-    /// <summary>The subject of an error message about the registration.</summary>
-    public string Description
-    {
-        get => field
-            ?? (IsSingleton ? $"The singleton task {Handler.Name}" : $"The handler {Handler.Name} of '{Topic}'");
-        init;
-    }
-}
-
-/// <summary>
 /// Holds the handler classes that a host has started. They stop concurrently, so that a slow handler does not use up
 /// the shutdown time of the others.
 /// </summary>
@@ -117,7 +91,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
             await using (scope.ConfigureAwait(false))
             {
                 // Report a missing dependency now, unless the handler may need a filter to prepare its scope.
-                if (registration.IsSingleton || !scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Any())
+                if (!registration.HandlesMessages || !scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Any())
                     scope.ServiceProvider.GetRequiredService(registration.Handler);
             }
             if (GroupRegistrations.IsStartedLater(services, registration)) return;
@@ -144,7 +118,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         {
             _hostDeadline ??= deadline;
             return _stopBegun ??= WebServer is null
-                ? StopDurableAsync(deadline) : StopAsync(handler => handler.IsConsumer, deadline);
+                ? StopDurableAsync(deadline) : StopAsync(handler => !handler.IsSubscriber, deadline);
         }
     }
 
@@ -234,7 +208,7 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
     {
         var shared = registrations.Where(handler => handler.IsDurable)
             .GroupBy(
-                each => (each.FloodName, each.Topic, each.DurableName, each.IsConsumer, each.Consumer?.Type),
+                each => (each.FloodName, each.Topic, each.DurableName, each.IsSubscriber, each.Consumer?.Type),
                 each => each.Handler)
             .FirstOrDefault(classes => classes.Count() > 1);
         if (shared is null) return;
@@ -242,11 +216,11 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
             throw new InvalidOperationException(
                 $"The singleton tasks {string.Join(" and ", shared)} share the name '{shared.Key.DurableName}'. Give "
                 + "each task its own name.");
-        var kind = shared.Key.IsConsumer ? "group" : nameof(SubscriptionOptions.DurableName);
+        var kind = shared.Key.IsSubscriber ? nameof(SubscriptionOptions.DurableName) : "group";
         throw new InvalidOperationException(
             $"The handlers {string.Join(" and ", shared)} share the {kind} '{shared.Key.DurableName}' of the topic "
-            + $"'{shared.Key.Topic}'{(shared.Key.IsConsumer ? ", and have the same type" : "")}. Give each handler its "
-            + $"own {kind}, or register only one of them.");
+            + $"'{shared.Key.Topic}'{(shared.Key.IsSubscriber ? "" : ", and have the same type")}. Give each handler "
+            + $"its own {kind}, or register only one of them.");
     }
 
     private Flood FloodOf(HandlerRegistration registration)
