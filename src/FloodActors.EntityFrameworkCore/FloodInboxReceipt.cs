@@ -30,6 +30,9 @@ public class FloodInboxReceipt
     /// </summary>
     public int Nonce { get; set; }
 
+    /// <summary>True if a statement has committed the receipt before the end of its work.</summary>
+    internal bool IsUnfinished => Nonce < 0;
+
     /// <summary>
     /// Returns a receipt's key, which compares exactly under every collation. Tables hold these keys, so the function
     /// must never change. It includes the topic and the key of a map value, whose id is unique only within these.

@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Globalization;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Metadata;
@@ -14,33 +15,47 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
 
     private readonly ISqlGenerationHelper _sql = context.GetService<ISqlGenerationHelper>();
 
-    public bool IsMySql => HasProvider("MySql");
+    public SqlDialect Dialect { get; } = SqlDialect.Of(context);
 
-    public bool IsPostgres => HasProvider("Npgsql");
+    public DatabaseFacade Database => context.Database;
 
-    public bool IsSqlite => HasProvider("Sqlite");
+    public DbTransaction? Transaction => context.Database.CurrentTransaction?.GetDbTransaction();
 
-    /// <summary>
-    /// True if a <c>DELETE</c> or <c>UPDATE</c> must be made to use the primary key. These databases prefer to scan a
-    /// small table, and the scan waits for every row that an open transaction has inserted.
-    /// </summary>
-    public bool NeedsIndexHint => IsMySql || HasProvider("SqlServer");
+    /// <summary>True if a <c>DELETE</c> or <c>UPDATE</c> needs the <see cref="SqlDialect.KeyHint"/>.</summary>
+    public bool NeedsIndexHint => Dialect.KeyHint is not null;
 
     /// <summary>The properties that the application has added to the table, and that need a value.</summary>
     public IEnumerable<IProperty> AddedProperties => entity.GetProperties().Where(property =>
         property is { IsNullable: false, ValueGenerated: ValueGenerated.Never }
         && property.PropertyInfo?.DeclaringType != entity.ClrType);
 
-    public string HintedDelete => IsMySql ? $"DELETE {Alias} FROM {Hinted}" : $"DELETE FROM {Alias} FROM {Hinted}";
+    public string HintedDelete => string.Format(CultureInfo.InvariantCulture, Dialect.KeyHint!.Delete, Name, Alias);
+
+    /// <summary>A query of the whole table. It lists the columns, because <c>*</c> would omit hidden ones.</summary>
+    public string SelectAll =>
+        $"SELECT {string.Join(", ", entity.GetProperties().Select(property => Column(property.Name)))} FROM {Name}";
 
     private string Name => _sql.DelimitIdentifier(entity.GetTableName()!, entity.GetSchema());
 
     private string Alias => _sql.DelimitIdentifier("f");
 
-    private string Hinted => $"{Name} AS {Alias} {(IsMySql ? "FORCE INDEX (PRIMARY)" : "WITH (FORCESEEK)")}";
+    /// <summary>Runs a query on the committed rows, without tracking and without the application's filters.</summary>
+    public Task<T> ReadAsync<TRow, T>(
+        DbSet<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation)
+        where TRow : class =>
+        Dialect.ReadCommittedAsync(this, rows, all => query(all.IgnoreQueryFilters().AsNoTracking()), cancellation);
+
+    /// <summary>Creates a command that bypasses EF Core, on the context's connection and in its transaction.</summary>
+    public DbCommand CreateCommand()
+    {
+        var command = Database.GetDbConnection().CreateCommand();
+        command.Transaction = Transaction;
+        if (Database.GetCommandTimeout() is { } seconds) command.CommandTimeout = seconds;
+        return command;
+    }
 
     public string HintedUpdate(string set) =>
-        IsMySql ? $"UPDATE {Hinted} {set}" : $"UPDATE {Alias} {set} FROM {Hinted}";
+        string.Format(CultureInfo.InvariantCulture, Dialect.KeyHint!.Update, Name, Alias, set);
 
     public string HintedColumn(string property) => $"{Alias}.{Column(property)}";
 
@@ -68,9 +83,6 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
     private static string DefaultLiteralOf(IProperty property) => property.GetRelationalTypeMapping()
         .GenerateSqlLiteral(property.ClrType == typeof(string) ? ""
             : property.ClrType == typeof(byte[]) ? Array.Empty<byte>() : property.Sentinel);
-
-    private bool HasProvider(string name) =>
-        context.Database.ProviderName?.Contains(name, StringComparison.OrdinalIgnoreCase) == true;
 
     private string Column(string property) => _sql.DelimitIdentifier(entity.GetProperty(property).GetColumnName());
 }

@@ -67,20 +67,32 @@ internal sealed class InboxAttempt(
     {
         try
         {
-            await new TransactionGuard(context, _table.Sql.IsMySql).RunAsync(async () =>
+            await new TransactionGuard(context, _table.Dialect).RunAsync(async () =>
             {
                 await new UnawaitedOperationGuard(context).RunAsync(handler).ConfigureAwait(false);
                 await context.SaveChangesAsync(cancellation).ConfigureAwait(false);
             }).ConfigureAwait(false);
             // A handler that ignores its token may have been given up, and its message may be a dead letter by now.
             cancellation.ThrowIfCancellationRequested();
-            await _table.PrepareCommitAsync(receipt, cancellation).ConfigureAwait(false);
+            await PrepareCommitAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             if (await TryRevokeReceiptAsync(lockTimeout).ConfigureAwait(false))
                 throw new DeadLetterException(CommittedEarly, e);
             throw;
+        }
+    }
+
+    private async Task PrepareCommitAsync(CancellationToken cancellation)
+    {
+        try
+        {
+            await _table.Dialect.PrepareCommitAsync(_table.Sql, receipt, cancellation).ConfigureAwait(false);
+        }
+        catch (DbException e)
+        {
+            throw new InvalidOperationException(TransactionGuard.EndedTransaction, e);
         }
     }
 
@@ -94,8 +106,9 @@ internal sealed class InboxAttempt(
         try
         {
             await EndTransactionAsync().ConfigureAwait(false);
-            await _table.UnlockTablesAsync(wait.Token).ConfigureAwait(false);
-            return await TryDeleteReceiptAsync(_table.InsertedNonceOf(receipt), wait.Token).ConfigureAwait(false);
+            await _table.Dialect.ReleaseLocksAsync(context, wait.Token).ConfigureAwait(false);
+            return await TryDeleteReceiptAsync(_table.Dialect.InsertedNonceOf(receipt), wait.Token)
+                .ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -140,8 +153,8 @@ internal sealed class InboxAttempt(
         catch (DbException e) when (!cancellation.IsCancellationRequested)
         {
             if (await HasReceiptAsync(cancellation).ConfigureAwait(false)) return InboxOutcome.Duplicate;
-            // The SQLSTATE class 40 is a deadlock or a serialization failure.
-            if (e.SqlState is ['4', '0', ..]) return InboxOutcome.Contended;
+            if (_table.Dialect.IsContention(e)) return InboxOutcome.Contended;
+            if (_table.Dialect.FindRemedy(e) is { } remedy) throw new InvalidOperationException(remedy, e);
             throw;
         }
         return await HasReceiptAsync(cancellation).ConfigureAwait(false) ? InboxOutcome.Duplicate
@@ -158,9 +171,9 @@ internal sealed class InboxAttempt(
     private async Task<bool> HasReceiptAsync(CancellationToken cancellation)
     {
         await EndTransactionAsync().ConfigureAwait(false);
-        if (await _table.FindNonceAsync(receipt.Id, cancellation).ConfigureAwait(false) is not { } nonce) return false;
-        if (!InboxTable.IsUnfinished(nonce)) return true;
-        await TryDeleteReceiptAsync(nonce, cancellation).ConfigureAwait(false);
+        if (await _table.FindAsync(receipt.Id, cancellation).ConfigureAwait(false) is not { } found) return false;
+        if (!found.IsUnfinished) return true;
+        await TryDeleteReceiptAsync(found.Nonce, cancellation).ConfigureAwait(false);
         throw new DeadLetterException(CommittedEarly);
     }
 
@@ -172,9 +185,9 @@ internal sealed class InboxAttempt(
         {
             await transaction.DisposeAsync().ConfigureAwait(false);
         }
-        catch (DbException) when (_table.Sql.IsSqlite)
+        catch (DbException) when (_table.Dialect.RefusesSecondRollback)
         {
-            // SQLite refuses to roll back after the handler's SQL has ended the transaction, so the context keeps it.
+            // The handler's SQL has ended the transaction. The context still holds it, because the rollback has failed.
             await context.Database.UseTransactionAsync(null).ConfigureAwait(false);
         }
     }

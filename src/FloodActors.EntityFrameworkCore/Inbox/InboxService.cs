@@ -108,10 +108,7 @@ internal sealed class InboxService<TContext> : IHandlerInbox
             var context = Resolve(scope);
             if (context != Resolve(scope) || context == Resolve(otherScope))
                 return $"must share its context with one attempt's handler. Register {Name} as a scoped service.";
-            if (!context.Database.IsRelational()) return "needs a relational database. In tests, use an SQLite file.";
-            return context.Model.FindEntityType(typeof(FloodInboxReceipt)) is not null ? null
-                : "has no table in the model. Call modelBuilder.AddFloodInbox() in OnModelCreating, and add a "
-                    + "migration.";
+            return InboxTable.FindProblem(context);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -1,27 +1,22 @@
-using System.Data.Common;
 using Microsoft.EntityFrameworkCore;
-using Microsoft.EntityFrameworkCore.Storage;
 
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The statements on the table of receipts.</summary>
-/// <remarks>
-/// MySQL commits implicitly before many statements, so its receipts are inserted as unfinished, with a negative nonce,
-/// and are marked as finished just before the commit. Other databases would need a further round trip for that.
-/// </remarks>
 internal sealed class InboxTable(DbContext context)
 {
-    private const string Savepoint = "flood_inbox";
-
     public TableSql Sql { get; } = new(context, context.Set<FloodInboxReceipt>().EntityType);
 
+    public SqlDialect Dialect => Sql.Dialect;
+
+    /// <summary>The rows, for a deletion. A query must use <see cref="ReadAsync"/>.</summary>
     private IQueryable<FloodInboxReceipt> Rows => context.Set<FloodInboxReceipt>().IgnoreQueryFilters();
 
-    private DbTransaction Transaction => context.Database.CurrentTransaction!.GetDbTransaction();
-
-    public static bool IsUnfinished(int nonce) => nonce < 0;
-
-    public int InsertedNonceOf(FloodInboxReceipt receipt) => Sql.IsMySql ? ~receipt.Nonce : receipt.Nonce;
+    /// <summary>Returns why a context cannot have an inbox, as the end of a sentence about the inbox.</summary>
+    public static string? FindProblem(DbContext context) =>
+        !context.Database.IsRelational() ? "needs a relational database. In tests, use an SQLite file."
+        : context.Model.FindEntityType(typeof(FloodInboxReceipt)) is not null ? null
+        : "has no table in the model. Call modelBuilder.AddFloodInbox() in OnModelCreating, and add a migration.";
 
     /// <summary>
     /// Inserts a receipt in the current transaction, and waits while another transaction holds its key. If the key
@@ -30,53 +25,32 @@ internal sealed class InboxTable(DbContext context)
     /// <remarks>The command bypasses EF Core, which would log a conflict as an error.</remarks>
     public async Task<bool> TryInsertAsync(FloodInboxReceipt receipt, CancellationToken cancellation)
     {
-        var command = CreateCommand();
+        var command = Sql.CreateCommand();
         await using var disposal = command.ConfigureAwait(false);
-        var into = Sql.IntoValues(
+        command.CommandText = Dialect.InsertReceipt(Sql.IntoValues(
             Sql.AddParameter(command, nameof(receipt.Id), receipt.Id),
             Sql.AddParameter(command, nameof(receipt.Consumer), receipt.Consumer),
             Sql.AddParameter(command, nameof(receipt.MessageId), receipt.MessageId),
             Sql.AddParameter(command, nameof(receipt.ExpiresAtUnixMs), receipt.ExpiresAtUnixMs),
-            Sql.AddParameter(command, nameof(receipt.Nonce), InsertedNonceOf(receipt)));
-        // The row count of ON DUPLICATE KEY UPDATE would depend on the connection's UseAffectedRows.
-        command.CommandText = Sql.IsMySql ? $"INSERT IGNORE {into}; SAVEPOINT {Savepoint}"
-            : Sql.IsPostgres || Sql.IsSqlite ? $"INSERT {into} ON CONFLICT DO NOTHING"
-            : $"INSERT {into}";
+            Sql.AddParameter(command, nameof(receipt.Nonce), Dialect.InsertedNonceOf(receipt))));
         return await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false) != 0;
     }
 
-    /// <summary>
-    /// Makes the commit fail if the server has aborted the transaction. PostgreSQL and MySQL would report success,
-    /// whereas the drivers of SQLite and SQL Server throw. Npgsql sends the savepoint together with the commit. On
-    /// MySQL, the same round trip marks the receipt as finished.
-    /// </summary>
-    public async Task PrepareCommitAsync(FloodInboxReceipt receipt, CancellationToken cancellation)
-    {
-        try
-        {
-            if (Sql.IsPostgres) await Transaction.SaveAsync(Savepoint, cancellation).ConfigureAwait(false);
-            else if (Sql.IsMySql) await MarkFinishedAsync(receipt, cancellation).ConfigureAwait(false);
-        }
-        catch (DbException e)
-        {
-            throw new InvalidOperationException(TransactionGuard.EndedTransaction, e);
-        }
-    }
-
-    /// <summary>Releases the locks of MySQL's <c>LOCK TABLES</c>, which outlast a rollback.</summary>
-    public Task UnlockTablesAsync(CancellationToken cancellation) =>
-        Sql.IsMySql ? context.Database.ExecuteSqlRawAsync("UNLOCK TABLES", cancellation) : Task.CompletedTask;
-
-    /// <summary>Returns the nonce of a receipt, or null if the table has no such receipt.</summary>
-    public Task<int?> FindNonceAsync(Guid id, CancellationToken cancellation) =>
-        Rows.Where(row => row.Id == id).Select(row => (int?)row.Nonce).SingleOrDefaultAsync(cancellation);
+    /// <summary>Returns a committed receipt, or null.</summary>
+    public Task<FloodInboxReceipt?> FindAsync(Guid id, CancellationToken cancellation) => ReadAsync(
+        rows => rows.Where(row => row.Id == id)
+            .Select(row => new FloodInboxReceipt { Id = id, ExpiresAtUnixMs = row.ExpiresAtUnixMs, Nonce = row.Nonce })
+            .SingleOrDefaultAsync(cancellation),
+        cancellation);
 
     /// <summary>Deletes a receipt if it is committed. It reads first, so as not to wait for another attempt.</summary>
     public async Task<bool> TryDeleteAsync(Guid id, int nonce, CancellationToken cancellation)
     {
-        var own = Rows.Where(row => row.Id == id && row.Nonce == nonce);
-        return await own.AnyAsync(cancellation).ConfigureAwait(false)
-            && await own.ExecuteDeleteAsync(cancellation).ConfigureAwait(false) > 0;
+        return await ReadAsync(rows => Own(rows).AnyAsync(cancellation), cancellation).ConfigureAwait(false)
+            && await Own(Rows).ExecuteDeleteAsync(cancellation).ConfigureAwait(false) > 0;
+
+        IQueryable<FloodInboxReceipt> Own(IQueryable<FloodInboxReceipt> rows) =>
+            rows.Where(row => row.Id == id && row.Nonce == nonce);
     }
 
     /// <summary>
@@ -86,9 +60,10 @@ internal sealed class InboxTable(DbContext context)
     /// </summary>
     public async Task<long?> DeleteExpiredAsync(long fromUnixMs, long nowUnixMs, CancellationToken cancellation)
     {
-        var batch = await Rows.Where(row => row.ExpiresAtUnixMs >= fromUnixMs && row.ExpiresAtUnixMs <= nowUnixMs)
-            .OrderBy(row => row.ExpiresAtUnixMs).Take(TableSql.MaxListLength).AsNoTracking()
-            .ToListAsync(cancellation).ConfigureAwait(false);
+        var batch = await ReadAsync(
+            rows => rows.Where(row => row.ExpiresAtUnixMs >= fromUnixMs && row.ExpiresAtUnixMs <= nowUnixMs)
+                .OrderBy(row => row.ExpiresAtUnixMs).Take(TableSql.MaxListLength).ToListAsync(cancellation),
+            cancellation).ConfigureAwait(false);
         if (batch.Count == 0) return null;
         var count = await DeleteAsync(batch.ConvertAll(row => row.Id), nowUnixMs, cancellation).ConfigureAwait(false);
         return count == TableSql.MaxListLength ? batch[^1].ExpiresAtUnixMs : null;
@@ -108,25 +83,6 @@ internal sealed class InboxTable(DbContext context)
             .ConfigureAwait(false);
     }
 
-    /// <summary>If the transaction has ended, the savepoint is gone, and the server skips the update.</summary>
-    private async Task MarkFinishedAsync(FloodInboxReceipt receipt, CancellationToken cancellation)
-    {
-        var command = CreateCommand();
-        await using var disposal = command.ConfigureAwait(false);
-        var update = Sql.HintedUpdate($"SET {Equation(nameof(receipt.Nonce), receipt.Nonce)}");
-        command.CommandText =
-            $"RELEASE SAVEPOINT {Savepoint}; {update} WHERE {Equation(nameof(receipt.Id), receipt.Id)}";
-        await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
-
-        string Equation(string property, object value) =>
-            $"{Sql.HintedColumn(property)} = {Sql.AddParameter(command, property, value).Sql}";
-    }
-
-    private DbCommand CreateCommand()
-    {
-        var command = context.Database.GetDbConnection().CreateCommand();
-        command.Transaction = Transaction;
-        if (context.Database.GetCommandTimeout() is { } seconds) command.CommandTimeout = seconds;
-        return command;
-    }
+    private Task<T> ReadAsync<T>(Func<IQueryable<FloodInboxReceipt>, Task<T>> query, CancellationToken cancellation) =>
+        Sql.ReadAsync(context.Set<FloodInboxReceipt>(), query, cancellation);
 }

@@ -14,7 +14,7 @@ internal sealed class SqliteWriterQueue
     /// <summary>Returns a turn that the caller must dispose of, or null for another database.</summary>
     public async ValueTask<IDisposable?> EnterAsync(TableSql table, CancellationToken cancellation)
     {
-        if (!table.IsSqlite) return null;
+        if (!table.Dialect.HasOneWriter) return null;
         await _writer.WaitAsync(cancellation).ConfigureAwait(false);
         return new Turn(_writer);
     }

@@ -10,10 +10,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// the receipt. A refusal fails the attempt, even if the handler catches the exception.
 /// </summary>
 /// <param name="context">The inbox's context, which has begun the transaction.</param>
-/// <param name="isMySql">
-/// True if the server can roll the transaction back unnoticed by the driver, and then commits each further statement.
-/// </param>
-internal sealed class TransactionGuard(DbContext context, bool isMySql)
+/// <param name="dialect">The dialect of the context's database.</param>
+internal sealed class TransactionGuard(DbContext context, SqlDialect dialect)
 {
     public const string EndedTransaction =
         "The inbox's transaction has ended before the handler, so the attempt has failed. Do not roll back or dispose "
@@ -74,12 +72,11 @@ internal sealed class TransactionGuard(DbContext context, bool isMySql)
         throw Refuse(OwnTransaction);
     }
 
-    /// <summary>Only a violated constraint, which has the SQLSTATE class 23, is known to spare a transaction.</summary>
     public void OnFailure(DbContext source, Exception error)
     {
-        if (!isMySql || !IsInside(source)) return;
+        if (!IsInside(source)) return;
         for (var cause = error; cause is not null; cause = cause.InnerException)
-            if (cause is DbException { SqlState: not ['2', '3', ..] })
+            if (cause is DbException failure && dialect.MayHaveRolledBack(failure))
                 _fatalError ??= cause;
     }
 

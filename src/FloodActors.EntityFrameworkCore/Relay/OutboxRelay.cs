@@ -1,3 +1,4 @@
+using System.Linq.Expressions;
 using FloodActors.Nodes;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.Logging;
@@ -43,10 +44,11 @@ internal sealed class OutboxRelay(
         var id = _id;
         // While the other stores are unreachable, take over the rows of other runs only once. The two sides of a
         // partition would otherwise take the same kept rows from each other in every batch.
-        var query = stores == PeerStoreState.Unreachable && _hasTakenOver
-            ? table.Rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay)
-            : table.Rows.Where(row => row.KeptBy != id);
-        var (rows, hasMore) = await ReadAsync(query, cancellation).ConfigureAwait(false);
+        Expression<Func<FloodOutboxMessage, bool>> isDue = stores == PeerStoreState.Unreachable && _hasTakenOver
+            ? row => row.KeptBy == FloodOutboxMessage.NoRelay
+            : row => row.KeptBy != id;
+        var (rows, hasMore) = await table.ReadAsync(all => ReadBatchAsync(all.Where(isDue), cancellation), cancellation)
+            .ConfigureAwait(false);
         foreignRows.ObserveNodes();
         if (_hasTakenOver) foreignRows.CheckNewRows(rows);
         var (published, _) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
@@ -76,8 +78,10 @@ internal sealed class OutboxRelay(
     private async Task<bool> ConfirmAsync(OutboxTable table, PeerStoreState stores, CancellationToken cancellation)
     {
         var (id, afterId) = (_id, _confirmAfterId);
-        var query = table.Rows.Where(row => row.KeptBy == id && row.Id > afterId && row.Error == null);
-        var (rows, _) = await ReadAsync(query, cancellation).ConfigureAwait(false);
+        var (rows, _) = await table.ReadAsync(
+            all => ReadBatchAsync(
+                all.Where(row => row.KeptBy == id && row.Id > afterId && row.Error == null), cancellation),
+            cancellation).ConfigureAwait(false);
         var (_, deleted) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
         _confirmAfterId = rows.Count > 0 ? rows[^1].Id : long.MinValue;
         if (rows.Count == 0 && afterId == long.MinValue) _confirmAt = null;
@@ -85,7 +89,7 @@ internal sealed class OutboxRelay(
         return deleted > 0;
     }
 
-    private async Task<(List<FloodOutboxMessage> Rows, bool HasMore)> ReadAsync(
+    private async Task<(List<FloodOutboxMessage> Rows, bool HasMore)> ReadBatchAsync(
         IQueryable<FloodOutboxMessage> query, CancellationToken cancellation)
     {
         var (rows, bytes, limit) = (new List<FloodOutboxMessage>(), 0L, _batchRows);

@@ -84,8 +84,9 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     public async Task<string?> FindUnfinishedWorkAsync(CancellationToken cancellation)
     {
         if (Relay?.Pause is not null) return null;
-        var hasNewRows = await UseTableAsync(table =>
-            table.Rows.AnyAsync(row => row.KeptBy == FloodOutboxMessage.NoRelay, cancellation)).ConfigureAwait(false);
+        var hasNewRows = await UseTableAsync(table => table.ReadAsync(
+            rows => rows.AnyAsync(row => row.KeptBy == FloodOutboxMessage.NoRelay, cancellation), cancellation))
+            .ConfigureAwait(false);
         return hasNewRows ? Problem ?? $"the outbox of {Name} has unpublished rows" : null;
     }
 

@@ -15,6 +15,14 @@ internal sealed class OutboxSql(DbContext context)
     /// <summary>The properties that the application has added to the identity's table, and that need a value.</summary>
     public IEnumerable<IProperty> AddedIdentityProperties => _identity.AddedProperties;
 
+    /// <inheritdoc cref="TableSql.ReadAsync"/>
+    public Task<T> ReadAsync<T>(Func<IQueryable<FloodOutboxMessage>, Task<T>> query, CancellationToken cancellation) =>
+        _messages.ReadAsync(context.Set<FloodOutboxMessage>(), query, cancellation);
+
+    public Task<long?> FindIdentityAsync(CancellationToken cancellation) => _identity.ReadAsync(
+        context.Set<FloodOutboxIdentity>(),
+        rows => rows.Select(row => (long?)row.Value).SingleOrDefaultAsync(cancellation), cancellation);
+
     /// <summary>Avoids <c>SaveChanges</c>, whose overrides and interceptors may need a current user.</summary>
     public Task InsertIdentityAsync(long value, CancellationToken cancellation)
     {

@@ -15,14 +15,14 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
 
     private readonly DbContext _context = quiet ?? application;
 
-    public IQueryable<FloodOutboxMessage> Rows =>
-        _context.Set<FloodOutboxMessage>().IgnoreQueryFilters().AsNoTracking();
-
     public DatabaseAddress ConfiguredAddress => DatabaseAddress.Configured(application);
 
     public DatabaseAddress ConnectedAddress => DatabaseAddress.Connected(application);
 
     private OutboxSql Sql => field ??= new OutboxSql(_context);
+
+    /// <summary>The rows, for an update or a deletion. A query must use <see cref="ReadAsync"/>.</summary>
+    private IQueryable<FloodOutboxMessage> Rows => _context.Set<FloodOutboxMessage>().IgnoreQueryFilters();
 
     /// <summary>
     /// Starts an activity that is not sampled. A parent-based sampler, which is OpenTelemetry's default, then drops the
@@ -64,11 +64,14 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
                 + "OnModelCreating, and add a migration.");
     }
 
+    /// <inheritdoc cref="TableSql.ReadAsync"/>
+    public Task<T> ReadAsync<T>(Func<IQueryable<FloodOutboxMessage>, Task<T>> query, CancellationToken cancellation) =>
+        Sql.ReadAsync(query, cancellation);
+
     /// <summary>Returns <see cref="FloodOutboxIdentity.Value"/>, and inserts the row if it is missing.</summary>
     public async Task<long> GetIdentityAsync(CancellationToken cancellation)
     {
-        var stored = _context.Set<FloodOutboxIdentity>().IgnoreQueryFilters().Select(row => (long?)row.Value);
-        if (await stored.SingleOrDefaultAsync(cancellation).ConfigureAwait(false) is { } value) return value;
+        if (await Sql.FindIdentityAsync(cancellation).ConfigureAwait(false) is { } value) return value;
         var identity = Random.Shared.NextInt64();
         try
         {
@@ -78,7 +81,7 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         catch (DbException e)
         {
             // Another instance may have inserted the row first.
-            if (await stored.SingleOrDefaultAsync(cancellation).ConfigureAwait(false) is { } other) return other;
+            if (await Sql.FindIdentityAsync(cancellation).ConfigureAwait(false) is { } other) return other;
             if (!Sql.AddedIdentityProperties.Any()) throw;
             throw new FloodConfigurationException(
                 $"The outbox cannot insert the row of {nameof(FloodOutboxIdentity)} with default values for "
@@ -90,13 +93,15 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
 
     public async Task<OutboxBacklog> MeasureAsync(CancellationToken cancellation)
     {
-        var counts = await Rows.OrderBy(row => row.Id).Take(MaxMeasuredRows).GroupBy(_ => 1).Select(all => new
-        {
-            Total = all.LongCount(),
-            Rejected = all.LongCount(row => row.Error != null),
-            Unreplicated = all.LongCount(row => row.Error == null && row.KeptBy != FloodOutboxMessage.NoRelay),
-            Oldest = all.Min(row => row.Error == null ? row.CreatedAtUnixMs : (long?)null),
-        }).SingleOrDefaultAsync(cancellation).ConfigureAwait(false);
+        var counts = await ReadAsync(
+            rows => rows.OrderBy(row => row.Id).Take(MaxMeasuredRows).GroupBy(_ => 1).Select(all => new
+            {
+                Total = all.LongCount(),
+                Rejected = all.LongCount(row => row.Error != null),
+                Unreplicated = all.LongCount(row => row.Error == null && row.KeptBy != FloodOutboxMessage.NoRelay),
+                Oldest = all.Min(row => row.Error == null ? row.CreatedAtUnixMs : (long?)null),
+            }).SingleOrDefaultAsync(cancellation),
+            cancellation).ConfigureAwait(false);
         if (counts is null) return new OutboxBacklog(0, 0, 0, TimeSpan.Zero);
         var ageMs = Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - counts.Oldest ?? 0);
         return new OutboxBacklog(
@@ -104,7 +109,7 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     }
 
     public Task<bool> ContainsAsync(long id, CancellationToken cancellation) =>
-        Rows.AnyAsync(row => row.Id == id, cancellation);
+        ReadAsync(rows => rows.AnyAsync(row => row.Id == id, cancellation), cancellation);
 
     public Task DeleteAsync(IReadOnlyList<FloodOutboxMessage> rows, CancellationToken cancellation) =>
         Sql.NeedsIndexHint ? Sql.DeleteAsync(rows, cancellation) : Matching(rows).ExecuteDeleteAsync(cancellation);

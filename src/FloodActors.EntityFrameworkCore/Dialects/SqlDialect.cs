@@ -1,0 +1,79 @@
+using System.Data.Common;
+using Microsoft.EntityFrameworkCore;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// Describes how a database and its drivers differ from standard SQL. Each supported database has a subclass, and this
+/// class serves any other provider. No other class tests for a provider.
+/// </summary>
+internal class SqlDialect
+{
+    private static readonly SqlDialect Standard = new();
+
+    private static readonly (string ProviderName, SqlDialect Dialect)[] Known =
+    [
+        ("Npgsql", new PostgresDialect()), ("MySql", new MySqlDialect()), ("Sqlite", new SqliteDialect()),
+        ("SqlServer", new SqlServerDialect()),
+    ];
+
+    /// <summary>True if the database runs one writing transaction at a time.</summary>
+    public virtual bool HasOneWriter => false;
+
+    /// <summary>True if the driver throws when it rolls back a transaction that a statement has already ended.</summary>
+    public virtual bool RefusesSecondRollback => false;
+
+    /// <summary>
+    /// The statements that force the primary key; null if the database needs no hint. Some databases prefer to scan a
+    /// small table, and the scan waits for every row that an open transaction has inserted.
+    /// </summary>
+    public virtual KeyHintSyntax? KeyHint => null;
+
+    public static SqlDialect Of(DbContext context)
+    {
+        var provider = context.Database.ProviderName ?? "";
+        return Array.Find(Known, known => provider.Contains(known.ProviderName, StringComparison.OrdinalIgnoreCase))
+            .Dialect ?? Standard;
+    }
+
+    /// <summary>
+    /// Runs a query so that it reads only committed rows, whatever isolation level the last user of the pooled
+    /// connection has left on it.
+    /// </summary>
+    public virtual Task<T> ReadCommittedAsync<TRow, T>(
+        TableSql table, DbSet<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation)
+        where TRow : class => query(rows);
+
+    /// <summary>Returns the statement that inserts a receipt. If the key exists, it inserts no row or fails.</summary>
+    /// <param name="intoValues">The statement from its <c>INTO</c> on.</param>
+    public virtual string InsertReceipt(string intoValues) => $"INSERT {intoValues}";
+
+    /// <summary>Returns the nonce that a receipt has until <see cref="PrepareCommitAsync"/>.</summary>
+    public virtual int InsertedNonceOf(FloodInboxReceipt receipt) => receipt.Nonce;
+
+    /// <summary>
+    /// Makes the commit fail if the server has aborted the transaction. Most drivers refuse such a commit themselves.
+    /// </summary>
+    public virtual Task PrepareCommitAsync(TableSql table, FloodInboxReceipt receipt, CancellationToken cancellation) =>
+        Task.CompletedTask;
+
+    /// <summary>Releases the locks that outlast a rollback.</summary>
+    public virtual Task ReleaseLocksAsync(DbContext context, CancellationToken cancellation) => Task.CompletedTask;
+
+    /// <summary>True for a deadlock or a serialization failure, which have the SQLSTATE class 40.</summary>
+    public virtual bool IsContention(DbException error) => error.SqlState is ['4', '0', ..];
+
+    /// <summary>
+    /// True if the server may have rolled the transaction back unnoticed by the driver, and would then commit each
+    /// further statement by itself.
+    /// </summary>
+    public virtual bool MayHaveRolledBack(DbException error) => false;
+
+    /// <summary>Returns what to change if a server setting has refused a receipt, or null for other errors.</summary>
+    public virtual string? FindRemedy(DbException error) => null;
+}
+
+/// <summary>The format strings of statements that force the primary key of the table {0}, whose alias is {1}.</summary>
+/// <param name="Delete">A <c>DELETE</c> up to its <c>WHERE</c>.</param>
+/// <param name="Update">An <c>UPDATE</c> up to its <c>WHERE</c>, with the <c>SET</c> clause {2}.</param>
+internal sealed record KeyHintSyntax(string Delete, string Update);

@@ -1,0 +1,11 @@
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>The dialect of SQLite with Microsoft.Data.Sqlite.</summary>
+internal sealed class SqliteDialect : SqlDialect
+{
+    public override bool HasOneWriter => true;
+
+    public override bool RefusesSecondRollback => true;
+
+    public override string InsertReceipt(string intoValues) => $"INSERT {intoValues} ON CONFLICT DO NOTHING";
+}
