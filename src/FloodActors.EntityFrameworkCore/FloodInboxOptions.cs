@@ -1,12 +1,15 @@
+using System.ComponentModel;
+
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The options of an inbox.</summary>
 public sealed record FloodInboxOptions
 {
     /// <summary>
-    /// The names of the consumer groups and durable subscriptions that get the inbox. If there are none, which is the
-    /// default, all handler classes of groups and durable subscriptions get it.
+    /// The names of the groups, recurring jobs and durable subscriptions whose handler classes the superseded
+    /// <c>AddFloodInbox&lt;TContext&gt;</c> wraps. If there are none, which is the default, it wraps all of them.
     /// </summary>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public IReadOnlyCollection<string> AppliesTo
     {
         get;

@@ -4,15 +4,15 @@ using System.Text;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// A row of the inbox table, which records that a consumer has handled a message. Use this entity type to rename the
-/// table, and to find or delete receipts. Only the inbox creates rows.
+/// A row of the inbox table, which records that a consumer has handled a message, or one step of it. Use this entity
+/// type to rename the table, and to find or delete receipts. Only the inbox creates rows.
 /// </summary>
 /// <remarks>The type is public and unsealed, because compiled models and lazy loading require that.</remarks>
 public class FloodInboxReceipt
 {
     internal const int MaxConsumerLength = 256;
 
-    /// <summary>The key: a hash of the consumer's name and the message's identity.</summary>
+    /// <summary>The key: a hash of the consumer's name, the message's identity and the step's name.</summary>
     public Guid Id { get; set; }
 
     /// <summary>The consumer's name, for queries.</summary>
@@ -26,7 +26,7 @@ public class FloodInboxReceipt
 
     /// <summary>
     /// A random number by which an attempt tells its own receipt from that of another attempt. On MySQL and MariaDB, it
-    /// is negative until the handler has returned.
+    /// is negative until the work has returned.
     /// </summary>
     public int Nonce { get; set; }
 
@@ -36,10 +36,12 @@ public class FloodInboxReceipt
     /// <summary>
     /// Returns a receipt's key, which compares exactly under every collation. Tables hold these keys, so the function
     /// must never change. It includes the topic and the key of a map value, whose id is unique only within these.
+    /// A step's text starts with a letter that no id has, so it never equals a text without a step.
     /// </summary>
-    internal static Guid KeyOf(string consumer, MessageId id, string? topic, string? key)
+    internal static Guid KeyOf(string consumer, MessageId id, string? topic, string? key, string? step = null)
     {
         var text = $"{id}{consumer.Length}:{consumer}{topic?.Length}:{topic}{key}";
+        if (step is not null) text = $"s{step.Length}:{step}{text}";
         return new Guid(SHA256.HashData(Encoding.UTF8.GetBytes(text)).AsSpan(0, 16), bigEndian: true);
     }
 }

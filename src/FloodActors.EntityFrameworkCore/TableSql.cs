@@ -19,6 +19,8 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
 
     public DatabaseFacade Database => context.Database;
 
+    public string ConnectionString => Database.GetDbConnection().ConnectionString;
+
     public DbTransaction? Transaction => context.Database.CurrentTransaction?.GetDbTransaction();
 
     /// <summary>True if a <c>DELETE</c> or <c>UPDATE</c> needs the <see cref="SqlDialect.KeyHint"/>.</summary>
@@ -31,11 +33,7 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
 
     public string HintedDelete => string.Format(CultureInfo.InvariantCulture, Dialect.KeyHint!.Delete, Name, Alias);
 
-    /// <summary>A query of the whole table. It lists the columns, because <c>*</c> would omit hidden ones.</summary>
-    public string SelectAll =>
-        $"SELECT {string.Join(", ", entity.GetProperties().Select(property => Column(property.Name)))} FROM {Name}";
-
-    private string Name => _sql.DelimitIdentifier(entity.GetTableName()!, entity.GetSchema());
+    public string Name => _sql.DelimitIdentifier(entity.GetTableName()!, entity.GetSchema());
 
     private string Alias => _sql.DelimitIdentifier("f");
 
@@ -53,6 +51,10 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
         if (Database.GetCommandTimeout() is { } seconds) command.CommandTimeout = seconds;
         return command;
     }
+
+    /// <summary>Returns a query of the table. It lists the columns, because <c>*</c> would omit hidden ones.</summary>
+    public string SelectAllWith(string hint) =>
+        $"SELECT {string.Join(", ", entity.GetProperties().Select(one => Column(one.Name)))} FROM {Name} {hint}";
 
     public string HintedUpdate(string set) =>
         string.Format(CultureInfo.InvariantCulture, Dialect.KeyHint!.Update, Name, Alias, set);

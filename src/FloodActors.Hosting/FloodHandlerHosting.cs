@@ -191,8 +191,8 @@ public static class FloodHandlerHosting
         IServiceProvider provider, string flood, string? group, string? durableName)
         where THandler : IFloodHandler<T>
     {
-        var inbox = durableName is null
-            ? null : provider.GetServices<IHandlerInbox>().FirstOrDefault(one => one.Covers(flood, durableName));
+        var inbox = durableName is null ? null : provider.GetServices<IHandlerInbox>()
+            .Where(one => one.Covers(flood, durableName)).MaxBy(one => one.WrapsHandlers);
         return context => HandleInScopeAsync<THandler, T>(provider, context, group, inbox, durableName);
     }
 

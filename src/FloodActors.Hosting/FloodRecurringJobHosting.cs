@@ -17,7 +17,7 @@ public static class FloodRecurringJobHosting
 
     /// <summary>
     /// Adds a job that one instance runs at each occurrence of a cron expression. Each occurrence is a message of the
-    /// consumer group with the job's name, so it has retries, dead letters, the pause, filters and the inbox.
+    /// consumer group with the job's name, so it has retries, dead letters, the pause and filters.
     /// </summary>
     /// <remarks>
     /// Runs do not overlap. Of the occurrences that come due during a run, a pause or an outage, only the latest runs.

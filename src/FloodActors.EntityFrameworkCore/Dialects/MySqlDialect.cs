@@ -4,19 +4,15 @@ using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>The dialect of MySQL and MariaDB, with MySqlConnector or with Oracle's driver.</summary>
+/// <summary>The dialect of MySQL and MariaDB, with MySqlConnector.</summary>
 /// <remarks>
 /// These servers commit implicitly before many statements. A receipt is therefore inserted as unfinished, with a
 /// negative nonce, and is marked as finished just before the commit.
 /// </remarks>
-internal sealed class MySqlDialect : SqlDialect
+internal class MySqlDialect : SqlDialect
 {
     private const string Savepoint = "flood_inbox";
-    private const int Deadlock = 1213;
     private const int NeedsRowLogging = 1665;
-
-    /// <summary>The errors for a null value, a duplicate key, a foreign key, and MariaDB's check constraint.</summary>
-    private static readonly int?[] ConstraintViolations = [1022, 1048, 1062, 1169, 1216, 1217, 1451, 1452, 1586, 4025];
 
     public override KeyHintSyntax KeyHint { get; } = new(
         "DELETE {1} FROM {0} AS {1} FORCE INDEX (PRIMARY)", "UPDATE {0} AS {1} FORCE INDEX (PRIMARY) {2}");
@@ -46,7 +42,8 @@ internal sealed class MySqlDialect : SqlDialect
     }
 
     /// <summary>The row count of <c>ON DUPLICATE KEY UPDATE</c> would depend on <c>UseAffectedRows</c>.</summary>
-    public override string InsertReceipt(string intoValues) => $"INSERT IGNORE {intoValues}; SAVEPOINT {Savepoint}";
+    public override void SetReceiptInsert(DbCommand command, string intoValues) =>
+        command.CommandText = $"INSERT IGNORE {intoValues}; SAVEPOINT {Savepoint}";
 
     public override int InsertedNonceOf(FloodInboxReceipt receipt) => ~receipt.Nonce;
 
@@ -71,16 +68,13 @@ internal sealed class MySqlDialect : SqlDialect
     public override Task ReleaseLocksAsync(DbContext context, CancellationToken cancellation) =>
         context.Database.ExecuteSqlRawAsync("UNLOCK TABLES", cancellation);
 
-    public override bool IsContention(DbException error) => base.IsContention(error) || NumberOf(error) == Deadlock;
-
     /// <summary>Only a violated constraint, which has the SQLSTATE class 23, is known to spare a transaction.</summary>
-    public override bool MayHaveRolledBack(DbException error) =>
-        error.SqlState is not ['2', '3', ..] && !ConstraintViolations.Contains(NumberOf(error));
+    public override bool MayHaveRolledBack(DbException error) => error.SqlState is not ['2', '3', ..];
 
     public override string? FindRemedy(DbException error) => NumberOf(error) != NeedsRowLogging ? null
         : "The server has binlog_format = STATEMENT, with which it refuses writes under READ COMMITTED. Set "
             + "binlog_format to ROW or MIXED, or pass IsolationLevel.RepeatableRead to RunOnceAsync.";
 
-    /// <summary>Oracle's driver sets no SQLSTATE, but both drivers put the server's error number in the data.</summary>
-    private static int? NumberOf(DbException error) => error.Data["Server Error Code"] as int?;
+    /// <summary>Both drivers put the server's error number into the exception's data.</summary>
+    protected static int? NumberOf(DbException error) => error.Data["Server Error Code"] as int?;
 }

@@ -1,9 +1,12 @@
+using System.Data.Common;
+
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The dialect of PostgreSQL with Npgsql.</summary>
 internal sealed class PostgresDialect : SqlDialect
 {
-    public override string InsertReceipt(string intoValues) => $"INSERT {intoValues} ON CONFLICT DO NOTHING";
+    public override void SetReceiptInsert(DbCommand command, string intoValues) =>
+        command.CommandText = $"INSERT {intoValues} ON CONFLICT DO NOTHING";
 
     /// <summary>
     /// PostgreSQL reports success for the commit of an aborted transaction, but refuses a savepoint in it. Npgsql sends

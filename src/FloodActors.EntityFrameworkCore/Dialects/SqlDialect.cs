@@ -4,7 +4,7 @@ using Microsoft.EntityFrameworkCore;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Describes how a database and its drivers differ from standard SQL. Each supported database has a subclass, and this
+/// Describes how a database and its drivers differ from standard SQL. Each supported provider has a subclass, and this
 /// class serves any other provider. No other class tests for a provider.
 /// </summary>
 internal class SqlDialect
@@ -13,14 +13,14 @@ internal class SqlDialect
 
     private static readonly (string ProviderName, SqlDialect Dialect)[] Known =
     [
-        ("Npgsql", new PostgresDialect()), ("MySql", new MySqlDialect()), ("Sqlite", new SqliteDialect()),
-        ("SqlServer", new SqlServerDialect()),
+        ("Npgsql", new PostgresDialect()), ("Sqlite", new SqliteDialect()), ("SqlServer", new SqlServerDialect()),
+        ("MySql.EntityFrameworkCore", new OracleMySqlDialect()), ("MySql", new MySqlDialect()),
     ];
 
     /// <summary>True if the database runs one writing transaction at a time.</summary>
     public virtual bool HasOneWriter => false;
 
-    /// <summary>True if the driver throws when it rolls back a transaction that a statement has already ended.</summary>
+    /// <summary>True if the driver throws when it rolls back a transaction that a statement has ended.</summary>
     public virtual bool RefusesSecondRollback => false;
 
     /// <summary>
@@ -44,9 +44,11 @@ internal class SqlDialect
         TableSql table, DbSet<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation)
         where TRow : class => query(rows);
 
-    /// <summary>Returns the statement that inserts a receipt. If the key exists, it inserts no row or fails.</summary>
+    /// <summary>Makes a command insert a receipt. If the key exists, the command inserts no row, or fails.</summary>
+    /// <param name="command">The command, which has its parameters.</param>
     /// <param name="intoValues">The statement from its <c>INTO</c> on.</param>
-    public virtual string InsertReceipt(string intoValues) => $"INSERT {intoValues}";
+    public virtual void SetReceiptInsert(DbCommand command, string intoValues) =>
+        command.CommandText = $"INSERT {intoValues}";
 
     /// <summary>Returns the nonce that a receipt has until <see cref="PrepareCommitAsync"/>.</summary>
     public virtual int InsertedNonceOf(FloodInboxReceipt receipt) => receipt.Nonce;

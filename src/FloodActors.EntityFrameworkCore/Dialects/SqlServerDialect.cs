@@ -18,7 +18,7 @@ internal sealed class SqlServerDialect : SqlDialect
     /// </summary>
     public override Task<T> ReadCommittedAsync<TRow, T>(
         TableSql table, DbSet<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation) =>
-        query(rows.FromSqlRaw(table.SelectAll + " WITH (READCOMMITTED)"));
+        query(rows.FromSqlRaw(table.SelectAllWith("WITH (READCOMMITTED)")));
 
     /// <summary>A <c>SqlException</c> has no SQLSTATE, but has the server's error number in its data.</summary>
     public override bool IsContention(DbException error) =>

@@ -1,3 +1,5 @@
+using System.Data.Common;
+
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The dialect of SQLite with Microsoft.Data.Sqlite.</summary>
@@ -7,5 +9,6 @@ internal sealed class SqliteDialect : SqlDialect
 
     public override bool RefusesSecondRollback => true;
 
-    public override string InsertReceipt(string intoValues) => $"INSERT {intoValues} ON CONFLICT DO NOTHING";
+    public override void SetReceiptInsert(DbCommand command, string intoValues) =>
+        command.CommandText = $"INSERT {intoValues} ON CONFLICT DO NOTHING";
 }

@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Storage;
@@ -5,80 +6,65 @@ using Microsoft.Extensions.Logging;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>One attempt at a message: a transaction with the receipt and the handler's work.</summary>
-/// <param name="context">The context of the attempt's scope.</param>
+/// <summary>One attempt at a message or a step: a transaction with the receipt and the work.</summary>
+/// <param name="work">The work. Its context must have no transaction.</param>
 /// <param name="receipt">The receipt to insert.</param>
 /// <param name="writers">The queue in which the attempt waits for its turn.</param>
 /// <param name="logger">The inbox's logger.</param>
-internal sealed class InboxAttempt(
-    DbContext context, FloodInboxReceipt receipt, SqliteWriterQueue writers, ILogger logger)
+internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, SqliteWriterQueue writers, ILogger logger)
 {
-    private const string CommittedEarly =
-        "The handler's SQL has committed the inbox's transaction, so some or all of its work has taken effect, and a "
-        + "retry repeats that work. Remove statements that commit, such as COMMIT or MySQL's TRUNCATE, or leave the "
-        + "handler out of FloodInboxOptions.AppliesTo.";
-
-    private readonly InboxTable _table = new(context);
+    private readonly DbContext _context = work.Context;
+    private readonly InboxTable _table = new(work.Context);
     private IDisposable? _turn;
     private IDbContextTransaction? _transaction;
 
-    /// <summary>Returns <see cref="InboxOutcome.Committed"/>, or why the handler was not called.</summary>
-    public async Task<InboxOutcome> RunAsync(Func<Task> handler, TimeSpan lockTimeout, CancellationToken cancellation)
-    {
-        if (context.Database.CurrentTransaction is not null || System.Transactions.Transaction.Current is not null)
-            throw new InvalidOperationException(
-                $"A handler filter or {context.GetType().Name} has begun a transaction, but the inbox must begin and "
-                + "commit its own. Remove that transaction, or leave the handler out of FloodInboxOptions.AppliesTo.");
-        try
-        {
-            return await new SingleAttemptStrategy(context)
-                .ExecuteAsync(_ => RunConnectedAsync(handler, lockTimeout, cancellation), cancellation)
-                .ConfigureAwait(false);
-        }
-        catch
-        {
-            // A filter may catch the exception, and then save the context or call the handler again.
-            context.ChangeTracker.Clear();
-            UnsavedRowTracker.OnChangesDiscarded(context);
-            throw;
-        }
-    }
+    private string CommittedEarly =>
+        "The handler's SQL has committed the inbox's transaction, so some or all of its work has taken effect, and a "
+        + "retry repeats that work. Remove statements that commit, such as COMMIT or MySQL's TRUNCATE, or "
+        + $"{work.OptOut}.";
 
-    private async Task<InboxOutcome> RunConnectedAsync(
-        Func<Task> handler, TimeSpan lockTimeout, CancellationToken cancellation)
+    public static bool HasTransaction(DbContext context) =>
+        context.Database.CurrentTransaction is not null || System.Transactions.Transaction.Current is not null;
+
+    public Task<InboxResult> RunAsync(TimeSpan lockTimeout, CancellationToken cancellation) =>
+        new SingleAttemptStrategy(_context)
+            .ExecuteAsync(_ => RunConnectedAsync(lockTimeout, cancellation), cancellation);
+
+    private async Task<InboxResult> RunConnectedAsync(TimeSpan lockTimeout, CancellationToken cancellation)
     {
         // Connect before the lock timeout starts, so that an outage is a failure and not a held receipt.
-        await context.Database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
+        await _context.Database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
         try
         {
             if (await ClaimWithinAsync(lockTimeout, cancellation).ConfigureAwait(false) is { } refusal) return refusal;
-            await HandleAsync(handler, lockTimeout, cancellation).ConfigureAwait(false);
+            await RunWorkAsync(lockTimeout, cancellation).ConfigureAwait(false);
             await _transaction!.CommitAsync(cancellation).ConfigureAwait(false);
-            return InboxOutcome.Committed;
+            return new InboxResult(InboxOutcome.Committed, receipt);
         }
         finally
         {
             using (_turn) await EndTransactionAsync().ConfigureAwait(false);
-            await context.Database.CloseConnectionAsync().ConfigureAwait(false);
+            await _context.Database.CloseConnectionAsync().ConfigureAwait(false);
         }
     }
 
-    private async Task HandleAsync(Func<Task> handler, TimeSpan lockTimeout, CancellationToken cancellation)
+    private async Task RunWorkAsync(TimeSpan lockTimeout, CancellationToken cancellation)
     {
+        var guard = new TransactionGuard(_context, _table.Dialect, work.OptOut);
         try
         {
-            await new TransactionGuard(context, _table.Dialect).RunAsync(async () =>
+            await guard.RunAsync(async () =>
             {
-                await new UnawaitedOperationGuard(context).RunAsync(handler).ConfigureAwait(false);
-                await context.SaveChangesAsync(cancellation).ConfigureAwait(false);
+                await new UnawaitedOperationGuard(_context).RunAsync(work.RunAsync).ConfigureAwait(false);
+                await work.FinishAsync().ConfigureAwait(false);
             }).ConfigureAwait(false);
-            // A handler that ignores its token may have been given up, and its message may be a dead letter by now.
+            // Work that returns after a cancellation may have stopped halfway, or its message may be a dead letter.
             cancellation.ThrowIfCancellationRequested();
             await PrepareCommitAsync(cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            if (await TryRevokeReceiptAsync(lockTimeout).ConfigureAwait(false))
+            if (await TryRevokeReceiptAsync(guard.HasRunRawSql, lockTimeout).ConfigureAwait(false))
                 throw new DeadLetterException(CommittedEarly, e);
             throw;
         }
@@ -100,20 +86,26 @@ internal sealed class InboxAttempt(
     /// Rolls back a failed attempt, and returns true if its receipt had to be deleted. The handler's own SQL has then
     /// committed the receipt, so a retry would skip the rest of the work as a duplicate.
     /// </summary>
-    private async Task<bool> TryRevokeReceiptAsync(TimeSpan timeout)
+    private async Task<bool> TryRevokeReceiptAsync(bool hasRunRawSql, TimeSpan timeout)
     {
         using var wait = new CancellationTokenSource(timeout);
         try
         {
             await EndTransactionAsync().ConfigureAwait(false);
-            await _table.Dialect.ReleaseLocksAsync(context, wait.Token).ConfigureAwait(false);
+            await _table.Dialect.ReleaseLocksAsync(_context, wait.Token).ConfigureAwait(false);
             return await TryDeleteReceiptAsync(_table.Dialect.InsertedNonceOf(receipt), wait.Token)
                 .ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The caller throws the attempt's own exception, so that an outage of the database leads to a retry.
-            logger.RevocationFailed(e, context.GetType().Name, receipt.MessageId, receipt.Consumer);
+            // EF Core's own statements never commit, so an outage alone is no reason to doubt the rollback.
+            var isOutage = e is DbException or OperationCanceledException
+                || _context.Database.GetDbConnection().State != ConnectionState.Open;
+            if (isOutage && !hasRunRawSql)
+                logger.RevocationSkipped(e, _context.GetType().Name, receipt.MessageId, receipt.Consumer);
+            else
+                logger.RevocationFailed(e, _context.GetType().Name, receipt.MessageId, receipt.Consumer);
             return false;
         }
     }
@@ -122,29 +114,31 @@ internal sealed class InboxAttempt(
     private async Task<bool> TryDeleteReceiptAsync(int nonce, CancellationToken cancellation)
     {
         if (!await _table.TryDeleteAsync(receipt.Id, nonce, cancellation).ConfigureAwait(false)) return false;
-        logger.ReceiptRevoked(context.GetType().Name, receipt.MessageId, receipt.Consumer, CommittedEarly);
+        logger.ReceiptRevoked(_context.GetType().Name, receipt.MessageId, receipt.Consumer, CommittedEarly);
         return true;
     }
 
-    /// <summary>Begins the transaction and inserts the receipt. Returns null if the handler may run.</summary>
-    private async Task<InboxOutcome?> ClaimWithinAsync(TimeSpan timeout, CancellationToken cancellation)
+    /// <summary>Begins the transaction and inserts the receipt. Returns null if the work may run.</summary>
+    private async Task<InboxResult?> ClaimWithinAsync(TimeSpan timeout, CancellationToken cancellation)
     {
         using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         wait.CancelAfter(timeout);
         try
         {
             _turn = await writers.EnterAsync(_table.Sql, wait.Token).ConfigureAwait(false);
-            _transaction = await context.Database.BeginTransactionAsync(wait.Token).ConfigureAwait(false);
+            _transaction = await (work.IsolationLevel == IsolationLevel.Unspecified
+                ? _context.Database.BeginTransactionAsync(wait.Token)
+                : _context.Database.BeginTransactionAsync(work.IsolationLevel, wait.Token)).ConfigureAwait(false);
             return await ClaimAsync(wait.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is OperationCanceledException or DbException
             && wait.IsCancellationRequested && !cancellation.IsCancellationRequested)
         {
-            return InboxOutcome.Held;
+            return new InboxResult(InboxOutcome.Held);
         }
     }
 
-    private async Task<InboxOutcome?> ClaimAsync(CancellationToken cancellation)
+    private async Task<InboxResult?> ClaimAsync(CancellationToken cancellation)
     {
         try
         {
@@ -152,14 +146,14 @@ internal sealed class InboxAttempt(
         }
         catch (DbException e) when (!cancellation.IsCancellationRequested)
         {
-            if (await HasReceiptAsync(cancellation).ConfigureAwait(false)) return InboxOutcome.Duplicate;
-            if (_table.Dialect.IsContention(e)) return InboxOutcome.Contended;
+            if (await FindDuplicateAsync(cancellation).ConfigureAwait(false) is { } duplicate) return duplicate;
+            if (_table.Dialect.IsContention(e)) return new InboxResult(InboxOutcome.Contended);
             if (_table.Dialect.FindRemedy(e) is { } remedy) throw new InvalidOperationException(remedy, e);
             throw;
         }
-        return await HasReceiptAsync(cancellation).ConfigureAwait(false) ? InboxOutcome.Duplicate
-            : throw new InvalidOperationException(
-                $"The database of {context.GetType().Name} has not inserted a receipt, although the message has none. "
+        return await FindDuplicateAsync(cancellation).ConfigureAwait(false)
+            ?? throw new InvalidOperationException(
+                $"The database of {_context.GetType().Name} has not inserted a receipt, although the message has none. "
                 + "If this recurs, remove the triggers and constraints that were added to the inbox's table.");
     }
 
@@ -168,11 +162,11 @@ internal sealed class InboxAttempt(
     /// outside the transaction, which may be aborted or have an older snapshot.
     /// </summary>
     /// <exception cref="DeadLetterException">An earlier attempt has committed the receipt, but not ended.</exception>
-    private async Task<bool> HasReceiptAsync(CancellationToken cancellation)
+    private async Task<InboxResult?> FindDuplicateAsync(CancellationToken cancellation)
     {
         await EndTransactionAsync().ConfigureAwait(false);
-        if (await _table.FindAsync(receipt.Id, cancellation).ConfigureAwait(false) is not { } found) return false;
-        if (!found.IsUnfinished) return true;
+        if (await _table.FindAsync(receipt.Id, cancellation).ConfigureAwait(false) is not { } found) return null;
+        if (!found.IsUnfinished) return new InboxResult(InboxOutcome.Duplicate, found);
         await TryDeleteReceiptAsync(found.Nonce, cancellation).ConfigureAwait(false);
         throw new DeadLetterException(CommittedEarly);
     }
@@ -188,7 +182,7 @@ internal sealed class InboxAttempt(
         catch (DbException) when (_table.Dialect.RefusesSecondRollback)
         {
             // The handler's SQL has ended the transaction. The context still holds it, because the rollback has failed.
-            await context.Database.UseTransactionAsync(null).ConfigureAwait(false);
+            await _context.Database.UseTransactionAsync(null).ConfigureAwait(false);
         }
     }
 
@@ -198,11 +192,19 @@ internal sealed class InboxAttempt(
     /// </summary>
     private sealed class SingleAttemptStrategy(DbContext context) : ExecutionStrategy(context, 0, TimeSpan.Zero)
     {
+        /// <summary>If true, EF Core buffers results, so that a loop over a query can run other queries.</summary>
+        public override bool RetriesOnFailure { get; } = context.Database.CreateExecutionStrategy().RetriesOnFailure;
+
         protected override bool ShouldRetryOn(Exception exception) => false;
     }
 }
 
-/// <summary>How an attempt has ended, unless it has thrown.</summary>
+/// <summary>The result of an attempt that has not thrown.</summary>
+/// <param name="Outcome">Whether the work has run.</param>
+/// <param name="Receipt">The committed receipt, of this attempt or of an earlier one; null if there is none.</param>
+internal sealed record InboxResult(InboxOutcome Outcome, FloodInboxReceipt? Receipt = null);
+
+/// <summary>How an attempt has ended.</summary>
 internal enum InboxOutcome
 {
     Committed,

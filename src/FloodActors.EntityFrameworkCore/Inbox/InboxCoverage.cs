@@ -10,14 +10,14 @@ namespace FloodActors.EntityFrameworkCore;
 internal sealed class InboxCoverage(
     IEnumerable<HandlerRegistration> registrations, string flood, FloodInboxOptions options)
 {
-    private readonly List<HandlerRegistration> _handlers =
+    public IReadOnlyList<HandlerRegistration> Handlers { get; } =
     [
         .. registrations.Where(one => one is { IsDurable: true, HandlesMessages: true } && one.FloodName == flood
             && (options.AppliesTo.Count == 0 || options.AppliesTo.Contains(one.DurableName))),
     ];
 
     /// <summary>The names of the covered groups and durable subscriptions.</summary>
-    public IEnumerable<string> Names => _handlers.Select(handler => handler.DurableName!).Distinct();
+    public IEnumerable<string> Names => Handlers.Select(handler => handler.DurableName!).Distinct();
 
     public string ConsumerOf(string name) => options.ConsumerNames.GetValueOrDefault(name, name);
 
@@ -31,7 +31,29 @@ internal sealed class InboxCoverage(
         foreach (var (name, consumer) in options.ConsumerNames)
             if (string.IsNullOrWhiteSpace(consumer) || consumer.Length > FloodInboxReceipt.MaxConsumerLength)
                 return $"needs a consumer name of 1 to {FloodInboxReceipt.MaxConsumerLength} characters for '{name}'.";
-        return FindSharedReceipts();
+        return null;
+    }
+
+    /// <summary>
+    /// Finds another group or subscription that gets the same messages under the same consumer name, so that only one
+    /// of the two would run. That is intended only if both have the same handlers, as while a group is being renamed.
+    /// </summary>
+    public string? FindSharedReceipts(string name)
+    {
+        var members =
+            Handlers.GroupBy(one => (Name: one.DurableName!, one.Topic, one.IsSubscriber), one => one.Handler);
+        return (
+            from first in members
+            where first.Key.Name == name
+            from second in members
+            where ConsumerOf(first.Key.Name) == ConsumerOf(second.Key.Name)
+                && Overlap(first.Key.Topic, second.Key.Topic) && !first.ToHashSet().SetEquals(second)
+            select $"would run only one of {Describe(first)} and {Describe(second)} for each message, because both "
+                + $"have the consumer name '{ConsumerOf(first.Key.Name)}'. Give them different names.")
+            .FirstOrDefault();
+
+        static string Describe(IGrouping<(string Name, string Topic, bool IsSubscriber), Type> member) =>
+            $"the {(member.Key.IsSubscriber ? "subscription" : "group")} '{member.Key.Name}' of '{member.Key.Topic}'";
     }
 
     private static bool Overlap(string first, string second)
@@ -42,26 +64,5 @@ internal sealed class InboxCoverage(
             left.ElementAtOrDefault(index) is { } word and not ("*" or ">")
                 ? word : right.ElementAtOrDefault(index) ?? "*"));
         return TopicPattern.Matches(first, common) && TopicPattern.Matches(second, common);
-    }
-
-    /// <summary>
-    /// Finds two groups or subscriptions that get the same messages under one consumer name, of which only the first
-    /// would run. That is intended only if both have the same handlers, as while a group is being renamed.
-    /// </summary>
-    private string? FindSharedReceipts()
-    {
-        var members =
-            _handlers.GroupBy(one => (Name: one.DurableName!, one.Topic, one.IsSubscriber), one => one.Handler);
-        return (
-            from first in members
-            from second in members
-            where ConsumerOf(first.Key.Name) == ConsumerOf(second.Key.Name)
-                && Overlap(first.Key.Topic, second.Key.Topic) && !first.ToHashSet().SetEquals(second)
-            select $"would run only one of {Describe(first)} and {Describe(second)} for each message, because both "
-                + $"have the consumer name '{ConsumerOf(first.Key.Name)}'. Give them different names.")
-            .FirstOrDefault();
-
-        static string Describe(IGrouping<(string Name, string Topic, bool IsSubscriber), Type> member) =>
-            $"the {(member.Key.IsSubscriber ? "subscription" : "group")} '{member.Key.Name}' of '{member.Key.Topic}'";
     }
 }

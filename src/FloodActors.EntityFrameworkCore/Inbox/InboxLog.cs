@@ -9,7 +9,7 @@ internal static partial class InboxLog
         LogLevel.Warning,
         "The inbox of {Context} postpones message {MessageId} of '{Consumer}', because it could not insert the receipt "
             + "within {Timeout}. If this recurs, look for a frozen instance or a handler that ignores its "
-            + "cancellation, and end its transaction. With SQLite, any long handler has this effect")]
+            + "cancellation, and end its transaction. With SQLite, any long transaction has this effect")]
     public static partial void ReceiptHeld(
         this ILogger logger, string context, MessageId messageId, string consumer, TimeSpan timeout);
 
@@ -27,6 +27,27 @@ internal static partial class InboxLog
         this ILogger logger, Exception exception, string context, string messageId, string consumer);
 
     [LoggerMessage(
+        LogLevel.Debug,
+        "The inbox of {Context} cannot reach the database after the failed attempt at message {MessageId} of "
+            + "'{Consumer}'")]
+    public static partial void RevocationSkipped(
+        this ILogger logger, Exception exception, string context, string messageId, string consumer);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The inbox cannot undo the changes of a failed step in {Context}, for message {MessageId} of '{Name}', and has "
+            + "detached all entities instead. Later changes to them are not saved. If the handler continues after a "
+            + "failed step, call ChangeTracker.Clear() before each step, and load its entities inside its work")]
+    public static partial void ContextCleared(
+        this ILogger logger, Exception exception, string context, MessageId messageId, string name);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The inbox of {Context} cannot delete expired receipts, and tries again after a later step. The current step "
+            + "has succeeded. See the exception, and check that the application may delete from the inbox's table")]
+    public static partial void CleanUpFailed(this ILogger logger, Exception exception, string context);
+
+    [LoggerMessage(
         LogLevel.Warning,
         "The inbox of {Context} cannot delete expired receipts, and retries with backoff. See the exception, and check "
             + "that the database is reachable and has the inbox's table")]
@@ -40,4 +61,18 @@ internal static partial class InboxLog
         "The inbox of {Context} covers no handler on this instance. It applies only to classes that are registered "
             + "with AddFloodConsumer, or with AddFloodSubscriber and a DurableName")]
     public static partial void NothingCovered(this ILogger logger, string context);
+
+    [LoggerMessage(
+        LogLevel.Information,
+        "The inbox of {Context} wraps these handlers in a transaction, and saves for them: {Wrapped}. It neither wraps "
+            + "nor saves for these: {Others}. AddFloodInbox<TContext> is superseded by IFloodInbox.RunOnceAsync")]
+    public static partial void HandlersWrapped(this ILogger logger, string context, string wrapped, string others);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "The inbox of {Context} wraps each run of the recurring job '{Job}' in one transaction. Nothing that the run "
+            + "saves is visible before its end, and a failure undoes all of it, but not its calls to other systems. If "
+            + "you intend that, name the job in FloodInboxOptions.AppliesTo. Otherwise, name only the other handlers "
+            + "there, and let the job save, or call IFloodInbox.RunOnceAsync")]
+    public static partial void RecurringJobWrapped(this ILogger logger, string context, string job);
 }

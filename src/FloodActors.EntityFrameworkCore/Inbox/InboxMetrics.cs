@@ -5,23 +5,28 @@ using FloodActors.Together.Presence;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Counts an inbox's duplicates for each consumer, starting at zero so that the first one shows.</summary>
-internal sealed class InboxMetrics(IEnumerable<string> consumers)
+/// <summary>
+/// Counts the duplicates of a flood's inboxes for each consumer, starting at zero so that the first one shows.
+/// </summary>
+internal sealed class InboxMetrics
 {
     private static readonly Meter Meter = new(FloodDiagnostics.MeterName);
     private static readonly ConcurrentDictionary<InboxMetrics, KeyValuePair<string, object?>[]> Running = new();
 
-    private readonly ConcurrentDictionary<string, long> _duplicates =
-        new(consumers.Distinct().Select(consumer => KeyValuePair.Create(consumer, 0L)));
+    private readonly ConcurrentDictionary<string, long> _duplicates = new();
 
     static InboxMetrics() => Meter.CreateObservableCounter(
         "flood.inbox.duplicates",
         () => from inbox in Running
               from count in inbox.Key._duplicates
               select new Measurement<long>(count.Value, [.. inbox.Value, new("flood.consumer", count.Key)]),
-        "{message}", "Messages that an inbox has finished without a call, because they had a receipt.");
+        "{message}", "Messages and steps that an inbox has skipped, because they had a receipt.");
 
-    public void Start(Flood flood) => Running[this] = ReachableNodesGauge.TagsOf(flood);
+    public void Start(Flood flood, IEnumerable<string> consumers)
+    {
+        foreach (var consumer in consumers) _duplicates.TryAdd(consumer, 0);
+        Running[this] = ReachableNodesGauge.TagsOf(flood);
+    }
 
     public void Stop() => Running.TryRemove(this, out _);
 

@@ -27,7 +27,7 @@ internal sealed class InboxTable(DbContext context)
     {
         var command = Sql.CreateCommand();
         await using var disposal = command.ConfigureAwait(false);
-        command.CommandText = Dialect.InsertReceipt(Sql.IntoValues(
+        Dialect.SetReceiptInsert(command, Sql.IntoValues(
             Sql.AddParameter(command, nameof(receipt.Id), receipt.Id),
             Sql.AddParameter(command, nameof(receipt.Consumer), receipt.Consumer),
             Sql.AddParameter(command, nameof(receipt.MessageId), receipt.MessageId),

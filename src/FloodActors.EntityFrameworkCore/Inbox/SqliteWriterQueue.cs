@@ -1,22 +1,23 @@
-using System.Diagnostics.CodeAnalysis;
+using System.Collections.Concurrent;
 
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Lets an inbox's transactions take turns on SQLite, which has one writer. Its driver would block a thread for each
-/// waiting transaction, and serve them in no order.
+/// Lets an inbox's transactions take turns on an SQLite database, which has one writer. Its driver would block a thread
+/// for each waiting transaction, and serve them in no order.
 /// </summary>
-[SuppressMessage("Design", "CA1001", Justification = "The semaphore has no wait handle.")]
 internal sealed class SqliteWriterQueue
 {
-    private readonly SemaphoreSlim _writer = new(1);
+    // One semaphore for each connection string, so that tenants with a file each do not wait for each other.
+    private readonly ConcurrentDictionary<string, SemaphoreSlim> _writers = new();
 
     /// <summary>Returns a turn that the caller must dispose of, or null for another database.</summary>
     public async ValueTask<IDisposable?> EnterAsync(TableSql table, CancellationToken cancellation)
     {
         if (!table.Dialect.HasOneWriter) return null;
-        await _writer.WaitAsync(cancellation).ConfigureAwait(false);
-        return new Turn(_writer);
+        var writer = _writers.GetOrAdd(table.ConnectionString, _ => new SemaphoreSlim(1));
+        await writer.WaitAsync(cancellation).ConfigureAwait(false);
+        return new Turn(writer);
     }
 
     private sealed class Turn(SemaphoreSlim writer) : IDisposable

@@ -11,26 +11,36 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <param name="context">The inbox's context, which has begun the transaction.</param>
 /// <param name="dialect">The dialect of the context's database.</param>
-internal sealed class TransactionGuard(DbContext context, SqlDialect dialect)
+/// <param name="optOut">The clause with which an error says how to run code outside the transaction.</param>
+internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, string optOut)
 {
     public const string EndedTransaction =
-        "The inbox's transaction has ended before the handler, so the attempt has failed. Do not roll back or dispose "
+        "The inbox's transaction has ended before its work, so the attempt has failed. Do not roll back or dispose "
         + "of Database.CurrentTransaction, and do not catch database errors such as a deadlock or a lost connection.";
 
     private const string OwnTransaction =
-        "The inbox runs the handler in a transaction, so the handler must not begin, commit or roll back one. Remove "
+        "The inbox runs this code in a transaction, so the code must not begin, commit or roll back one. Remove "
         + "these calls, or skip them while Database.CurrentTransaction is set. To roll back, throw an exception.";
+
+    private const string PartialSave =
+        "SaveChanges has failed without a savepoint, so the inbox's transaction may hold some of its rows. Do not "
+        + "catch that failure, or enable savepoints: remove MultipleActiveResultSets from the connection string, and "
+        + "leave Database.AutoSavepointsEnabled on.";
 
     private static readonly AsyncLocal<TransactionGuard?> Ambient = new();
 
     private readonly IDbContextTransaction _transaction = context.Database.CurrentTransaction!;
     private readonly DbTransaction _shared = context.Database.CurrentTransaction!.GetDbTransaction();
+    private readonly HashSet<DbContext> _savingContexts = [];
     private volatile bool _hasReturned;
-    private Exception? _fatalError;
+    private (Exception Cause, string Message)? _fatalError;
     private InvalidOperationException? _refusal;
 
     /// <summary>The guard of the handler that has called this code, or null if there is none or it has ended.</summary>
     public static TransactionGuard? Current => Ambient.Value is { _hasReturned: false } guard ? guard : null;
+
+    /// <summary>True if the work has passed its own SQL to EF Core. Such SQL can commit the transaction.</summary>
+    public bool HasRunRawSql { get; private set; }
 
     /// <summary>Runs the work, and throws unless it has stayed in the transaction and left it open.</summary>
     public async Task RunAsync(Func<Task> work)
@@ -52,6 +62,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect)
         finally
         {
             _hasReturned = true;
+            foreach (var saving in _savingContexts) saving.SaveChangesFailed -= OnSaveFailed;
         }
         if (_refusal is not null) throw new InvalidOperationException(_refusal.Message, _refusal);
         RequireOpen();
@@ -59,7 +70,14 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect)
 
     public void BeforeCommand(DbContext source, CommandEventData command)
     {
-        if (IsInside(source)) RequireOpen();
+        if (IsInside(source))
+        {
+            RequireOpen();
+            HasRunRawSql |= command.CommandSource is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery;
+            // Only the context's own event reports a concurrency conflict that no interceptor has suppressed.
+            if (command.CommandSource == CommandSource.SaveChanges && _savingContexts.Add(source))
+                source.SaveChangesFailed += OnSaveFailed;
+        }
         else if (command.CommandSource is CommandSource.SaveChanges or CommandSource.ExecuteSqlRaw
             or CommandSource.ExecuteUpdate or CommandSource.ExecuteDelete)
             throw RefuseOther(source);
@@ -77,7 +95,24 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect)
         if (!IsInside(source)) return;
         for (var cause = error; cause is not null; cause = cause.InnerException)
             if (cause is DbException failure && dialect.MayHaveRolledBack(failure))
-                _fatalError ??= cause;
+                _fatalError ??= (cause, EndedTransaction);
+    }
+
+    /// <summary>Counts the rows that a save writes. An owned entity usually shares the row of its owner.</summary>
+    private static int CountChangedRows(DbContext source) => source.ChangeTracker.Entries()
+        .Where(entry => entry.State != EntityState.Unchanged)
+        .Select(entry => entry.Metadata)
+        .Where(type => type.FindOwnership()?.PrincipalEntityType.GetTableName() != type.GetTableName())
+        .Sum(type => type.GetTableMappings().Count());
+
+    /// <summary>Without a savepoint, a failed save leaves its other rows, and the next save repeats them.</summary>
+    private void OnSaveFailed(object? sender, SaveChangesFailedEventArgs failure)
+    {
+        var source = (DbContext)sender!;
+        if (failure.Exception is DbUpdateException
+            && source.Database is not { AutoSavepointsEnabled: true, CurrentTransaction.SupportsSavepoints: true }
+            && source.Database.CurrentTransaction is not null && CountChangedRows(source) > 1)
+            _fatalError ??= (failure.Exception, PartialSave);
     }
 
     private bool IsInside(DbContext source) =>
@@ -88,17 +123,17 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect)
     {
         if (_fatalError is null && context.Database.CurrentTransaction == _transaction
             && _shared.Connection is not null) return;
-        throw Refuse(EndedTransaction);
+        throw Refuse(_fatalError?.Message ?? EndedTransaction);
     }
 
     private InvalidOperationException RefuseOther(DbContext other) => Refuse(
         $"The handler writes or begins a transaction through another instance of {other.GetType().Name}, outside the "
-        + $"inbox's transaction. Inject the scoped {context.GetType().Name}, let the other context join its "
-        + "transaction with UseTransaction, or leave the handler out of FloodInboxOptions.AppliesTo.");
+        + $"inbox's transaction. Use the inbox's instance of {context.GetType().Name}, let the other context join its "
+        + $"transaction with UseTransaction, or {optOut}.");
 
     private InvalidOperationException Refuse(string message)
     {
-        var refusal = new InvalidOperationException(message, _fatalError);
+        var refusal = new InvalidOperationException(message, _fatalError?.Cause);
         _refusal ??= refusal;
         return refusal;
     }

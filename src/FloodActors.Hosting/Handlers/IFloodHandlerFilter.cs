@@ -5,7 +5,7 @@ namespace FloodActors.Hosting;
 /// created, so it can prepare the handler's scoped services, for example by selecting a tenant from a header.
 /// </summary>
 /// <remarks>
-/// If several filters are registered, the first one is outermost. An inbox's transaction is inside all filters.
+/// If several filters are registered, the first one is outermost. An inbox works inside all filters.
 /// </remarks>
 /// <example><code>builder.Services.AddScoped&lt;IFloodHandlerFilter, TenantFilter&gt;();</code></example>
 public interface IFloodHandlerFilter

@@ -6,13 +6,22 @@ namespace FloodActors.Hosting;
 /// </summary>
 internal interface IHandlerInbox
 {
+    /// <summary>
+    /// True if the inbox runs each covered handler in a transaction. Such an inbox takes precedence over one that only
+    /// offers its steps to the handler.
+    /// </summary>
+    bool WrapsHandlers { get; }
+
     /// <summary>Throws if the inbox cannot work. Each handler awaits the result before it starts.</summary>
     Task CheckAsync();
+
+    /// <summary>Starts the inbox's metrics and background work.</summary>
+    StopHandler Start();
 
     /// <summary>True if the inbox applies to the consumer groups and durable subscriptions of a name.</summary>
     bool Covers(string flood, string name);
 
-    /// <summary>Calls the handler in a transaction, unless the message has a receipt.</summary>
+    /// <summary>Calls the handler, unless the inbox wraps it and the message has a receipt.</summary>
     Task HandleAsync(
         IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation);
 }

@@ -1,0 +1,55 @@
+using System.Data;
+using Microsoft.EntityFrameworkCore;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// Makes a handler's database work take effect once for each message. Register this scoped service with
+/// <c>services.AddFloodInbox()</c>, and inject it into the handler class of a consumer group, a recurring job or a
+/// durable subscription.
+/// </summary>
+/// <example><code>
+/// await inbox.RunOnceAsync(db, async () =>
+/// {
+///     db.Invoices.Add(new Invoice(context.Value.Id));
+///     await db.SaveChangesAsync();
+/// });
+/// </code></example>
+public interface IFloodInbox
+{
+    /// <summary>
+    /// Runs the work and records a receipt for the current message in one transaction, unless the context's database
+    /// already has that receipt.
+    /// </summary>
+    /// <remarks>
+    /// The work must save its changes. If it throws, or if the handler is cancelled before the commit, the transaction
+    /// is rolled back, and the work's changes to tracked entities are undone.
+    /// </remarks>
+    /// <param name="context">Any context whose model has the inbox's table. It must have no transaction.</param>
+    /// <param name="work">The work, which must write only through the context.</param>
+    /// <param name="isolationLevel">The isolation level of the transaction.</param>
+    /// <returns>True if the work has run and is committed; false if an earlier attempt had committed it.</returns>
+    /// <exception cref="InvalidOperationException">
+    /// The context has unsaved changes before or after the work, the call is nested or outside a handler, or the
+    /// handler has already made this call for the same database.
+    /// </exception>
+    /// <exception cref="RetryAfterException">
+    /// Another transaction holds the receipt. The message is postponed, even if the handler catches the exception.
+    /// </exception>
+    Task<bool> RunOnceAsync(
+        DbContext context, Func<Task> work, IsolationLevel isolationLevel = IsolationLevel.ReadCommitted);
+
+    /// <summary>
+    /// Runs one step of a message's work once. Each step has its own transaction and receipt, so a retry skips the
+    /// steps that are committed.
+    /// </summary>
+    /// <param name="context">Any context whose model has the inbox's table. It must have no transaction.</param>
+    /// <param name="step">
+    /// A name that is unique among the message's steps, and equal in every attempt, such as <c>customer-17</c>.
+    /// </param>
+    /// <param name="work">The work, which must write only through the context.</param>
+    /// <param name="isolationLevel">The isolation level of the transaction.</param>
+    /// <inheritdoc cref="RunOnceAsync(DbContext, Func{Task}, IsolationLevel)"/>
+    Task<bool> RunOnceAsync(
+        DbContext context, string step, Func<Task> work, IsolationLevel isolationLevel = IsolationLevel.ReadCommitted);
+}

@@ -1,0 +1,90 @@
+using System.Data;
+using FloodActors.Hosting;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Runs the attempts of one registered inbox with its options, and reports their outcomes.</summary>
+internal sealed class InboxRunner
+{
+    private static readonly TimeSpan PostponementDelay = TimeSpan.FromSeconds(1);
+
+    /// <summary>Covers a store that deletes late, and the difference between two instances' clocks.</summary>
+    private static readonly TimeSpan RetentionMargin = TimeSpan.FromDays(7);
+
+    private readonly RunningHandlers _handlers;
+    private readonly string _floodName;
+    private readonly FloodInboxOptions _options;
+    private readonly InboxMetrics _metrics;
+
+    public InboxRunner(IServiceProvider root, string floodName, FloodInboxOptions options)
+    {
+        (_handlers, _floodName, _options) = (root.GetRequiredService<RunningHandlers>(), floodName, options);
+        _metrics = root.GetRequiredKeyedService<InboxMetrics>(floodName);
+        Coverage = new InboxCoverage(root.GetServices<HandlerRegistration>(), floodName, options);
+        Logger = root.GetRequiredService<ILoggerFactory>().CreateLogger("FloodActors.EntityFrameworkCore.Inbox");
+    }
+
+    public InboxCoverage Coverage { get; }
+
+    public ILogger Logger { get; }
+
+    public SqliteWriterQueue Writers { get; } = new();
+
+    public TimeSpan LockTimeout => _options.LockTimeout;
+
+    private Flood Flood => field ??= _handlers.FloodOf(_floodName, "The inbox");
+
+    private long RetentionMs => (long)(_options.Retention?.TotalMilliseconds ?? RetentionMargin.TotalMilliseconds
+        + Math.Max(Flood.Settings.StoreKeepFor.TotalMilliseconds, Flood.Settings.StoreKeepUnhandled.TotalMilliseconds));
+
+    /// <summary>
+    /// Returns the exception for a receipt that another transaction holds. The message has no fault, and the holder may
+    /// yet commit it, so the wait must not lead to a dead letter.
+    /// </summary>
+    public static RetryAfterException CreatePostponement() =>
+        new(PostponementDelay, "Another transaction holds the message's receipt.") { CountsAsAttempt = false };
+
+    public void StartMetrics() => _metrics.Start(Flood, Coverage.Names.Select(Coverage.ConsumerOf));
+
+    public void StopMetrics() => _metrics.Stop();
+
+    public async Task<InboxResult> RunAsync(InboxDelivery delivery, InboxWork work)
+    {
+        var (consumer, message) = (Coverage.ConsumerOf(delivery.Name), delivery.Message);
+        var receipt = new FloodInboxReceipt
+        {
+            Id = FloodInboxReceipt.KeyOf(consumer, message.Id, message.Topic, message.Key, work.Step),
+            Consumer = consumer,
+            MessageId = message.Id.ToString(),
+            ExpiresAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + RetentionMs,
+            Nonce = Random.Shared.Next(),
+        };
+        var result = await new InboxAttempt(work, receipt, Writers, Logger)
+            .RunAsync(LockTimeout, delivery.Cancellation).ConfigureAwait(false);
+        if (result.Outcome == InboxOutcome.Duplicate) _metrics.OnDuplicate(consumer);
+        if (result.Outcome == InboxOutcome.Held)
+            Logger.ReceiptHeld(work.Context.GetType().Name, message.Id, consumer, LockTimeout);
+        return result;
+    }
+}
+
+/// <summary>One call of a handler.</summary>
+/// <param name="Name">The name of the handler's group or durable subscription.</param>
+/// <param name="Message">The message.</param>
+/// <param name="Cancellation">The handler's token.</param>
+internal sealed record InboxDelivery(string Name, FloodMessage Message, CancellationToken Cancellation);
+
+/// <summary>The work that commits together with one receipt.</summary>
+/// <param name="Context">The context that runs the transaction.</param>
+/// <param name="RunAsync">The application's code.</param>
+/// <param name="FinishAsync">Runs after that code and before the commit, and deals with unsaved changes.</param>
+/// <param name="OptOut">The clause with which an error says how to run code outside the transaction.</param>
+internal sealed record InboxWork(DbContext Context, Func<Task> RunAsync, Func<Task> FinishAsync, string OptOut)
+{
+    public string? Step { get; init; }
+
+    public IsolationLevel IsolationLevel { get; init; } = IsolationLevel.Unspecified;
+}

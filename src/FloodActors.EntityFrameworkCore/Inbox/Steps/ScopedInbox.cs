@@ -1,0 +1,43 @@
+using System.Data;
+using Microsoft.EntityFrameworkCore;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>The <see cref="IFloodInbox"/> of a scope. It refuses calls unless a handler runs in that scope.</summary>
+internal sealed class ScopedInbox : IFloodInbox
+{
+    /// <summary>The executor of the running handler; null before and after its call.</summary>
+    public StepExecutor? Steps { get; set; }
+
+    public Task<bool> RunOnceAsync(
+        DbContext context, Func<Task> work, IsolationLevel isolationLevel = IsolationLevel.ReadCommitted) =>
+        RunAsync(context, step: null, work, isolationLevel);
+
+    public Task<bool> RunOnceAsync(
+        DbContext context, string step, Func<Task> work, IsolationLevel isolationLevel = IsolationLevel.ReadCommitted)
+    {
+        ArgumentException.ThrowIfNullOrEmpty(step);
+        return RunAsync(context, step, work, isolationLevel);
+    }
+
+    private Task<bool> RunAsync(DbContext context, string? step, Func<Task> work, IsolationLevel isolationLevel)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        ArgumentNullException.ThrowIfNull(work);
+        return (Steps, TransactionGuard.Current) switch
+        {
+            ({ } steps, null) => steps.RunAsync(context, step, work, isolationLevel),
+            (not null, _) => throw new InvalidOperationException(
+                "RunOnceAsync was called inside the work of another call, but steps cannot be nested. Run them one "
+                + "after another."),
+            (null, not null) => throw new InvalidOperationException(
+                "RunOnceAsync was called inside an inbox's transaction. If the superseded AddFloodInbox<TContext> "
+                + "wraps this handler, remove that registration, or leave the handler out of its AppliesTo."),
+            _ => throw new InvalidOperationException(
+                "RunOnceAsync was called outside a handler, so it has no message to record. Inject IFloodInbox into "
+                + "the handler class of a group, a recurring job or a subscription with a DurableName, and call it "
+                + "before the handler returns. Pass that instance to code in other scopes. A named flood needs its "
+                + "own AddFloodInbox(flood: name)."),
+        };
+    }
+}

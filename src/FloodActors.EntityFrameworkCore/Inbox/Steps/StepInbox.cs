@@ -1,0 +1,62 @@
+using FloodActors.Hosting;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// The inbox that handlers call. It tells the scope's <see cref="IFloodInbox"/> which message is being handled, and
+/// uses no database until the handler runs a step.
+/// </summary>
+internal sealed class StepInbox : IHandlerInbox
+{
+    public const string Description = "The inbox";
+
+    private readonly string _floodName;
+    private readonly InboxRunner _runner;
+    private readonly StepReceiptCleaner _cleaner;
+    private readonly Dictionary<string, string?> _sharedReceipts;
+
+    public StepInbox(IServiceProvider root, string floodName, FloodInboxOptions options)
+    {
+        (_floodName, _runner) = (floodName, new InboxRunner(root, floodName, options));
+        _cleaner = new StepReceiptCleaner(_runner.Writers, _runner.LockTimeout, TimeProvider.System, _runner.Logger);
+        _sharedReceipts = _runner.Coverage.Names.ToDictionary(name => name, _runner.Coverage.FindSharedReceipts);
+    }
+
+    public bool WrapsHandlers => false;
+
+    public Task CheckAsync() => _runner.Coverage.FindProblem() is { } problem
+        ? Task.FromException(new FloodConfigurationException($"{Description} {problem}")) : Task.CompletedTask;
+
+    public bool Covers(string flood, string name) => flood == _floodName && _sharedReceipts.ContainsKey(name);
+
+    public StopHandler Start()
+    {
+        _runner.StartMetrics();
+        return _ =>
+        {
+            _runner.StopMetrics();
+            return Task.CompletedTask;
+        };
+    }
+
+    public async Task HandleAsync(
+        IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation)
+    {
+        var inbox = scope.GetRequiredService<ScopedInbox>();
+        var steps = inbox.Steps = new StepExecutor(_runner, _cleaner, new InboxDelivery(name, message, cancellation))
+        {
+            // Handlers whose receipts would be equal do no harm until one of them runs a step.
+            Problem = _sharedReceipts[name],
+        };
+        try
+        {
+            await handler().ConfigureAwait(false);
+        }
+        finally
+        {
+            inbox.Steps = null;
+        }
+        steps.ThrowIfUnfinished();
+    }
+}

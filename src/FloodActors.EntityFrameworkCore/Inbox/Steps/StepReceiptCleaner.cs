@@ -1,0 +1,61 @@
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// Deletes expired receipts after a step, through the handler's context. Background work could not do that, because
+/// only the handler knows how to reach a tenant's database.
+/// </summary>
+/// <remarks>
+/// A round lasts a minute. In each round, the first step on a table deletes one batch, and so does each further step
+/// while the batches are full. A batch has hundreds of receipts and a step adds one, so the clean-up keeps up.
+/// </remarks>
+internal sealed class StepReceiptCleaner(
+    SqliteWriterQueue writers, TimeSpan timeout, TimeProvider clock, ILogger logger)
+{
+    private static readonly TimeSpan RoundLength = TimeSpan.FromMinutes(1);
+
+    private readonly Lock _gate = new();
+
+    // The expiry at which a table's next batch starts; null while a batch runs, and once the table's round is over.
+    private readonly Dictionary<(string Connection, string Table), long?> _nextBatches = [];
+    private long _roundStartedAt = clock.GetTimestamp();
+
+    /// <summary>Logs a failure instead of throwing, because the step has already succeeded.</summary>
+    public async Task DeleteBatchIfDueAsync(DbContext context, CancellationToken cancellation)
+    {
+        var table = new InboxTable(context);
+        var key = (table.Sql.ConnectionString, table.Sql.Name);
+        if (ClaimBatch(key) is not { } fromUnixMs) return;
+        using var wait = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        wait.CancelAfter(timeout);
+        try
+        {
+            using var turn = await writers.EnterAsync(table.Sql, wait.Token).ConfigureAwait(false);
+            var next = await table.DeleteExpiredAsync(
+                fromUnixMs, clock.GetUtcNow().ToUnixTimeMilliseconds(), wait.Token).ConfigureAwait(false);
+            lock (_gate) _nextBatches[key] = next;
+        }
+        // The provider and the application's interceptors may throw any exception.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            if (!cancellation.IsCancellationRequested) logger.CleanUpFailed(e, context.GetType().Name);
+        }
+    }
+
+    private long? ClaimBatch((string Connection, string Table) key)
+    {
+        lock (_gate)
+        {
+            if (clock.GetElapsedTime(_roundStartedAt) >= RoundLength)
+            {
+                _nextBatches.Clear();
+                _roundStartedAt = clock.GetTimestamp();
+            }
+            var fromUnixMs = _nextBatches.GetValueOrDefault(key, long.MinValue);
+            _nextBatches[key] = null;
+            return fromUnixMs;
+        }
+    }
+}
