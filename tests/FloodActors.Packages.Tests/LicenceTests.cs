@@ -28,6 +28,10 @@ public sealed partial class LicenceTests
         ["Hangfire.PostgreSql"] = "LGPL-3.0",
         // LICENSE in github.com/akkadotnet/Hyperion is the Apache 2.0 text, unchanged since its first commit.
         ["Hyperion"] = "Apache-2.0",
+        // LICENSE in github.com/MiloszKrajewski/K4os.Compression.LZ4, and in K4os.Hash.xxHash of the same author.
+        ["K4os.Compression.LZ4"] = "MIT",
+        ["K4os.Compression.LZ4.Streams"] = "MIT",
+        ["K4os.Hash.xxHash"] = "MIT",
         // LICENSE in the package.
         ["LightningDB"] = "OLDAP-2.8",
         // LICENSE.txt in the package, which permits use for development and tests.

@@ -4,14 +4,15 @@ using System.Diagnostics;
 namespace FloodActors.Tests;
 
 /// <summary>A private MariaDB server, on a free loopback port with a temporary data directory.</summary>
-public sealed class TemporaryMariaDbServer : IAsyncDisposable
+/// <param name="options">Further command-line options of the server.</param>
+public sealed class TemporaryMariaDbServer(params string[] options) : IAsyncDisposable
 {
     private readonly TempFolder _folder = new();
     private readonly int _port = FreePort.Next();
     private readonly ConcurrentQueue<string> _log = [];
     private ChildProcess? _server;
 
-    public string Connection => $"Server=127.0.0.1;Port={_port};User=root;SslMode=None";
+    public string Connection => $"Server=127.0.0.1;Port={_port};User=root;SslMode=Disabled";
 
     public async Task StartAsync()
     {
@@ -27,7 +28,7 @@ public sealed class TemporaryMariaDbServer : IAsyncDisposable
         _server = Run("mariadbd",
         [
             .. shared, $"--socket={_folder.PathOf("socket")}", "--bind-address=127.0.0.1", $"--port={_port}",
-            "--innodb-flush-log-at-trx-commit=2", "--character-set-server=utf8mb4",
+            "--innodb-flush-log-at-trx-commit=2", "--character-set-server=utf8mb4", .. options,
         ]);
         await Eventually.Holds(
             () => _server.HasExited || _log.Any(line => line.Contains("ready for connections")), "MariaDB starts");

@@ -15,6 +15,8 @@ public abstract class InboxTest : InFolder, IAsyncLifetime
 
     private readonly List<Service> _services = [];
 
+    protected LogLevel MinLogLevel { get; set; } = LogLevel.Warning;
+
     public virtual async Task InitializeAsync()
     {
         await using var db = Open();
@@ -59,7 +61,7 @@ public abstract class InboxTest : InFolder, IAsyncLifetime
     /// <summary>Builds an instance without an inbox or a handler. A setting has the form <c>Key=Value</c>.</summary>
     protected Service Build(Func<Call, Task> work, Action<IServiceCollection> configure, params string[] settings)
     {
-        var (log, transactions) = (new LogCollector(), new TransactionFaults());
+        var (log, transactions) = (new LogCollector { MinLevel = MinLogLevel }, new TransactionFaults());
         var builder = TestHostBuilder.Create(log);
         builder.ConfigureContainer(new DefaultServiceProviderFactory(
             new ServiceProviderOptions { ValidateScopes = true, ValidateOnBuild = true }));

@@ -128,8 +128,12 @@ public partial class InboxTests
         service = await StartMemberAsync("node", hasInbox: true);
         await service.RunAsync("kept");
         await using var db = Open();
+        // The copies of the effects have no ids, because SQL Server refuses a value for a generated key.
         List<object> backup =
-            [.. await db.Effects.AsNoTracking().ToListAsync(), .. await db.Receipts.AsNoTracking().ToListAsync()];
+        [
+            .. await db.Effects.Select(effect => new Effect { Text = effect.Text }).ToListAsync(),
+            .. await db.Receipts.AsNoTracking().ToListAsync(),
+        ];
         await service.RunAsync("lost");
         await service.DisposeAsync();
         await db.Effects.ExecuteDeleteAsync();

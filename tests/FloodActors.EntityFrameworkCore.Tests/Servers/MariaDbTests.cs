@@ -6,7 +6,10 @@ public sealed class MariaDb : IAsyncLifetime, ICollectionFixture<MariaDb>
 {
     private static readonly MariaDbServerVersion Version = new("10.11");
 
-    private TemporaryMariaDbServer Server { get; } = new();
+    public string Connection => Server.Connection;
+
+    /// <summary>The server writes a binary log, so that a test can select its format for a session.</summary>
+    private TemporaryMariaDbServer Server { get; } = new("--log-bin=binlog");
 
     public Task InitializeAsync() => Server.StartAsync();
 

@@ -59,6 +59,7 @@ await Journal.CheckAsync("outbox", async () =>
     await scope.ServiceProvider.GetRequiredService<IFloodOutbox>().PublishAsync("orders", new Order(20, "Di"));
     await scope.ServiceProvider.GetRequiredService<Shop>().SaveChangesAsync();
     await Journal.ExpectAsync("consumer 20");
+    await Journal.ExpectAsync("step 20");
 });
 await Journal.CheckAsync("map", async () =>
 {
@@ -128,7 +129,9 @@ static async Task<WebApplication> StartWebServiceAsync()
         .AddFloodMap<Order>("last-orders")
         .AddDbContext<Shop>(options => options.UseSqlite("Data Source=shop.db"))
         .AddFloodOutbox<Shop>()
-        .AddFloodInbox<Shop>()
+        .AddFloodInbox<Shop>(new() { AppliesTo = ["billing", "report"] })
+        .AddFloodInbox()
+        .AddFloodConsumer<StepConsumer, Order>("orders", "steps")
         .ConfigureHttpJsonOptions(json => json.SerializerOptions.TypeInfoResolverChain.Add(ShopJson.Default))
         .AddHealthChecks();
     services.AddSignalR().AddFloodBackplane()

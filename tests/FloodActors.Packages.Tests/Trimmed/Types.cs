@@ -24,6 +24,12 @@ internal sealed class Consumer : IFloodHandler<Order>
     public Task HandleAsync(MessageContext<Order> context) => Journal.Add($"consumer {context.Value.Id}");
 }
 
+internal sealed class StepConsumer(Shop db, IFloodInbox inbox) : IFloodHandler<Order>
+{
+    public Task HandleAsync(MessageContext<Order> context) =>
+        inbox.RunOnceAsync(db, "step", () => Journal.Add($"step {context.Value.Id}"));
+}
+
 internal sealed class Reminder : IFloodSingleton
 {
     public Task RunAsync(SingletonContext context) => Journal.Add("singleton");

@@ -1,0 +1,248 @@
+using System.Transactions;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
+
+/// <summary>Tests which calls the inbox refuses, and how its two registrations combine.</summary>
+public sealed class StepRegistrationTests : StepTest
+{
+    [Fact]
+    public async Task Wrong_call_fails_with_the_remedy_and_commits_nothing()
+    {
+        Dictionary<string, (string Error, Func<Call, Task> Handler)> cases = new()
+        {
+            ["nested"] = ("cannot be nested", call => call.OnceAsync(() => call.StepAsync("inner"))),
+            ["nested in another context"] = ("cannot be nested", call => call.OnceAsync(async () =>
+            {
+                await using var db = Open();
+                await (call with { Db = db }).StepAsync("inner");
+            })),
+            ["unsaved before"] = ("unsaved changes to Effect before RunOnceAsync", async call =>
+            {
+                await call.Add();
+                await call.StepAsync("step");
+            }),
+            ["unsaved after"] = ("has left unsaved changes to Effect", call => call.OnceAsync(() => call.Add())),
+            ["undetected"] = ("has left unsaved changes to Stock", call => call.OnceAsync(async () =>
+            {
+                call.Db.ChangeTracker.AutoDetectChangesEnabled = false;
+                (await call.Db.Stocks.FindAsync(1))!.Count++;
+            })),
+            ["transaction"] = ("End that transaction", call => call.Db.Database.CreateExecutionStrategy().ExecuteAsync(
+                async () =>
+                {
+                    await using var transaction = await call.Db.Database.BeginTransactionAsync();
+                    await call.StepAsync("step");
+                })),
+            ["ambient"] = ("End that transaction", async call =>
+            {
+                using var scope = new TransactionScope(TransactionScopeAsyncFlowOption.Enabled);
+                await call.StepAsync("step");
+            }),
+            ["other context"] = ("move that code out of the work of RunOnceAsync", call => call.OnceAsync(async () =>
+            {
+                await using var db = Open();
+                await db.Stocks.ExecuteDeleteAsync();
+            })),
+            ["other scope"] = ("Pass that instance to code in other scopes", async call =>
+            {
+                await using var scope = call.Scope.CreateAsyncScope();
+                await (call with { Scope = scope.ServiceProvider }).StepAsync("step");
+            }),
+            ["no table"] = ("modelBuilder.AddFloodInbox()", async call =>
+            {
+                await using var db = new DbContext(Use(new DbContextOptionsBuilder()).Options);
+                await call.Inbox.RunOnceAsync(db, () => Task.CompletedTask);
+            }),
+            ["empty step"] = ("Parameter 'step'", call => call.StepAsync("")),
+        };
+        var service = await StartStepsAsync(call => cases[call.Value].Handler(call));
+        await service.RunAsync([.. cases.Keys]);
+        Assert.All(cases, one => AssertContains(one.Value.Error, service.Failures.Of(one.Key).Message));
+        await ExpectAsync(receipts: 0);
+    }
+
+    [Fact]
+    public async Task Call_from_a_request_a_plain_subscriber_or_an_ended_handler_is_refused()
+    {
+        IFloodInbox? kept = null;
+        var service = await StartStepsAsync(
+            call =>
+            {
+                kept = call.Value == "a" ? call.Inbox : kept;
+                return call.Value == "a" ? Task.CompletedTask : call.StepAsync("step");
+            },
+            configure: services => services.AddFloodSubscriber<Worker, string>("plain"));
+        await service.Flood.Topic<string>("plain").PublishAsync("b");
+        await service.RunAsync("a");
+        await using var request = service.Services.CreateAsyncScope();
+        await using var db = Open();
+        foreach (var inbox in new[] { kept!, request.ServiceProvider.GetRequiredService<IFloodInbox>() })
+            AssertContains("outside a handler", (await Assert.ThrowsAsync<InvalidOperationException>(
+                () => inbox.RunOnceAsync(db, () => Task.CompletedTask))).Message);
+        AssertContains("a subscription with a DurableName", service.Failures.Of("b").Message);
+    }
+
+    [Fact]
+    public async Task Loop_without_step_names_fails_in_every_attempt_instead_of_skipping_its_items()
+    {
+        var service = await StartStepsAsync(
+            async call =>
+            {
+                foreach (var item in new[] { "1", "2" }) await call.OnceAsync(() => call.SaveAsync(item));
+            },
+            OneAttempt with { MaxAttempts = 2 });
+        await service.RunAsync("a");
+        await service.WaitForDeadLettersAsync(1);
+        Assert.Equal(2, service.Failures.Failures.Count(failure => failure.Error.Message.Contains("own step name")));
+    }
+
+    [Fact]
+    public async Task Failed_step_can_be_repeated_in_the_same_call()
+    {
+        var service = await StartStepsAsync(async call =>
+        {
+            await Assert.ThrowsAsync<FormatException>(() => call.Inbox.RunOnceAsync(call.Db, "step", async () =>
+            {
+                await call.SaveAsync("failed");
+                throw new FormatException();
+            }));
+            Assert.True(await call.StepAsync("step"));
+        });
+        await service.RunAsync("a");
+        Assert.Empty(service.Failures.Failures);
+        await ExpectAsync(receipts: 1, "step");
+    }
+
+    [Theory, InlineData("Two steps use one instance"), InlineData("Await every call of the inbox")]
+    public async Task Step_that_is_not_awaited_fails_the_handler(string error)
+    {
+        var release = Signal();
+        Task? running = null;
+        var service = await StartStepsAsync(async call =>
+        {
+            var db = Open();
+            running = call.Inbox.RunOnceAsync(db, "first", () => release.Task)
+                .ContinueWith(_ => db.Dispose(), TaskScheduler.Default);
+            if (error.StartsWith("Two", StringComparison.Ordinal)) await (call with { Db = db }).StepAsync("second");
+        });
+        await service.RunAsync("a");
+        release.SetResult();
+        await running!;
+        AssertContains(error, service.Failures.Of("a").Message);
+    }
+
+    [Fact]
+    public async Task Failed_step_that_cannot_be_undone_warns_and_makes_the_next_step_fail()
+    {
+        var service = await StartStepsAsync(async call =>
+        {
+            var stock = await call.Db.Stocks.FindAsync(1);
+            await Record.ExceptionAsync(() => call.OnceAsync(() => Task.FromResult(stock!.Id = 7)));
+            await using var fresh = Open();
+            await (call with { Db = fresh }).StepAsync("fresh");
+            await call.StepAsync("cleared");
+        });
+        await service.RunAsync("a");
+        AssertContains("use a new context for each step", service.Failures.Of("a").Message);
+        Assert.Single(service.Log.With("has detached all entities"));
+        await ExpectAsync(receipts: 1, "fresh");
+    }
+
+    [Fact]
+    public async Task Groups_durable_subscriptions_and_renamed_groups_have_the_receipts_of_their_consumer_names()
+    {
+        var service = await StartStepsAsync(call => call.StepAsync("step"), configure: services => services
+            .AddFloodInbox(new() { ConsumerNames = new Dictionary<string, string> { ["renamed"] = "work" } })
+            .AddFloodConsumer<Worker, string>("jobs", "renamed")
+            .AddFloodSubscriber<Worker, string>("jobs", new() { DurableName = "audit" }));
+        await service.RunAsync("a");
+        Assert.Equal(["audit", "work"], (await ReceiptsAsync()).Select(receipt => receipt.Consumer).Order());
+        await ExpectAsync(receipts: 2, "step", "step");
+    }
+
+    [Fact]
+    public async Task Handlers_with_equal_receipts_start_and_are_refused_only_when_they_call()
+    {
+        var service = await StartStepsAsync(
+            call => call.Value == "calls" ? call.StepAsync("step") : call.SaveAsync(),
+            configure: services =>
+                services.AddFloodSubscriber<Recorder<string>, string>(">", new() { DurableName = "work" }));
+        await service.RunAsync("calls", "saves");
+        AssertContains("Give them different names", service.Failures.Of("calls").Message);
+        await ExpectAsync(receipts: 0, "saves");
+    }
+
+    [Fact]
+    public async Task Filter_that_calls_the_handler_twice_sees_a_duplicate()
+    {
+        var service = await StartStepsAsync(
+            call => call.StepAsync("step"), configure: services => services.AddScoped<IFloodHandlerFilter, Repeater>());
+        await service.RunAsync("a");
+        Assert.Empty(service.Failures.Failures);
+        await ExpectAsync(receipts: 1, "step");
+        Assert.Equal(1, service.Duplicates());
+    }
+
+    [Fact]
+    public async Task Handlers_change_over_one_by_one_and_a_wrapped_one_cannot_call()
+    {
+        var service = await StartStepsAsync(call => call.StepAsync(call.Value), configure: services => services
+            .AddFloodInbox<WorkDb>(new() { AppliesTo = ["wrapped"] })
+            .AddFloodConsumer<Worker, string>("old", "wrapped", OneAttempt));
+        await service.Flood.Topic<string>("old").PublishAsync("b");
+        await service.RunAsync("a");
+        AssertContains("leave the handler out of its AppliesTo", service.Failures.Of("b").Message);
+        await ExpectAsync(receipts: 1, "a");
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Wrapping_inbox_lists_its_handlers_and_warns_of_a_recurring_job_that_is_not_named(bool isNamed)
+    {
+        MinLogLevel = LogLevel.Information;
+        var service = await Build(_ => Task.CompletedTask, services => services
+            .AddFloodInbox<WorkDb>(new() { AppliesTo = isNamed ? ["nightly"] : [] }).AddFloodOutbox<WorkDb>()
+            .AddFloodConsumer<Worker, string>("jobs", "work").AddFloodSubscriber<Worker, string>("plain")
+            .AddFloodRecurringJob<Nightly>("nightly", "@yearly")).StartAsync();
+        AssertContains(
+            isNamed
+                ? "them: Nightly ('nightly'). It neither wraps nor saves for these: Worker ('work'), Worker ('plain')."
+                : "them: Worker ('work'), Nightly ('nightly'). It neither wraps nor saves for these: Worker ('plain').",
+            Assert.Single(service.Log.With("wraps these handlers")));
+        Assert.Equal(
+            isNamed ? 0 : 1,
+            service.Log.Entries.Count(entry => entry.Level == LogLevel.Warning && entry.Text.Contains("'nightly'")));
+    }
+
+    [Fact]
+    public async Task Option_that_cannot_take_effect_is_refused()
+    {
+        Assert.Throws<ArgumentException>(() => new ServiceCollection().AddFloodInbox(new() { AppliesTo = ["work"] }));
+        Assert.Throws<InvalidOperationException>(
+            () => new ServiceCollection().AddFloodInbox(new()).AddFloodInbox().AddFloodInbox(new()));
+        var error = await Assert.ThrowsAsync<FloodConfigurationException>(() => StartStepsAsync(
+            _ => Task.CompletedTask,
+            configure: services => services.AddFloodInbox(
+                new() { ConsumerNames = new Dictionary<string, string> { ["wrok"] = "old" } })));
+        AssertContains("names 'wrok'", error.Message);
+    }
+
+    [Fact]
+    public void Key_of_a_step_is_that_of_earlier_releases() => Assert.Equal(
+        Guid.Parse("2fbd4ae5744e9a67d123b3faa40b7c50"),
+        FloodInboxReceipt.KeyOf("work", new(1, 2), "jobs", "key", "step"));
+
+    private sealed class Repeater : IFloodHandlerFilter
+    {
+        public async Task InvokeAsync<T>(MessageContext<T> context, Func<Task> handler)
+        {
+            await handler();
+            await handler();
+        }
+    }
+
+    private sealed class Nightly : IFloodHandler<JobOccurrence>
+    {
+        public Task HandleAsync(MessageContext<JobOccurrence> context) => Task.CompletedTask;
+    }
+}
