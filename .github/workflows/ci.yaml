@@ -60,6 +60,30 @@ jobs:
           name: results-${{ matrix.stage }}
           path: artifacts/ci
 
+  sql-server:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    services:
+      sql-server:
+        image: mcr.microsoft.com/mssql/server:2022-latest
+        env:
+          ACCEPT_EULA: "Y"
+          MSSQL_SA_PASSWORD: Only-for-tests-1
+        ports: ["127.0.0.1:1433:1433"]
+        options: >-
+          --health-cmd "/opt/mssql-tools18/bin/sqlcmd -C -U sa -P Only-for-tests-1 -Q 'SELECT 1'"
+          --health-interval 5s --health-retries 30
+    env:
+      FLOOD_SQL_SERVER: Server=127.0.0.1;User Id=sa;Password=Only-for-tests-1;TrustServerCertificate=true
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-dotnet@v5
+        with:
+          global-json-file: global.json
+      - run: >-
+          dotnet test tests/FloodActors.EntityFrameworkCore.Tests --filter Server=SqlServer
+          -- RunConfiguration.TreatNoTestsAsError=true
+
   # The default stage above runs the same two commands on Linux.
   default-tier:
     name: default (${{ matrix.os }})

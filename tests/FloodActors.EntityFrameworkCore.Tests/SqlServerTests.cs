@@ -1,4 +1,5 @@
 using System.Data.Common;
+using System.Reflection;
 using Microsoft.Data.SqlClient;
 using Microsoft.EntityFrameworkCore.Diagnostics;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -58,6 +59,44 @@ public sealed class SqlServerTests : OutboxTest
             Assert.Matches(pattern, statement.Message);
             Assert.InRange(statement.Values.Length, 0, 2098);
         }
+    }
+
+    /// <summary>SqlClient leaves a pooled connection's isolation level as its last user has set it.</summary>
+    [Fact]
+    public async Task Every_query_of_the_relay_and_of_the_inbox_overrides_the_isolation_level()
+    {
+        var shop = BuildShop();
+        await using var outbox = await OutboxTable.OpenAsync<ShopDb>(shop.Services);
+        await using var db = new Inbox.WorkDb(
+            new DbContextOptionsBuilder().UseSqlServer("Database=work").AddInterceptors(new NoServer()).Options);
+        var inbox = new InboxTable(db);
+        Func<Task>[] queries =
+        [
+            () => new OutboxRelay(shop.Flood, "shop", null!, null!, NullLogger.Instance).RelayAsync(outbox, default),
+            () => outbox.MeasureAsync(default), () => outbox.ContainsAsync(1, default),
+            () => outbox.GetIdentityAsync(default), () => inbox.FindAsync(Guid.Empty, default),
+            () => inbox.TryDeleteAsync(Guid.Empty, 1, default), () => inbox.DeleteExpiredAsync(0, 1, default),
+        ];
+        foreach (var query in queries)
+            Assert.Matches(
+                @"FROM \( SELECT \[Id\], [^()]* FROM \[Flood\w+\] WITH \(READCOMMITTED\) \) AS",
+                (await CaptureAsync(query())).Message);
+    }
+
+    /// <summary>Only the driver can create its exception, so the test calls the factory that the driver uses.</summary>
+    [Theory, InlineData(1205, true), InlineData(3960, true), InlineData(2627, false)]
+    public void Deadlock_and_snapshot_conflict_are_recognised_without_an_SQLSTATE(int number, bool isContention)
+    {
+        const BindingFlags any = BindingFlags.NonPublic | BindingFlags.Instance | BindingFlags.Static;
+        var errors = Activator.CreateInstance(typeof(SqlErrorCollection), nonPublic: true)!;
+        var error = Activator.CreateInstance(
+            typeof(SqlError), any, null, [number, (byte)1, (byte)13, "server", "message", "", 1, null], null);
+        typeof(SqlErrorCollection).GetMethod("Add", any)!.Invoke(errors, [error]);
+        var exception = (SqlException)typeof(SqlException)
+            .GetMethod("CreateException", any, [typeof(SqlErrorCollection), typeof(string)])!
+            .Invoke(null, [errors, "16.00.1000"])!;
+        Assert.Null(exception.SqlState);
+        Assert.Equal(isContention, new SqlServerDialect().IsContention(exception));
     }
 
     [Fact]
