@@ -23,7 +23,7 @@ internal sealed class FloodSystem(bool writesRow = false, bool hasInbox = false)
             node[$"Peers:{i}"] = $"127.0.0.1:{port}";
         services.AddFloodNode(new ConfigurationBuilder().AddInMemoryCollection(node).Build());
         services.AddFloodOutbox<ShopDb>();
-        if (hasInbox) services.AddFloodInbox<ShopDb>();
+        if (hasInbox) services.AddFloodInbox();
         if (writesRow) services.AddFloodConsumer<Invoicing, Order>(Order.Topic, Billing.Group);
         else services.AddFloodConsumer<Billing, Order>(Order.Topic, Billing.Group);
     }

@@ -43,20 +43,20 @@ internal sealed class Billing(SharedMemoryDeliveryTracker tracker) : IFloodHandl
     }
 }
 
-/// <summary>Writes one row. The event counts as handled when the scope ends, after the inbox's commit.</summary>
-internal sealed class Invoicing(ShopDb db, SharedMemoryDeliveryTracker tracker) : IFloodHandler<Order>, IDisposable
+/// <summary>Writes one row, through the inbox if there is one. The event counts as handled after the commit.</summary>
+internal sealed class Invoicing(ShopDb db, SharedMemoryDeliveryTracker tracker, IFloodInbox? inbox = null)
+    : IFloodHandler<Order>
 {
-    private Order? _saved;
-
     public async Task HandleAsync(MessageContext<Order> context)
     {
-        db.Invoices.Add(new Invoice(context.Value.Id));
-        await db.SaveChangesAsync();
-        _saved = context.Value;
-    }
+        if (inbox is null) await SaveAsync();
+        else if (!await inbox.RunOnceAsync(db, SaveAsync)) return;
+        tracker.OnHandled(context.Value.Id);
 
-    public void Dispose()
-    {
-        if (_saved is not null) tracker.OnHandled(_saved.Id);
+        Task SaveAsync()
+        {
+            db.Invoices.Add(new Invoice(context.Value.Id));
+            return db.SaveChangesAsync();
+        }
     }
 }

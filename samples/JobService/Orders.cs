@@ -12,7 +12,7 @@ public static class Orders
         .AddSingleton(TimeProvider.System)
         .AddDbContext<ShopDb>(options => options.UseShopDatabase(database))
         .AddFloodOutbox<ShopDb>()
-        .AddFloodInbox<ShopDb>(new() { AppliesTo = ["billing"] }) // the group "workers" uses no database
+        .AddFloodInbox()
         .AddFloodConsumer<PlacedHandler, Placed>("orders", "billing", ByOrder<Placed>())
         .AddFloodConsumer<PaidHandler, Paid>("orders", "billing", ByOrder<Paid>())
         .AddFloodConsumer<PaymentDueHandler, PaymentDue>("orders", "billing", ByOrder<PaymentDue>());

@@ -18,7 +18,7 @@ internal sealed class AccountsDb(DbContextOptions<AccountsDb> options) : DbConte
 }
 
 /// <summary>Credits each transfer to its account, and tells <see cref="PaymentsService"/>.</summary>
-internal sealed class AccountsService(AccountsDb db, IFloodOutbox outbox, HandlerGate.Call call)
+internal sealed class AccountsService(AccountsDb db, IFloodInbox inbox, IFloodOutbox outbox, HandlerGate.Call call)
     : IFloodHandler<AccountsService.TransferSent>
 {
     public const string Name = "accounts";
@@ -31,10 +31,10 @@ internal sealed class AccountsService(AccountsDb db, IFloodOutbox outbox, Handle
     public static void Register(IServiceCollection services, string database) => services
         .AddDbContext<AccountsDb>(options => options.UseLedgerDatabase(database))
         .AddFloodOutbox<AccountsDb>()
-        .AddFloodInbox<AccountsDb>()
+        .AddFloodInbox()
         .AddFloodConsumer<AccountsService, TransferSent>("transfers", Name);
 
-    public async Task HandleAsync(MessageContext<TransferSent> context)
+    public Task HandleAsync(MessageContext<TransferSent> context) => inbox.RunOnceAsync(db, async () =>
     {
         var (id, accountId, amount) = context.Value;
         await db.Accounts.Where(account => account.Id == accountId).ExecuteUpdateAsync(
@@ -44,7 +44,7 @@ internal sealed class AccountsService(AccountsDb db, IFloodOutbox outbox, Handle
         await db.SaveChangesAsync();
         if (accountId == ClosedAccount) throw new DeadLetterException($"Account {accountId} is closed.");
         await call.OnSavedAsync();
-    }
+    });
 
     internal sealed record TransferSent(int TransferId, int AccountId, int Amount);
 

@@ -3,7 +3,7 @@ using Npgsql;
 namespace FloodActors.EntityFrameworkCore.Tests.Ledger.Services;
 
 /// <summary>Sends transfers to <see cref="AccountsService"/>, and records their confirmations and reminders.</summary>
-internal sealed class PaymentsService(PaymentsDb db, IFloodOutbox outbox, HandlerGate.Call call)
+internal sealed class PaymentsService(PaymentsDb db, IFloodInbox inbox, IFloodOutbox outbox, HandlerGate.Call call)
     : IFloodHandler<PaymentsService.TransferCredited>, IFloodHandler<PaymentsService.ReminderDue>
 {
     public const string Name = "payments";
@@ -11,7 +11,7 @@ internal sealed class PaymentsService(PaymentsDb db, IFloodOutbox outbox, Handle
     public static void Register(IServiceCollection services, string database) => services
         .AddDbContext<PaymentsDb>(options => options.UseLedgerDatabase(database))
         .AddFloodOutbox<PaymentsDb>()
-        .AddFloodInbox<PaymentsDb>()
+        .AddFloodInbox()
         .AddScoped<PaymentsService>()
         .AddFloodConsumer<PaymentsService, TransferCredited>("credits", Name)
         .AddFloodConsumer<PaymentsService, ReminderDue>("reminders", Name);
@@ -27,21 +27,29 @@ internal sealed class PaymentsService(PaymentsDb db, IFloodOutbox outbox, Handle
     public Task CancelAsync(int transferId, bool commits) =>
         InTransactionAsync(commits, () => AddCancellationAsync(transferId));
 
+    /// <summary>Has two steps, so that a fault in the second makes the retry skip the first.</summary>
     public async Task HandleAsync(MessageContext<TransferCredited> context)
     {
         var id = context.Value.TransferId;
-        db.Confirmations.Add(new Confirmation(id));
-        if (await db.Transfers.FindAsync(id) is { CancelsWhenConfirmed: true }) await AddCancellationAsync(id);
-        await db.SaveChangesAsync();
-        await call.OnSavedAsync();
+        await inbox.RunOnceAsync(db, "confirm", () =>
+        {
+            db.Confirmations.Add(new Confirmation(id));
+            return db.SaveChangesAsync();
+        });
+        await inbox.RunOnceAsync(db, "cancel the reminder", async () =>
+        {
+            if (await db.Transfers.FindAsync(id) is { CancelsWhenConfirmed: true }) await AddCancellationAsync(id);
+            await db.SaveChangesAsync();
+            await call.OnSavedAsync();
+        });
     }
 
-    public async Task HandleAsync(MessageContext<ReminderDue> context)
+    public Task HandleAsync(MessageContext<ReminderDue> context) => inbox.RunOnceAsync(db, async () =>
     {
         db.Reminders.Add(new Reminder(context.Value.TransferId));
         await db.SaveChangesAsync();
         await call.OnSavedAsync();
-    }
+    });
 
     private Task AddCancellationAsync(int transferId)
     {

@@ -11,19 +11,20 @@ internal sealed class ReportsDb(DbContextOptions<ReportsDb> options) : DbContext
 }
 
 /// <summary>Writes a report every two seconds.</summary>
-internal sealed class ReportsService(ReportsDb db, HandlerGate.Call call) : IFloodHandler<JobOccurrence>
+internal sealed class ReportsService(ReportsDb db, IFloodInbox inbox, HandlerGate.Call call)
+    : IFloodHandler<JobOccurrence>
 {
     public const string Name = "reports";
 
     public static void Register(IServiceCollection services, string database) => services
         .AddDbContext<ReportsDb>(options => options.UseLedgerDatabase(database))
-        .AddFloodInbox<ReportsDb>()
+        .AddFloodInbox()
         .AddFloodRecurringJob<ReportsService>(Name, "*/2 * * * * *");
 
-    public async Task HandleAsync(MessageContext<JobOccurrence> context)
+    public Task HandleAsync(MessageContext<JobOccurrence> context) => inbox.RunOnceAsync(db, async () =>
     {
         db.Reports.Add(new Report(context.Value.DueAt));
         await db.SaveChangesAsync();
         await call.OnSavedAsync();
-    }
+    });
 }
