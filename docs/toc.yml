@@ -53,6 +53,7 @@
     - href: reference/metrics.md
     - href: reference/serialization.md
     - href: reference/delivery.md
+    - href: reference/inbox.md
     - href: reference/hosting.md
     - href: reference/storage.md
     - href: reference/topic-rules.md
