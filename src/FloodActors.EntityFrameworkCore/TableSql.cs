@@ -1,3 +1,4 @@
+using System.Data;
 using System.Data.Common;
 using System.Globalization;
 using Microsoft.EntityFrameworkCore;
@@ -17,8 +18,6 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
 
     public SqlDialect Dialect { get; } = SqlDialect.Of(context);
 
-    public DatabaseFacade Database => context.Database;
-
     public string ConnectionString => Database.GetDbConnection().ConnectionString;
 
     public DbTransaction? Transaction => context.Database.CurrentTransaction?.GetDbTransaction();
@@ -37,11 +36,32 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
 
     private string Alias => _sql.DelimitIdentifier("f");
 
+    private DatabaseFacade Database => context.Database;
+
+    public static bool HasTransaction(DbContext context) =>
+        context.Database.CurrentTransaction is not null || System.Transactions.Transaction.Current is not null;
+
     /// <summary>Runs a query on the committed rows, without tracking and without the application's filters.</summary>
-    public Task<T> ReadAsync<TRow, T>(
-        DbSet<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation)
-        where TRow : class =>
-        Dialect.ReadCommittedAsync(this, rows, all => query(all.IgnoreQueryFilters().AsNoTracking()), cancellation);
+    public async Task<T> ReadAsync<TRow, T>(
+        IQueryable<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation)
+        where TRow : class
+    {
+        rows = rows.IgnoreQueryFilters().AsNoTracking();
+        if (!Dialect.KeepsIsolationLevel || HasTransaction(context)) return await query(rows).ConfigureAwait(false);
+        await Database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            var command = CreateCommand();
+            await using (command.ConfigureAwait(false))
+                if (command.Connection!.State == ConnectionState.Open) // an interceptor can suppress the opening
+                    await Dialect.PreventDirtyReadAsync(command, cancellation).ConfigureAwait(false);
+            return await query(rows).ConfigureAwait(false);
+        }
+        finally
+        {
+            await Database.CloseConnectionAsync().ConfigureAwait(false);
+        }
+    }
 
     /// <summary>Creates a command that bypasses EF Core, on the context's connection and in its transaction.</summary>
     public DbCommand CreateCommand()
@@ -51,10 +71,6 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
         if (Database.GetCommandTimeout() is { } seconds) command.CommandTimeout = seconds;
         return command;
     }
-
-    /// <summary>Returns a query of the table. It lists the columns, because <c>*</c> would omit hidden ones.</summary>
-    public string SelectAllWith(string hint) =>
-        $"SELECT {string.Join(", ", entity.GetProperties().Select(one => Column(one.Name)))} FROM {Name} {hint}";
 
     public string HintedUpdate(string set) =>
         string.Format(CultureInfo.InvariantCulture, Dialect.KeyHint!.Update, Name, Alias, set);

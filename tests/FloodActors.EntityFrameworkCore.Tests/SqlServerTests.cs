@@ -61,28 +61,6 @@ public sealed class SqlServerTests : OutboxTest
         }
     }
 
-    /// <summary>SqlClient leaves a pooled connection's isolation level as its last user has set it.</summary>
-    [Fact]
-    public async Task Every_query_of_the_relay_and_of_the_inbox_overrides_the_isolation_level()
-    {
-        var shop = BuildShop();
-        await using var outbox = await OutboxTable.OpenAsync<ShopDb>(shop.Services);
-        await using var db = new Inbox.WorkDb(
-            new DbContextOptionsBuilder().UseSqlServer("Database=work").AddInterceptors(new NoServer()).Options);
-        var inbox = new InboxTable(db);
-        Func<Task>[] queries =
-        [
-            () => new OutboxRelay(shop.Flood, "shop", null!, null!, NullLogger.Instance).RelayAsync(outbox, default),
-            () => outbox.MeasureAsync(default), () => outbox.ContainsAsync(1, default),
-            () => outbox.GetIdentityAsync(default), () => inbox.FindAsync(Guid.Empty, default),
-            () => inbox.TryDeleteAsync(Guid.Empty, 1, default), () => inbox.DeleteExpiredAsync(0, 1, default),
-        ];
-        foreach (var query in queries)
-            Assert.Matches(
-                @"FROM \( SELECT \[Id\], [^()]* FROM \[Flood\w+\] WITH \(READCOMMITTED\) \) AS",
-                (await CaptureAsync(query())).Message);
-    }
-
     /// <summary>Only the driver can create its exception, so the test calls the factory that the driver uses.</summary>
     [Theory, InlineData(1205, true), InlineData(3960, true), InlineData(2627, false)]
     public void Deadlock_and_snapshot_conflict_are_recognised_without_an_SQLSTATE(int number, bool isContention)

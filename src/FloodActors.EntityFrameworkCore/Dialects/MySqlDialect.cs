@@ -1,5 +1,4 @@
 using System.Data.Common;
-using System.Transactions;
 using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;
@@ -14,31 +13,25 @@ internal class MySqlDialect : SqlDialect
     private const string Savepoint = "flood_inbox";
     private const int NeedsRowLogging = 1665;
 
+    /// <summary>Oracle's driver resets no connection by default, and MySqlConnector can be told not to.</summary>
+    public override bool KeepsIsolationLevel => true;
+
     public override KeyHintSyntax KeyHint { get; } = new(
         "DELETE {1} FROM {0} AS {1} FORCE INDEX (PRIMARY)", "UPDATE {0} AS {1} FORCE INDEX (PRIMARY) {2}");
 
     /// <summary>
-    /// A driver that does not reset its connections keeps their isolation level. The <c>SET</c> applies only to the
-    /// next statement, and the server refuses it inside a transaction.
+    /// Sets the level only if it allows dirty reads. The server keeps the new level for the next transaction, which is
+    /// the application's if the query cache answers the query, and it refuses the statement in a chained transaction.
     /// </summary>
-    public override async Task<T> ReadCommittedAsync<TRow, T>(
-        TableSql table, DbSet<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation)
+    public override async Task PreventDirtyReadAsync(DbCommand command, CancellationToken cancellation)
     {
-        if (table.Transaction is not null || Transaction.Current is not null)
-            return await query(rows).ConfigureAwait(false);
-        await table.Database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
-        try
-        {
-            var command = table.CreateCommand();
-            await using var disposal = command.ConfigureAwait(false);
-            command.CommandText = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
-            await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
-            return await query(rows).ConfigureAwait(false);
-        }
-        finally
-        {
-            await table.Database.CloseConnectionAsync().ConfigureAwait(false);
-        }
+        // The variable is tx_isolation or transaction_isolation, depending on the server and its version.
+        command.CommandText = "SHOW VARIABLES LIKE 't%isolation'";
+        var reader = await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
+        await using (reader.ConfigureAwait(false))
+            if (!await reader.ReadAsync(cancellation).ConfigureAwait(false) || reader[1] is not "READ-UNCOMMITTED")
+                return;
+        await base.PreventDirtyReadAsync(command, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>The row count of <c>ON DUPLICATE KEY UPDATE</c> would depend on <c>UseAffectedRows</c>.</summary>

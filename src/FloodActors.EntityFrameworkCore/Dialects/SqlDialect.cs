@@ -23,6 +23,9 @@ internal class SqlDialect
     /// <summary>True if the driver throws when it rolls back a transaction that a statement has ended.</summary>
     public virtual bool RefusesSecondRollback => false;
 
+    /// <summary>True if a pooled connection can have the isolation level that its last user has set.</summary>
+    public virtual bool KeepsIsolationLevel => false;
+
     /// <summary>
     /// The statements that force the primary key; null if the database needs no hint. Some databases prefer to scan a
     /// small table, and the scan waits for every row that an open transaction has inserted.
@@ -36,13 +39,14 @@ internal class SqlDialect
             .Dialect ?? Standard;
     }
 
-    /// <summary>
-    /// Runs a query so that it reads only committed rows, whatever isolation level the last user of the pooled
-    /// connection has left on it.
-    /// </summary>
-    public virtual Task<T> ReadCommittedAsync<TRow, T>(
-        TableSql table, DbSet<TRow> rows, Func<IQueryable<TRow>, Task<T>> query, CancellationToken cancellation)
-        where TRow : class => query(rows);
+    /// <summary>Makes the next query read only committed rows. See <see cref="KeepsIsolationLevel"/>.</summary>
+    /// <param name="command">A command on the open connection, outside any transaction.</param>
+    /// <param name="cancellation">Cancels the command.</param>
+    public virtual Task PreventDirtyReadAsync(DbCommand command, CancellationToken cancellation)
+    {
+        command.CommandText = "SET TRANSACTION ISOLATION LEVEL READ COMMITTED";
+        return command.ExecuteNonQueryAsync(cancellation);
+    }
 
     /// <summary>Makes a command insert a receipt. If the key exists, the command inserts no row, or fails.</summary>
     /// <param name="command">The command, which has its parameters.</param>

@@ -23,9 +23,6 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         + "retry repeats that work. Remove statements that commit, such as COMMIT or MySQL's TRUNCATE, or "
         + $"{work.OptOut}.";
 
-    public static bool HasTransaction(DbContext context) =>
-        context.Database.CurrentTransaction is not null || System.Transactions.Transaction.Current is not null;
-
     public Task<InboxResult> RunAsync(TimeSpan lockTimeout, CancellationToken cancellation) =>
         new SingleAttemptStrategy(_context)
             .ExecuteAsync(_ => RunConnectedAsync(lockTimeout, cancellation), cancellation);

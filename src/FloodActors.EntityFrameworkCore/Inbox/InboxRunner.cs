@@ -19,10 +19,11 @@ internal sealed class InboxRunner
     private readonly FloodInboxOptions _options;
     private readonly InboxMetrics _metrics;
 
-    public InboxRunner(IServiceProvider root, string floodName, FloodInboxOptions options)
+    public InboxRunner(IServiceProvider root, string floodName, FloodInboxOptions options, SqliteWriterQueue writers)
     {
         (_handlers, _floodName, _options) = (root.GetRequiredService<RunningHandlers>(), floodName, options);
         _metrics = root.GetRequiredKeyedService<InboxMetrics>(floodName);
+        Writers = writers;
         Coverage = new InboxCoverage(root.GetServices<HandlerRegistration>(), floodName, options);
         Logger = root.GetRequiredService<ILoggerFactory>().CreateLogger("FloodActors.EntityFrameworkCore.Inbox");
     }
@@ -31,7 +32,7 @@ internal sealed class InboxRunner
 
     public ILogger Logger { get; }
 
-    public SqliteWriterQueue Writers { get; } = new();
+    public SqliteWriterQueue Writers { get; }
 
     public TimeSpan LockTimeout => _options.LockTimeout;
 

@@ -6,16 +6,18 @@ namespace FloodActors.EntityFrameworkCore;
 /// Lets an inbox's transactions take turns on an SQLite database, which has one writer. Its driver would block a thread
 /// for each waiting transaction, and serve them in no order.
 /// </summary>
-internal sealed class SqliteWriterQueue
+/// <param name="isPerDatabase">
+/// True if each connection string has its own queue, so that tenants with a file each do not wait for each other.
+/// </param>
+internal sealed class SqliteWriterQueue(bool isPerDatabase)
 {
-    // One semaphore for each connection string, so that tenants with a file each do not wait for each other.
     private readonly ConcurrentDictionary<string, SemaphoreSlim> _writers = new();
 
     /// <summary>Returns a turn that the caller must dispose of, or null for another database.</summary>
     public async ValueTask<IDisposable?> EnterAsync(TableSql table, CancellationToken cancellation)
     {
         if (!table.Dialect.HasOneWriter) return null;
-        var writer = _writers.GetOrAdd(table.ConnectionString, _ => new SemaphoreSlim(1));
+        var writer = _writers.GetOrAdd(isPerDatabase ? table.ConnectionString : "", _ => new SemaphoreSlim(1));
         await writer.WaitAsync(cancellation).ConfigureAwait(false);
         return new Turn(writer);
     }

@@ -96,7 +96,7 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         var name = context.GetType().Name;
         if ((Problem ?? InboxTable.FindProblem(context)) is { } problem)
             throw new FloodConfigurationException($"The inbox of {name} {problem}");
-        if (InboxAttempt.HasTransaction(context))
+        if (TableSql.HasTransaction(context))
             throw new InvalidOperationException(
                 $"RunOnceAsync must begin and commit its own transaction, but {name} is already in one. End that "
                 + "transaction or TransactionScope before the call.");

@@ -18,7 +18,8 @@ internal sealed class StepInbox : IHandlerInbox
 
     public StepInbox(IServiceProvider root, string floodName, FloodInboxOptions options)
     {
-        (_floodName, _runner) = (floodName, new InboxRunner(root, floodName, options));
+        _floodName = floodName;
+        _runner = new InboxRunner(root, floodName, options, new SqliteWriterQueue(isPerDatabase: true));
         _cleaner = new StepReceiptCleaner(_runner.Writers, _runner.LockTimeout, TimeProvider.System, _runner.Logger);
         _sharedReceipts = _runner.Coverage.Names.ToDictionary(name => name, _runner.Coverage.FindSharedReceipts);
     }

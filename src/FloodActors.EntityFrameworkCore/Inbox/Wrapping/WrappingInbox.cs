@@ -25,7 +25,8 @@ internal sealed class WrappingInbox<TContext> : IHandlerInbox
     public WrappingInbox(IServiceProvider root, string floodName, FloodInboxOptions options)
     {
         (_root, _floodName, _options) = (root, floodName, options);
-        _runner = new InboxRunner(root, floodName, options);
+        // On SQLite, handlers may rely on running one at a time, even if each has its own database.
+        _runner = new InboxRunner(root, floodName, options, new SqliteWriterQueue(isPerDatabase: false));
         _check = new Lazy<Task>(CheckOnceAsync);
     }
 
@@ -60,7 +61,7 @@ internal sealed class WrappingInbox<TContext> : IHandlerInbox
         IServiceProvider scope, string name, FloodMessage message, Func<Task> handler, CancellationToken cancellation)
     {
         var context = scope.GetRequiredService<TContext>();
-        if (InboxAttempt.HasTransaction(context))
+        if (TableSql.HasTransaction(context))
             throw new InvalidOperationException(
                 $"A handler filter or {context.GetType().Name} has begun a transaction, but the inbox must begin and "
                 + $"commit its own. Remove that transaction, or {OptOut}.");

@@ -1,5 +1,6 @@
 using System.Data;
 using FloodActors.EntityFrameworkCore.Tests.Servers;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 
@@ -42,11 +43,57 @@ public abstract class MySqlStepTests : StepServerTests
     public Task Queries_of_the_inbox_and_the_outbox_see_no_uncommitted_row_on_a_connection_that_allows_it() =>
         ExpectNoDirtyReadAsync("SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED");
 
+    /// <summary>SQL Server's statement is valid here too, so a context that names that provider emulates it.</summary>
+    [Fact]
+    public async Task Query_for_SQL_Server_overrides_the_level_of_its_connection()
+    {
+        var session = new SessionSetup("SET SESSION TRANSACTION ISOLATION LEVEL READ UNCOMMITTED");
+        await using var reader = new SqlServerNamedDb(
+            Use(new DbContextOptionsBuilder()).AddInterceptors(session).Options);
+        await using var writer = Open();
+        var id = Guid.NewGuid();
+        await writer.Database.CreateExecutionStrategy().ExecuteAsync(async () =>
+        {
+            await writer.Database.BeginTransactionAsync();
+            writer.Add(new FloodInboxReceipt { Id = id });
+            await writer.SaveChangesAsync();
+        });
+        var table = new InboxTable(reader);
+        Assert.IsType<SqlServerDialect>(table.Dialect);
+        Assert.Equal(1, await reader.Receipts.CountAsync());
+        Assert.Null(await table.FindAsync(id, default));
+    }
+
+    /// <summary>The server then starts a transaction after each rollback, in which it refuses a new level.</summary>
+    [Fact]
+    public async Task Duplicate_is_recognised_with_chained_transactions()
+    {
+        var session = new SessionSetup("SET SESSION completion_type = 'CHAIN'");
+        foreach (var duplicates in new[] { 0, 1 })
+        {
+            var service = await StartEitherAsync(isWrapped: true, call => call.SaveAsync(), configure: services =>
+                services.AddDbContext<WorkDb>(options => Use(options).AddInterceptors(session)));
+            await service.RunAsync("a");
+            Assert.Empty(service.Failures.Failures);
+            Assert.Equal(duplicates, service.Duplicates());
+        }
+    }
+
     private async Task InsertExpiredReceiptAsync()
     {
         await using var db = Open();
         db.Add(new FloodInboxReceipt { Id = Guid.NewGuid() });
         await db.SaveChangesAsync();
+    }
+
+    private sealed class SqlServerNamedDb(DbContextOptions options) : WorkDb(options)
+    {
+        public override DatabaseFacade Database => new Facade(this);
+
+        private sealed class Facade(DbContext context) : DatabaseFacade(context)
+        {
+            public override string ProviderName => "Microsoft.EntityFrameworkCore.SqlServer";
+        }
     }
 }
 

@@ -1,0 +1,101 @@
+using FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
+
+namespace FloodActors.EntityFrameworkCore.Tests.Inbox;
+
+/// <summary>Pins released behaviour of the wrapping inbox that its code shares with the steps.</summary>
+public sealed class WrappingCompatibilityTests : StepTest
+{
+    [Fact]
+    public async Task Handlers_with_an_SQLite_file_each_run_one_at_a_time()
+    {
+        var (release, files) = (Signal(), 0);
+        var service = await Build(_ => release.Task, services => services
+            .AddFloodInbox<WorkDb>(new() { LockTimeout = TimeSpan.FromMilliseconds(200) })
+            .AddFloodConsumer<Worker, string>("jobs", "work")
+            .AddScoped(_ =>
+            {
+                var db = Open($"tenant{Interlocked.Increment(ref files)}");
+                db.Database.EnsureCreated();
+                return db;
+            })).StartAsync();
+        await service.AppendAsync("a", "b");
+        await service.Log.ExpectAsync("postpones message");
+        release.SetResult();
+        await service.WhenIdleAsync();
+    }
+
+    [Theory]
+    [InlineData("one table of a hierarchy", true), InlineData("both tables of a hierarchy", false)]
+    [InlineData("entities that share a row", true), InlineData("two new rows", false)]
+    public async Task Caught_failure_without_a_savepoint_is_refused_only_for_several_rows(string save, bool commits)
+    {
+        var service = await Build(
+            async call =>
+            {
+                var db = call.Scope.GetRequiredService<MappedDb>();
+                db.Database.AutoSavepointsEnabled = false;
+                if (save == "entities that share a row") db.Add(new Invoice { Id = 1 });
+                else if (save == "two new rows") db.AddRange(new Invoice(), new Invoice());
+                else
+                {
+                    var missing = db.Attach(new Car { Id = 1 }).Entity;
+                    (missing.Name, missing.Seats) = ("changed", commits ? 0 : 5);
+                }
+                await Assert.ThrowsAnyAsync<DbUpdateException>(() => db.SaveChangesAsync());
+                db.ChangeTracker.Clear();
+            },
+            services => services.AddFloodInbox<MappedDb>().AddScoped(_ => OpenMapped())
+                .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)).StartAsync();
+        await using var reader = OpenMapped();
+        await reader.Database.EnsureCreatedAsync();
+        reader.Add(new Invoice { Id = 1 });
+        await reader.SaveChangesAsync();
+        await service.RunAsync("a");
+        if (commits) Assert.Empty(service.Failures.Failures);
+        else AssertContains("without a savepoint", service.Failures.Of("a").Message);
+
+        MappedDb OpenMapped() => new(Use(new DbContextOptionsBuilder(), "mapped").Options);
+    }
+
+    /// <summary>An application with many contexts may close the generic method at run time.</summary>
+    [Fact]
+    public void Registration_is_found_by_its_parameters() => Assert.NotNull(typeof(FloodInboxExtensions).GetMethod(
+        "AddFloodInbox", [typeof(IServiceCollection), typeof(FloodInboxOptions), typeof(string)]));
+
+    private class Vehicle
+    {
+        public int Id { get; set; }
+
+        public string Name { get; set; } = "";
+    }
+
+    private sealed class Car : Vehicle
+    {
+        public int Seats { get; set; }
+    }
+
+    private sealed class Invoice
+    {
+        public int Id { get; set; }
+
+        public string Number { get; set; } = "taken";
+
+        public Address Address { get; set; } = new();
+    }
+
+    private sealed class Address
+    {
+        public string City { get; set; } = "";
+    }
+
+    private sealed class MappedDb(DbContextOptions options) : DbContext(options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder)
+        {
+            modelBuilder.AddFloodInbox().Entity<Vehicle>().UseTptMappingStrategy();
+            modelBuilder.Entity<Car>();
+            modelBuilder.Entity<Invoice>().OwnsOne(invoice => invoice.Address);
+            modelBuilder.Entity<Invoice>().HasIndex(invoice => invoice.Number).IsUnique();
+        }
+    }
+}
