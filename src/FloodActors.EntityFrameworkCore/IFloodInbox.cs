@@ -23,7 +23,8 @@ public interface IFloodInbox
     /// </summary>
     /// <remarks>
     /// The work must save its changes. If it throws, or if the handler is cancelled before the commit, the transaction
-    /// is rolled back, and the work's changes to tracked entities are undone.
+    /// is rolled back, and the work's changes to tracked entities are undone. A handler may catch the work's exception.
+    /// If it catches one of the exceptions below, or returns after its cancellation, the message is not finished.
     /// </remarks>
     /// <param name="context">Any context whose model has the inbox's table. It must have no transaction.</param>
     /// <param name="work">The work, which must write only through the context.</param>
@@ -31,10 +32,10 @@ public interface IFloodInbox
     /// <returns>True if the work has run and is committed; false if an earlier attempt had committed it.</returns>
     /// <exception cref="InvalidOperationException">
     /// The context has unsaved changes before or after the work, the call is nested or outside a handler, or the
-    /// handler has already made this call for the same database.
+    /// handler has already run this step in the same table.
     /// </exception>
     /// <exception cref="RetryAfterException">
-    /// Another transaction holds the receipt. The message is postponed, even if the handler catches the exception.
+    /// Another transaction holds the receipt, so the message is postponed.
     /// </exception>
     Task<bool> RunOnceAsync(
         DbContext context, Func<Task> work, IsolationLevel isolationLevel = IsolationLevel.ReadCommitted);

@@ -37,7 +37,7 @@ internal static partial class InboxLog
         LogLevel.Warning,
         "The inbox cannot undo the changes of a failed step in {Context}, for message {MessageId} of '{Name}', and has "
             + "detached all entities instead. Later changes to them are not saved. If the handler continues after a "
-            + "failed step, call ChangeTracker.Clear() before each step, and load its entities inside its work")]
+            + "failed step, use a new context for each step")]
     public static partial void ContextCleared(
         this ILogger logger, Exception exception, string context, MessageId messageId, string name);
 

@@ -130,9 +130,10 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     }
 
     private InvalidOperationException RefuseOther(DbContext other) => Refuse(
-        $"The handler writes or begins a transaction through another instance of {other.GetType().Name}, outside the "
-        + $"inbox's transaction. Use the inbox's instance of {context.GetType().Name}, let the other context join its "
-        + $"transaction with UseTransaction, or {optOut}.");
+        "The handler writes or begins a transaction through "
+        + $"{(other.GetType() == context.GetType() ? "another instance of " : "")}{other.GetType().Name}, outside the "
+        + $"inbox's transaction. Use the inbox's instance of {context.GetType().Name}, or {optOut}. A context of the "
+        + "same database can also join the transaction, with SetDbConnection and UseTransaction.");
 
     private InvalidOperationException Refuse(string message)
     {

@@ -11,9 +11,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// context must have no unsaved changes when the recording starts.
 /// </summary>
 /// <remarks>
-/// Only a tracker that was empty is simply cleared. Otherwise that would detach the entities that the handler has
-/// loaded, and silently drop its later changes to them. The tables are weak, so that a step which clears the tracker
-/// between batches needs little memory.
+/// Clearing the tracker instead would detach the entities that the handler has loaded, and silently drop its later
+/// changes to them. The tables are weak, so that a step which clears the tracker between batches needs little memory.
 /// </remarks>
 internal sealed class ChangeTrackerUndoLog : IDisposable
 {
@@ -29,29 +28,33 @@ internal sealed class ChangeTrackerUndoLog : IDisposable
 
     public ChangeTrackerUndoLog(ChangeTracker tracker)
     {
+        // The caller has just detected the changes, and Entries would scan every entity again.
+        var detects = tracker.AutoDetectChangesEnabled;
+        tracker.AutoDetectChangesEnabled = false;
         (_tracker, _wasEmpty) = (tracker, !tracker.Entries().Any());
-        if (_wasEmpty) return;
+        tracker.AutoDetectChangesEnabled = detects;
         tracker.Tracked += OnTracked;
         tracker.StateChanged += OnStateChanged;
     }
 
     /// <summary>
     /// Detaches the added entities, and restores the changed and the deleted ones. If that is not possible, the call
-    /// clears the tracker, so that no change of the step can be saved later.
+    /// clears the tracker, so that no change of the step can be saved later. It returns false if that has detached
+    /// entities from before the step.
     /// </summary>
     public bool TryUndo([NotNullWhen(false)] out Exception? failure)
     {
         try
         {
-            if (!_wasEmpty) Undo();
+            Undo();
         }
         // EF Core refuses some changes, such as that of a key, and an entity's setter may throw any exception.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             _failure ??= e;
         }
-        if (_wasEmpty || _failure is not null) _tracker.Clear();
-        return (failure = _failure) is null;
+        if (_failure is not null) _tracker.Clear();
+        return (failure = _wasEmpty ? null : _failure) is null;
     }
 
     public void Dispose() => StopRecording();

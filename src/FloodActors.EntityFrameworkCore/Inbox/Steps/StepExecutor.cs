@@ -5,24 +5,32 @@ using Microsoft.EntityFrameworkCore;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>Runs the steps of one call of a handler. Steps with different contexts may run concurrently.</summary>
+/// <remarks>
+/// A handler may catch the failure of a step's work. A refusal, a postponement or a cancellation is thrown again when
+/// the handler returns, because a loop that catches every exception would otherwise finish an incomplete message.
+/// </remarks>
 internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleaner, InboxDelivery delivery)
 {
     private const string OptOut = "move that code out of the work of RunOnceAsync";
 
     private readonly Lock _gate = new();
-    private readonly HashSet<DbContextId> _busyContexts = [];
+    private readonly Dictionary<DbContextId, Task> _runningSteps = [];
     private readonly HashSet<DbContextId> _clearedContexts = [];
 
     // The receipts that this call has committed or found. Their keys alone would be equal in two tenants' databases.
     private readonly HashSet<(Guid Id, int Nonce, long ExpiresAtUnixMs)> _receipts = [];
-    private ExceptionDispatchInfo? _interruption;
+    private volatile bool _isUsed;
+    private Exception? _refusal;
 
     /// <summary>Why the handler must not run steps, as the end of a sentence about the inbox; usually null.</summary>
     public string? Problem { get; init; }
 
     public async Task<bool> RunAsync(DbContext context, string? step, Func<Task> run, IsolationLevel isolationLevel)
     {
-        var lease = Enter(context);
+        _isUsed = true;
+        // A pooled context gets a new id for each lease.
+        var (lease, ended) = (context.ContextId, new TaskCompletionSource());
+        Reserve(context, ended.Task);
         try
         {
             ThrowIfNotReady(context);
@@ -31,30 +39,37 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
                 Step = step, IsolationLevel = isolationLevel,
             };
             var (outcome, receipt) = await RunOrUndoAsync(work, lease).ConfigureAwait(false);
-            if (receipt is null) throw Interrupt(InboxRunner.CreatePostponement());
+            if (receipt is null) throw Refuse(InboxRunner.CreatePostponement());
             ThrowIfRepeated(receipt, step);
             await cleaner.DeleteBatchIfDueAsync(context, delivery.Cancellation).ConfigureAwait(false);
             return outcome == InboxOutcome.Committed;
         }
         finally
         {
-            lock (_gate) _busyContexts.Remove(lease);
+            lock (_gate) _runningSteps.Remove(lease);
+            ended.SetResult();
         }
     }
 
     /// <summary>
-    /// Keeps the message from being finished if the handler has returned while a step has neither committed nor failed.
-    /// A loop that catches each step's exception would otherwise drop the steps that a shutdown has cancelled.
+    /// Waits for the steps that the handler has not awaited. The end of the scope would dispose of their contexts,
+    /// which can leave their connections in open transactions.
     /// </summary>
-    public void ThrowIfUnfinished()
+    public Task WaitForRunningStepsAsync()
     {
         lock (_gate)
         {
-            _interruption?.Throw();
-            if (_busyContexts.Count > 0)
-                throw new InvalidOperationException(
-                    "The handler has returned while RunOnceAsync was running. Await every call of the inbox.");
+            if (_runningSteps.Count == 0) return Task.CompletedTask;
+            Refuse("The handler has ended while RunOnceAsync was running. Await every call of the inbox.");
+            return Task.WhenAll(_runningSteps.Values);
         }
+    }
+
+    /// <summary>Keeps the message from being finished if its handler may have returned without all its steps.</summary>
+    public void ThrowIfUnfinished()
+    {
+        if (_isUsed) delivery.Cancellation.ThrowIfCancellationRequested();
+        if (Volatile.Read(ref _refusal) is { } refusal) ExceptionDispatchInfo.Throw(refusal);
     }
 
     private static bool HasChanges(DbContext context)
@@ -68,26 +83,24 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         context.ChangeTracker.Entries().Where(entry => entry.State != EntityState.Unchanged)
             .Select(entry => entry.Metadata.ShortName()).Distinct());
 
-    private static Task RequireSavedAsync(DbContext context) => !HasChanges(context) ? Task.CompletedTask
-        : throw new InvalidOperationException(
-            $"The work of RunOnceAsync has left unsaved changes to {DescribeChanges(context)} in "
-            + $"{context.GetType().Name}, so nothing was committed. Before the work returns, save them with "
-            + "SaveChangesAsync, or discard them, for example with Entry(entity).ReloadAsync().");
-
-    /// <summary>Reserves the context. A pooled context gets a new id for each lease.</summary>
-    private DbContextId Enter(DbContext context)
+    private void Reserve(DbContext context, Task ended)
     {
-        var (lease, name) = (context.ContextId, context.GetType().Name);
+        if (TransactionGuard.Current is not null)
+            throw Refuse(
+                "RunOnceAsync was called inside the work of another call, but steps cannot be nested. Run them one "
+                + "after another.");
+        var name = context.GetType().Name;
         lock (_gate)
         {
-            if (_clearedContexts.Contains(lease))
-                throw new InvalidOperationException(
+            if (_clearedContexts.Contains(context.ContextId))
+                throw Refuse(
                     $"An earlier step has failed, and the inbox had to detach all entities of {name}, so changes to "
-                    + "them would not be saved. Load each step's entities inside its work, and call "
-                    + "ChangeTracker.Clear() before the step, or use a new context for each step.");
-            return _busyContexts.Add(lease) ? lease : throw new InvalidOperationException(
-                $"Two steps use one instance of {name} at once. Await each call of RunOnceAsync, or give each "
-                + "concurrent step its own context.");
+                    + "them would not be saved. Use a new context for each step, and load the step's entities inside "
+                    + "its work.");
+            if (!_runningSteps.TryAdd(context.ContextId, ended))
+                throw Refuse(
+                    $"Two steps use one instance of {name} at once. Await each call of RunOnceAsync, or give each "
+                    + "concurrent step its own context.");
         }
     }
 
@@ -95,24 +108,30 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     {
         var name = context.GetType().Name;
         if ((Problem ?? InboxTable.FindProblem(context)) is { } problem)
-            throw new FloodConfigurationException($"The inbox of {name} {problem}");
+            throw Refuse(new FloodConfigurationException($"The inbox of {name} {problem}"));
         if (TableSql.HasTransaction(context))
-            throw new InvalidOperationException(
+            throw Refuse(
                 $"RunOnceAsync must begin and commit its own transaction, but {name} is already in one. End that "
                 + "transaction or TransactionScope before the call.");
         if (HasChanges(context))
-            throw new InvalidOperationException(
+            throw Refuse(
                 $"{name} has unsaved changes to {DescribeChanges(context)} before RunOnceAsync. Make them inside the "
                 + "work if they are to take effect once. Otherwise, save them with SaveChangesAsync, or discard them, "
                 + "for example with Entry(entity).ReloadAsync().");
     }
+
+    private Task RequireSavedAsync(DbContext context) => !HasChanges(context) ? Task.CompletedTask
+        : throw Refuse(
+            $"The work of RunOnceAsync has left unsaved changes to {DescribeChanges(context)} in "
+            + $"{context.GetType().Name}, so the step was rolled back. Before the work returns, save them with "
+            + "SaveChangesAsync, or discard them, for example with Entry(entity).ReloadAsync().");
 
     /// <summary>A step that this call has already run would be skipped as a duplicate, and its work be lost.</summary>
     private void ThrowIfRepeated(FloodInboxReceipt receipt, string? step)
     {
         lock (_gate)
             if (_receipts.Add((receipt.Id, receipt.Nonce, receipt.ExpiresAtUnixMs))) return;
-        throw new InvalidOperationException(
+        throw Refuse(
             $"The handler has called RunOnceAsync twice {(step is null ? "without a step" : $"for the step '{step}'")} "
             + "with the same inbox table, and only one of the two calls can run. Give each call its own step name, "
             + "such as the id of its item.");
@@ -127,7 +146,6 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            if (delivery.Cancellation.IsCancellationRequested) Interrupt(e);
             // The handler or a filter may catch the exception, and then save the context.
             if (!changes.TryUndo(out var cause))
             {
@@ -139,9 +157,12 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         }
     }
 
-    private Exception Interrupt(Exception cause)
+    private Exception Refuse(string message) => Refuse(new InvalidOperationException(message));
+
+    /// <summary>Remembers the first refusal for <see cref="ThrowIfUnfinished"/>.</summary>
+    private Exception Refuse(Exception refusal)
     {
-        lock (_gate) _interruption ??= ExceptionDispatchInfo.Capture(cause);
-        return cause;
+        Interlocked.CompareExchange(ref _refusal, refusal, null);
+        return refusal;
     }
 }

@@ -57,6 +57,7 @@ internal sealed class StepInbox : IHandlerInbox
         finally
         {
             inbox.Steps = null;
+            await steps.WaitForRunningStepsAsync().ConfigureAwait(false);
         }
         steps.ThrowIfUnfinished();
     }

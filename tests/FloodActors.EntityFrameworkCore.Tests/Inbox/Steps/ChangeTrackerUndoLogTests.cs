@@ -99,7 +99,7 @@ public sealed class ChangeTrackerUndoLogTests : IDisposable
     }
 
     [Fact]
-    public void Tracker_that_was_empty_is_cleared_whatever_has_changed()
+    public void Clearing_a_tracker_that_was_empty_is_no_failure()
     {
         using var db = Open();
         using var log = new ChangeTrackerUndoLog(db.ChangeTracker);

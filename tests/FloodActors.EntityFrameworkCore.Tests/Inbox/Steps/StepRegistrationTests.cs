@@ -6,8 +6,9 @@ namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 /// <summary>Tests which calls the inbox refuses, and how its two registrations combine.</summary>
 public sealed class StepRegistrationTests : StepTest
 {
-    [Fact]
-    public async Task Wrong_call_fails_with_the_remedy_and_commits_nothing()
+    /// <summary>A handler that catches the error fails too, if the step executor has refused the call.</summary>
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Wrong_call_fails_with_the_remedy_and_commits_nothing(bool catchesAll)
     {
         Dictionary<string, (string Error, Func<Call, Task> Handler)> cases = new()
         {
@@ -56,7 +57,10 @@ public sealed class StepRegistrationTests : StepTest
             }),
             ["empty step"] = ("Parameter 'step'", call => call.StepAsync("")),
         };
-        var service = await StartStepsAsync(call => cases[call.Value].Handler(call));
+        if (catchesAll)
+            cases = cases.ExceptBy(["other context", "other scope", "empty step"], one => one.Key).ToDictionary();
+        var service = await StartStepsAsync(call => catchesAll
+            ? Record.ExceptionAsync(() => cases[call.Value].Handler(call)) : cases[call.Value].Handler(call));
         await service.RunAsync([.. cases.Keys]);
         Assert.All(cases, one => AssertContains(one.Value.Error, service.Failures.Of(one.Key).Message));
         await ExpectAsync(receipts: 0);
@@ -89,7 +93,8 @@ public sealed class StepRegistrationTests : StepTest
         var service = await StartStepsAsync(
             async call =>
             {
-                foreach (var item in new[] { "1", "2" }) await call.OnceAsync(() => call.SaveAsync(item));
+                foreach (var item in new[] { "1", "2" })
+                    await Record.ExceptionAsync(() => call.OnceAsync(() => call.SaveAsync(item)));
             },
             OneAttempt with { MaxAttempts = 2 });
         await service.RunAsync("a");
@@ -114,22 +119,70 @@ public sealed class StepRegistrationTests : StepTest
         await ExpectAsync(receipts: 1, "step");
     }
 
-    [Theory, InlineData("Two steps use one instance"), InlineData("Await every call of the inbox")]
-    public async Task Step_that_is_not_awaited_fails_the_handler(string error)
+    [Theory, InlineData(1, "Await every call of the inbox"), InlineData(2, "Two steps use one instance")]
+    public async Task Step_that_is_not_awaited_keeps_its_context_until_its_end_and_fails_the_handler(
+        int calls, string error)
     {
-        var release = Signal();
-        Task? running = null;
+        var (returned, release) = (Signal(), Signal());
+        var service = await StartStepsAsync(call =>
+        {
+            foreach (var step in Enumerable.Range(1, calls))
+                _ = call.Inbox.RunOnceAsync(call.Db, $"{step}", async () =>
+                {
+                    await release.Task;
+                    await call.SaveAsync();
+                });
+            returned.SetResult();
+            return Task.CompletedTask;
+        });
+        await service.AppendAsync("a");
+        await returned.Task.WaitAsync(Eventually.DefaultTimeout);
+        await Assert.ThrowsAsync<TimeoutException>(() => service.Services.WhenFloodIdleAsync(TimeSpan.FromSeconds(1)));
+        release.SetResult();
+        await service.WhenIdleAsync();
+        AssertContains(error, service.Failures.Of("a").Message);
+        await ExpectAsync(receipts: 1, "a");
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Handler_that_returns_after_its_cancellation_is_unfinished_only_if_it_has_run_a_step(bool hasStep)
+    {
+        var (waiting, ended) = (Signal(), Signal());
+        var service = await StartStepsAsync(
+            async call =>
+            {
+                if (hasStep) await call.StepAsync("step");
+                waiting.SetResult();
+                await Record.ExceptionAsync(() => Task.Delay(Timeout.Infinite, call.Context.Cancellation));
+            },
+            configure: services => services.Insert(
+                0, ServiceDescriptor.Singleton<IFloodHandlerFilter>(new EndSignaller(ended))));
+        var failures = service.Failures;
+        await service.AppendAsync("a");
+        await waiting.Task.WaitAsync(Eventually.DefaultTimeout);
+        await Record.ExceptionAsync(() => service.StopAsync(new CancellationToken(canceled: true)));
+        await ended.Task.WaitAsync(Eventually.DefaultTimeout);
+        Assert.Equal(hasStep, failures.Failures.Any(failure => failure.Error is OperationCanceledException));
+    }
+
+    [Fact]
+    public async Task Row_that_a_failed_step_has_loaded_can_record_the_failure()
+    {
         var service = await StartStepsAsync(async call =>
         {
-            var db = Open();
-            running = call.Inbox.RunOnceAsync(db, "first", () => release.Task)
-                .ContinueWith(_ => db.Dispose(), TaskScheduler.Default);
-            if (error.StartsWith("Two", StringComparison.Ordinal)) await (call with { Db = db }).StepAsync("second");
+            Stock? stock = null;
+            await Assert.ThrowsAsync<FormatException>(() => call.OnceAsync(async () =>
+            {
+                (stock = await call.Db.Stocks.SingleAsync(one => one.Id == 1)).Count = 100;
+                await call.Db.SaveChangesAsync();
+                throw new FormatException();
+            }));
+            stock!.Count--;
+            await call.Db.SaveChangesAsync();
         });
         await service.RunAsync("a");
-        release.SetResult();
-        await running!;
-        AssertContains(error, service.Failures.Of("a").Message);
+        await using var db = Open();
+        Assert.Equal(-1, (await db.Stocks.FindAsync(1))!.Count);
     }
 
     [Fact]
@@ -144,7 +197,7 @@ public sealed class StepRegistrationTests : StepTest
             await call.StepAsync("cleared");
         });
         await service.RunAsync("a");
-        AssertContains("use a new context for each step", service.Failures.Of("a").Message);
+        AssertContains("Use a new context for each step", service.Failures.Of("a").Message);
         Assert.Single(service.Log.With("has detached all entities"));
         await ExpectAsync(receipts: 1, "fresh");
     }
@@ -238,6 +291,21 @@ public sealed class StepRegistrationTests : StepTest
         {
             await handler();
             await handler();
+        }
+    }
+
+    private sealed class EndSignaller(TaskCompletionSource ended) : IFloodHandlerFilter
+    {
+        public async Task InvokeAsync<T>(MessageContext<T> context, Func<Task> handler)
+        {
+            try
+            {
+                await handler();
+            }
+            finally
+            {
+                ended.SetResult();
+            }
         }
     }
 

@@ -326,13 +326,14 @@ public partial class StepTests : StepTest
         public string Name { get => field ?? throw new InvalidOperationException("No tenant is selected."); set; }
     }
 
-    private sealed class TenantWorker(IServiceProvider scope, Tenant tenant, IFloodInbox inbox) : IFloodHandler<string>
+    private sealed class TenantWorker(IServiceScopeFactory scopes, IFloodInbox inbox) : IFloodHandler<string>
     {
-        public Task HandleAsync(MessageContext<string> context)
+        public async Task HandleAsync(MessageContext<string> context)
         {
-            tenant.Name = context.Value.Split(' ')[0];
-            var db = scope.GetRequiredService<WorkDb>();
-            return inbox.RunOnceAsync(db, () => new Call(context, db, scope).SaveAsync());
+            await using var scope = scopes.CreateAsyncScope();
+            scope.ServiceProvider.GetRequiredService<Tenant>().Name = context.Value.Split(' ')[0];
+            var db = scope.ServiceProvider.GetRequiredService<WorkDb>();
+            await inbox.RunOnceAsync(db, () => new Call(context, db, scope.ServiceProvider).SaveAsync());
         }
     }
 
