@@ -11,7 +11,7 @@ public static class FloodInboxHosting
     /// <summary>
     /// Registers the scoped <see cref="IFloodInbox"/>, with which a handler says which of its work takes effect once.
     /// One registration serves every context whose <c>OnModelCreating</c> calls
-    /// <see cref="FloodInboxExtensions.AddFloodInbox(ModelBuilder)"/>. The registration wraps no handler.
+    /// <see cref="FloodInboxExtensions.AddFloodInbox(ModelBuilder)"/>. Other handlers are unaffected.
     /// </summary>
     /// <param name="services">The services. They must include a flood.</param>
     /// <param name="options">The options; null for the defaults.</param>
@@ -50,11 +50,12 @@ public static class FloodInboxHosting
         Func<IServiceProvider, TInbox> create)
         where TInbox : class, IHandlerInbox
     {
-        // Subscribe before any context exists, because a context remembers for a second that it has no observer.
+        // Subscribe before any context exists. EF Core caches for a second that an event has no observer, and the
+        // inbox's guards would miss the events of that second.
         InboxEventObserver.EnsureSubscribed();
         services.TryAddKeyedSingleton<InboxMetrics>(flood);
         services.AddKeyedSingleton(flood, (root, _) => create(root)).AddSingleton<IHandlerInbox>(Resolve);
-        // The registration resolves its handler type, which therefore cannot be the keyed service.
+        // The host resolves each registration's type without a key, so this one names the interface, and not TInbox.
         return services.AddRegistration(new(
             typeof(IHandlerInbox), Topic: "", flood, durableName,
             (root, _, _) => Task.FromResult(Resolve(root).Start()))

@@ -23,8 +23,8 @@ public interface IFloodInbox
     /// </summary>
     /// <remarks>
     /// The work must save its changes. If it throws, or if the handler is cancelled before the commit, the transaction
-    /// is rolled back, and the work's changes to tracked entities are undone. A handler may catch the work's exception.
-    /// If it catches one of the exceptions below, or returns after its cancellation, the message is not finished.
+    /// is rolled back, and the entities that the work has used are detached. A handler may catch the work's exception.
+    /// The message is retried anyway if the inbox has refused a call, or if the handler returns after its cancellation.
     /// </remarks>
     /// <param name="context">Any context whose model has the inbox's table. It must have no transaction.</param>
     /// <param name="work">The work, which must write only through the context.</param>

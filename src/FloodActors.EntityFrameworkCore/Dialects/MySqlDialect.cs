@@ -13,15 +13,16 @@ internal class MySqlDialect : SqlDialect
     private const string Savepoint = "flood_inbox";
     private const int NeedsRowLogging = 1665;
 
-    /// <summary>Oracle's driver resets no connection by default, and MySqlConnector can be told not to.</summary>
+    /// <summary>True for both drivers with <c>ConnectionReset=false</c>, which is Oracle's default.</summary>
     public override bool KeepsIsolationLevel => true;
 
     public override KeyHintSyntax KeyHint { get; } = new(
         "DELETE {1} FROM {0} AS {1} FORCE INDEX (PRIMARY)", "UPDATE {0} AS {1} FORCE INDEX (PRIMARY) {2}");
 
     /// <summary>
-    /// Sets the level only if it allows dirty reads. The server keeps the new level for the next transaction, which is
-    /// the application's if the query cache answers the query, and it refuses the statement in a chained transaction.
+    /// Sets the level only if the connection has <c>READ UNCOMMITTED</c>, because <c>SET TRANSACTION</c> has two risks.
+    /// If the query cache answers the next query, the level stays pending for the application's next statement. With
+    /// <c>completion_type = CHAIN</c>, the statement fails after a rollback.
     /// </summary>
     public override async Task PreventDirtyReadAsync(DbCommand command, CancellationToken cancellation)
     {
@@ -34,7 +35,10 @@ internal class MySqlDialect : SqlDialect
         await base.PreventDirtyReadAsync(command, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>The row count of <c>ON DUPLICATE KEY UPDATE</c> would depend on <c>UseAffectedRows</c>.</summary>
+    /// <summary>
+    /// Uses <c>INSERT IGNORE</c>, whose row count reveals a duplicate. The row count of the alternative,
+    /// <c>ON DUPLICATE KEY UPDATE</c>, depends on the connection's <c>UseAffectedRows</c>.
+    /// </summary>
     public override void SetReceiptInsert(DbCommand command, string intoValues) =>
         command.CommandText = $"INSERT IGNORE {intoValues}; SAVEPOINT {Savepoint}";
 
@@ -61,7 +65,7 @@ internal class MySqlDialect : SqlDialect
     public override Task ReleaseLocksAsync(DbContext context, CancellationToken cancellation) =>
         context.Database.ExecuteSqlRawAsync("UNLOCK TABLES", cancellation);
 
-    /// <summary>Only a violated constraint, which has the SQLSTATE class 23, is known to spare a transaction.</summary>
+    /// <summary>Any error may end the transaction, except a violated constraint (SQLSTATE class 23).</summary>
     public override bool MayHaveRolledBack(DbException error) => error.SqlState is not ['2', '3', ..];
 
     public override string? FindRemedy(DbException error) => NumberOf(error) != NeedsRowLogging ? null

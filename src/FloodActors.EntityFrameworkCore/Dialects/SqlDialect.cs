@@ -27,8 +27,8 @@ internal class SqlDialect
     public virtual bool KeepsIsolationLevel => false;
 
     /// <summary>
-    /// The statements that force the primary key; null if the database needs no hint. Some databases prefer to scan a
-    /// small table, and the scan waits for every row that an open transaction has inserted.
+    /// The syntax that makes a <c>DELETE</c> or <c>UPDATE</c> use the primary key's index; null if no hint is needed.
+    /// Some databases prefer to scan a small table, and the scan waits for every row of an open transaction.
     /// </summary>
     public virtual KeyHintSyntax? KeyHint => null;
 
@@ -54,7 +54,7 @@ internal class SqlDialect
     public virtual void SetReceiptInsert(DbCommand command, string intoValues) =>
         command.CommandText = $"INSERT {intoValues}";
 
-    /// <summary>Returns the nonce that a receipt has until <see cref="PrepareCommitAsync"/>.</summary>
+    /// <summary>Returns the nonce to insert. MySQL inserts a negative one, to mark unfinished work.</summary>
     public virtual int InsertedNonceOf(FloodInboxReceipt receipt) => receipt.Nonce;
 
     /// <summary>

@@ -35,11 +35,11 @@ internal static partial class InboxLog
 
     [LoggerMessage(
         LogLevel.Warning,
-        "The inbox cannot undo the changes of a failed step in {Context}, for message {MessageId} of '{Name}', and has "
-            + "detached all entities instead. Later changes to them are not saved. If the handler continues after a "
-            + "failed step, use a new context for each step")]
+        "A failed step of message {MessageId} of '{Name}' has used entities that {Context} had loaded outside it, so "
+            + "the inbox has detached all entities. If the handler catches the failure, its later changes to them are "
+            + "not saved. Load each entity inside the work that changes it, and load it again in the catch block")]
     public static partial void ContextCleared(
-        this ILogger logger, Exception exception, string context, MessageId messageId, string name);
+        this ILogger logger, Exception? exception, string context, MessageId messageId, string name);
 
     [LoggerMessage(
         LogLevel.Warning,

@@ -42,8 +42,8 @@ internal sealed class InboxRunner
         + Math.Max(Flood.Settings.StoreKeepFor.TotalMilliseconds, Flood.Settings.StoreKeepUnhandled.TotalMilliseconds));
 
     /// <summary>
-    /// Returns the exception for a receipt that another transaction holds. The message has no fault, and the holder may
-    /// yet commit it, so the wait must not lead to a dead letter.
+    /// Returns the exception for a receipt that another transaction holds. That transaction may still commit or roll
+    /// back, so the message is tried again without using up an attempt.
     /// </summary>
     public static RetryAfterException CreatePostponement() =>
         new(PostponementDelay, "Another transaction holds the message's receipt.") { CountsAsAttempt = false };
@@ -82,7 +82,7 @@ internal sealed record InboxDelivery(string Name, FloodMessage Message, Cancella
 /// <param name="Context">The context that runs the transaction.</param>
 /// <param name="RunAsync">The application's code.</param>
 /// <param name="FinishAsync">Runs after that code and before the commit, and deals with unsaved changes.</param>
-/// <param name="OptOut">The clause with which an error says how to run code outside the transaction.</param>
+/// <param name="OptOut">Advice for error messages, such as "move that code out of the work".</param>
 internal sealed record InboxWork(DbContext Context, Func<Task> RunAsync, Func<Task> FinishAsync, string OptOut)
 {
     public string? Step { get; init; }

@@ -11,7 +11,7 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <param name="context">The inbox's context, which has begun the transaction.</param>
 /// <param name="dialect">The dialect of the context's database.</param>
-/// <param name="optOut">The clause with which an error says how to run code outside the transaction.</param>
+/// <param name="optOut">Advice for error messages, such as "move that code out of the work".</param>
 internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, string optOut)
 {
     public const string EndedTransaction =

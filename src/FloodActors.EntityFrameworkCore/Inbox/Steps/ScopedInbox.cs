@@ -29,9 +29,9 @@ internal sealed class ScopedInbox : IFloodInbox
             ? "RunOnceAsync was called inside an inbox's transaction. Steps cannot be nested. If the superseded "
                 + "AddFloodInbox<TContext> wraps this handler, remove that registration, or leave the handler out of "
                 + "its AppliesTo."
-            : "RunOnceAsync was called outside a handler, so it has no message to record. Inject IFloodInbox into the "
-                + "handler class of a group, a recurring job or a subscription with a DurableName, and call it before "
-                + "the handler returns. Pass that instance to code in other scopes. A named flood needs its own "
-                + "AddFloodInbox(flood: name).");
+            : "RunOnceAsync was called outside a handler or its scope, so it has no message to record. Inject "
+                + "IFloodInbox into the handler class of a group, a recurring job or a subscription with a "
+                + "DurableName, and call it before the handler returns. Pass that instance to code in other scopes. A "
+                + "named flood needs its own AddFloodInbox(flood: name).");
     }
 }

@@ -1,4 +1,5 @@
 using System.Data;
+using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Microsoft.EntityFrameworkCore;
 
@@ -16,13 +17,15 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     private readonly Lock _gate = new();
     private readonly Dictionary<DbContextId, Task> _runningSteps = [];
     private readonly HashSet<DbContextId> _clearedContexts = [];
+    private readonly ConditionalWeakTable<object, StepEntityTracker> _lastSteps = [];
 
-    // The receipts that this call has committed or found. Their keys alone would be equal in two tenants' databases.
+    // The receipts that this handler call has committed or found. One step has the same key in every tenant's database,
+    // so the random nonce and the expiry tell the rows apart.
     private readonly HashSet<(Guid Id, int Nonce, long ExpiresAtUnixMs)> _receipts = [];
     private volatile bool _isUsed;
     private Exception? _refusal;
 
-    /// <summary>Why the handler must not run steps, as the end of a sentence about the inbox; usually null.</summary>
+    /// <summary>The text after "The inbox of CONTEXT" with which every step is refused; usually null.</summary>
     public string? Problem { get; init; }
 
     public async Task<bool> RunAsync(DbContext context, string? step, Func<Task> run, IsolationLevel isolationLevel)
@@ -38,7 +41,7 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
             {
                 Step = step, IsolationLevel = isolationLevel,
             };
-            var (outcome, receipt) = await RunOrUndoAsync(work, lease).ConfigureAwait(false);
+            var (outcome, receipt) = await RunStepAsync(work, lease).ConfigureAwait(false);
             if (receipt is null) throw Refuse(InboxRunner.CreatePostponement());
             ThrowIfRepeated(receipt, step);
             await cleaner.DeleteBatchIfDueAsync(context, delivery.Cancellation).ConfigureAwait(false);
@@ -94,9 +97,10 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         {
             if (_clearedContexts.Contains(context.ContextId))
                 throw Refuse(
-                    $"An earlier step has failed, and the inbox had to detach all entities of {name}, so changes to "
-                    + "them would not be saved. Use a new context for each step, and load the step's entities inside "
-                    + "its work.");
+                    $"An earlier step has failed after using entities that {name} had loaded outside it, so the inbox "
+                    + "has detached all entities, and changes to them would not be saved. To continue after a failed "
+                    + "step, load only ids or use AsNoTracking outside the steps, and load each entity inside the work "
+                    + "that changes it.");
             if (!_runningSteps.TryAdd(context.ContextId, ended))
                 throw Refuse(
                     $"Two steps use one instance of {name} at once. Await each call of RunOnceAsync, or give each "
@@ -137,9 +141,9 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
             + "such as the id of its item.");
     }
 
-    private async Task<InboxResult> RunOrUndoAsync(InboxWork work, DbContextId lease)
+    private async Task<InboxResult> RunStepAsync(InboxWork work, DbContextId lease)
     {
-        using var changes = new ChangeTrackerUndoLog(work.Context.ChangeTracker);
+        using var entities = new StepEntityTracker(work.Context.ChangeTracker, _lastSteps);
         try
         {
             return await runner.RunAsync(delivery, work).ConfigureAwait(false);
@@ -147,7 +151,7 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The handler or a filter may catch the exception, and then save the context.
-            if (!changes.TryUndo(out var cause))
+            if (!entities.TryDetach(out var cause))
             {
                 lock (_gate) _clearedContexts.Add(lease);
                 runner.Logger.ContextCleared(cause, work.Context.GetType().Name, delivery.Message.Id, delivery.Name);

@@ -47,7 +47,8 @@ internal sealed class StepInbox : IHandlerInbox
         var inbox = scope.GetRequiredService<ScopedInbox>();
         var steps = inbox.Steps = new StepExecutor(_runner, _cleaner, new InboxDelivery(name, message, cancellation))
         {
-            // Handlers whose receipts would be equal do no harm until one of them runs a step.
+            // Two handlers with one consumer name would skip each other's steps. They are refused at a step, and not
+            // at the start, because handlers that never call the inbox must keep working.
             Problem = _sharedReceipts[name],
         };
         try

@@ -18,7 +18,8 @@ internal sealed class StepReceiptCleaner(
 
     private readonly Lock _gate = new();
 
-    // The expiry at which a table's next batch starts; null while a batch runs, and once the table's round is over.
+    // For each table, the lowest ExpiresAtUnixMs that its next batch selects. The value is null while a batch runs, and
+    // after the table's last batch of this round.
     private readonly Dictionary<(string Connection, string Table), long?> _nextBatches = [];
     private long _roundStartedAt = clock.GetTimestamp();
 

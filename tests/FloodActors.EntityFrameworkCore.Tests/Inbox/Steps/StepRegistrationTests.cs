@@ -166,27 +166,7 @@ public sealed class StepRegistrationTests : StepTest
     }
 
     [Fact]
-    public async Task Row_that_a_failed_step_has_loaded_can_record_the_failure()
-    {
-        var service = await StartStepsAsync(async call =>
-        {
-            Stock? stock = null;
-            await Assert.ThrowsAsync<FormatException>(() => call.OnceAsync(async () =>
-            {
-                (stock = await call.Db.Stocks.SingleAsync(one => one.Id == 1)).Count = 100;
-                await call.Db.SaveChangesAsync();
-                throw new FormatException();
-            }));
-            stock!.Count--;
-            await call.Db.SaveChangesAsync();
-        });
-        await service.RunAsync("a");
-        await using var db = Open();
-        Assert.Equal(-1, (await db.Stocks.FindAsync(1))!.Count);
-    }
-
-    [Fact]
-    public async Task Failed_step_that_cannot_be_undone_warns_and_makes_the_next_step_fail()
+    public async Task Context_that_a_failed_step_has_cleared_is_refused_but_another_is_not()
     {
         var service = await StartStepsAsync(async call =>
         {
@@ -197,8 +177,8 @@ public sealed class StepRegistrationTests : StepTest
             await call.StepAsync("cleared");
         });
         await service.RunAsync("a");
-        AssertContains("Use a new context for each step", service.Failures.Of("a").Message);
-        Assert.Single(service.Log.With("has detached all entities"));
+        AssertContains("has detached all entities", service.Failures.Of("a").Message);
+        Assert.Single(service.Log.With("A failed step of message"));
         await ExpectAsync(receipts: 1, "fresh");
     }
 

@@ -257,37 +257,6 @@ public partial class StepTests : StepTest
         ModuleDb OpenModule() => new(Use(new DbContextOptionsBuilder()).Options);
     }
 
-    [Theory, InlineData(false), InlineData(true)]
-    public async Task Loop_over_loaded_entities_that_catches_one_failure_saves_the_nine_others(bool failsAfterSave)
-    {
-        await using (var db = Open())
-        {
-            db.AddRange(Enumerable.Range(1, 10).Select(number => new Effect { Text = $"{number}" }));
-            await db.SaveChangesAsync();
-        }
-        var service = await StartStepsAsync(async call =>
-        {
-            var progress = await call.Db.Stocks.SingleAsync(stock => stock.Id == 1);
-            foreach (var effect in await call.Db.Effects.OrderBy(one => one.Id).ToListAsync())
-                await Record.ExceptionAsync(() => call.Inbox.RunOnceAsync(call.Db, effect.Text, async () =>
-                {
-                    var isBad = effect.Text == "3";
-                    (effect.Text, progress.Count) = ("done", progress.Count + 1);
-                    await call.Outbox.PublishAsync("notes", "note");
-                    if (!isBad || failsAfterSave) await call.Db.SaveChangesAsync();
-                    if (isBad) throw new FormatException();
-                }));
-            progress.Count += 100;
-            await call.Db.SaveChangesAsync();
-        }, configure: services => services.AddFloodOutbox<WorkDb>());
-        await service.RunAsync("a");
-        await ExpectAsync(receipts: 9, ["3", .. Enumerable.Repeat("done", 9)]);
-        await using var reader = Open();
-        Assert.Equal(109, (await reader.Stocks.FindAsync(1))!.Count);
-        Assert.Equal(9, service.Notes.Length);
-        Assert.Empty(service.Log.Warnings);
-    }
-
     [Fact]
     public async Task Step_whose_commit_result_is_lost_takes_effect_once()
     {
