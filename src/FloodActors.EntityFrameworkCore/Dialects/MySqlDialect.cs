@@ -11,7 +11,12 @@ namespace FloodActors.EntityFrameworkCore;
 internal class MySqlDialect : SqlDialect
 {
     private const string Savepoint = "flood_inbox";
+    private const int UnknownVariable = 1193;
     private const int NeedsRowLogging = 1665;
+    private const string LevelQuery = "SELECT @@transaction_isolation";
+    private const string LevelQueryBeforeMariaDb11 = "SELECT @@tx_isolation";
+
+    private volatile string _levelQuery = LevelQuery; // the query that the last server has accepted
 
     /// <summary>True for both drivers with <c>ConnectionReset=false</c>, which is Oracle's default.</summary>
     public override bool KeepsIsolationLevel => true;
@@ -26,13 +31,8 @@ internal class MySqlDialect : SqlDialect
     /// </summary>
     public override async Task PreventDirtyReadAsync(DbCommand command, CancellationToken cancellation)
     {
-        // The variable is tx_isolation or transaction_isolation, depending on the server and its version.
-        command.CommandText = "SHOW VARIABLES LIKE 't%isolation'";
-        var reader = await command.ExecuteReaderAsync(cancellation).ConfigureAwait(false);
-        await using (reader.ConfigureAwait(false))
-            if (!await reader.ReadAsync(cancellation).ConfigureAwait(false) || reader[1] is not "READ-UNCOMMITTED")
-                return;
-        await base.PreventDirtyReadAsync(command, cancellation).ConfigureAwait(false);
+        if (await ReadLevelAsync(command, cancellation).ConfigureAwait(false) is "READ-UNCOMMITTED")
+            await base.PreventDirtyReadAsync(command, cancellation).ConfigureAwait(false);
     }
 
     /// <summary>
@@ -74,4 +74,20 @@ internal class MySqlDialect : SqlDialect
 
     /// <summary>Both drivers put the server's error number into the exception's data.</summary>
     protected static int? NumberOf(DbException error) => error.Data["Server Error Code"] as int?;
+
+    /// <summary><c>SHOW VARIABLES</c> would find either variable, but takes about a millisecond.</summary>
+    private async Task<object?> ReadLevelAsync(DbCommand command, CancellationToken cancellation)
+    {
+        command.CommandText = _levelQuery;
+        try
+        {
+            return await command.ExecuteScalarAsync(cancellation).ConfigureAwait(false);
+        }
+        catch (DbException e) when (NumberOf(e) == UnknownVariable)
+        {
+            command.CommandText = command.CommandText == LevelQuery ? LevelQueryBeforeMariaDb11 : LevelQuery;
+            _levelQuery = command.CommandText;
+            return await command.ExecuteScalarAsync(cancellation).ConfigureAwait(false);
+        }
+    }
 }

@@ -98,23 +98,13 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
                 _fatalError ??= (cause, EndedTransaction);
     }
 
-    /// <summary>Counts the rows that a save writes. Entities can share a row, and one can have several.</summary>
-    private static int CountChangedRows(DbContext source) => (
-        from entry in source.ChangeTracker.Entries()
-        where entry.State != EntityState.Unchanged
-        from mapping in entry.Metadata.GetTableMappings()
-        where entry.State != EntityState.Modified
-            || mapping.ColumnMappings.Any(column => entry.Property(column.Property).IsModified)
-        let key = entry.Metadata.FindPrimaryKey()!.Properties.Select(property => entry.CurrentValues[property])
-        select (mapping.Table, string.Join('\n', key))).Distinct().Count();
-
     /// <summary>Without a savepoint, a failed save leaves its other rows, and the next save repeats them.</summary>
     private void OnSaveFailed(object? sender, SaveChangesFailedEventArgs failure)
     {
         var source = (DbContext)sender!;
         if (failure.Exception is DbUpdateException
             && source.Database is not { AutoSavepointsEnabled: true, CurrentTransaction.SupportsSavepoints: true }
-            && source.Database.CurrentTransaction is not null && CountChangedRows(source) > 1)
+            && source.Database.CurrentTransaction is not null && ChangedRowCounter.Count(source) > 1)
             _fatalError ??= (failure.Exception, PartialSave);
     }
 

@@ -27,6 +27,7 @@ public sealed class WrappingCompatibilityTests : StepTest
     [Theory]
     [InlineData("one table of a hierarchy", true), InlineData("both tables of a hierarchy", false)]
     [InlineData("entities that share a row", true), InlineData("two new rows", false)]
+    [InlineData("two binary keys", false)]
     public async Task Caught_failure_without_a_savepoint_is_refused_only_for_several_rows(string save, bool commits)
     {
         var service = await Build(
@@ -34,7 +35,8 @@ public sealed class WrappingCompatibilityTests : StepTest
             {
                 var db = call.Scope.GetRequiredService<MappedDb>();
                 db.Database.AutoSavepointsEnabled = false;
-                if (save == "entities that share a row") db.Add(new Invoice { Id = 1 });
+                if (save == "entities that share a row") db.Add(new Invoice { Id = 1, Lines = [new(), new()] });
+                else if (save == "two binary keys") db.AddRange(new Blob { Id = [0] }, new Blob { Id = [1] });
                 else if (save == "two new rows") db.AddRange(new Invoice(), new Invoice());
                 else
                 {
@@ -48,7 +50,7 @@ public sealed class WrappingCompatibilityTests : StepTest
                 .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)).StartAsync();
         await using var reader = OpenMapped();
         await reader.Database.EnsureCreatedAsync();
-        reader.Add(new Invoice { Id = 1 });
+        reader.AddRange(new Invoice { Id = 1 }, new Blob { Id = [1] });
         await reader.SaveChangesAsync();
         await service.RunAsync("a");
         if (commits) Assert.Empty(service.Failures.Failures);
@@ -81,6 +83,18 @@ public sealed class WrappingCompatibilityTests : StepTest
         public string Number { get; set; } = "taken";
 
         public Address Address { get; set; } = new();
+
+        public List<Line> Lines { get; set; } = [];
+    }
+
+    private sealed class Line
+    {
+        public int Amount { get; set; }
+    }
+
+    private sealed class Blob
+    {
+        public byte[] Id { get; set; } = [];
     }
 
     private sealed class Address
@@ -94,6 +108,8 @@ public sealed class WrappingCompatibilityTests : StepTest
         {
             modelBuilder.AddFloodInbox().Entity<Vehicle>().UseTptMappingStrategy();
             modelBuilder.Entity<Car>();
+            modelBuilder.Entity<Blob>();
+            modelBuilder.Entity<Invoice>().OwnsMany(invoice => invoice.Lines).ToJson();
             modelBuilder.Entity<Invoice>().OwnsOne(invoice => invoice.Address);
             modelBuilder.Entity<Invoice>().HasIndex(invoice => invoice.Number).IsUnique();
         }
