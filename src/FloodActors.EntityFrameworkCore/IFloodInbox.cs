@@ -23,7 +23,7 @@ public interface IFloodInbox
     /// </summary>
     /// <remarks>
     /// The work must save its changes. If it throws, or if the handler is cancelled before the commit, the transaction
-    /// is rolled back, and the entities that the work has used are detached. A handler may catch the work's exception.
+    /// is rolled back, and entities that may hold its changes are detached. A handler may catch the work's exception.
     /// The message is retried anyway if the inbox has refused a call, or if the handler returns after its cancellation.
     /// </remarks>
     /// <param name="context">Any context whose model has the inbox's table. It must have no transaction.</param>

@@ -18,13 +18,12 @@ internal static class ChangedRowCounter
         .Where(entry => entry.State != EntityState.Unchanged)
         .SelectMany(ChangedTablesOf, RowOf).Distinct(SameValues).Count();
 
-    /// <summary>Returns all of an entity's tables, unless its modified properties show which of them change.</summary>
+    /// <summary>An update of an entity with several tables writes only those that have a modified column.</summary>
     private static List<ITableMapping> ChangedTablesOf(EntityEntry entry)
     {
         var tables = entry.Metadata.GetTableMappings().ToList();
-        var modified = tables.FindAll(
-            table => table.ColumnMappings.Any(column => entry.Property(column.Property).IsModified));
-        return modified.Count > 0 ? modified : tables;
+        return entry.State != EntityState.Modified || tables.Count == 1 ? tables
+            : tables.FindAll(table => table.ColumnMappings.Any(column => entry.Property(column.Property).IsModified));
     }
 
     /// <summary>Returns the table and the key. The key of an entity in a JSON column begins with its row's.</summary>

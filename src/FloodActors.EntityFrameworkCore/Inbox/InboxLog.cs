@@ -35,9 +35,10 @@ internal static partial class InboxLog
 
     [LoggerMessage(
         LogLevel.Warning,
-        "A failed step of message {MessageId} of '{Name}' has used entities that {Context} had loaded outside it, so "
-            + "the inbox has detached all entities. If the handler catches the failure, its later changes to them are "
-            + "not saved. Load each entity inside the work that changes it, and load it again in the catch block")]
+        "A failed step of message {MessageId} of '{Name}' has made the inbox detach all entities of {Context}, "
+            + "including some that were loaded outside the steps. If the handler catches the failure, its changes to "
+            + "those are not saved. Load each entity inside the work that changes it, and record a failure with "
+            + "ExecuteUpdateAsync")]
     public static partial void ContextCleared(
         this ILogger logger, Exception? exception, string context, MessageId messageId, string name);
 

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
+using Microsoft.EntityFrameworkCore.Metadata;
 
 namespace FloodActors.EntityFrameworkCore;
 
@@ -10,7 +11,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <remarks>
 /// The class does not restore earlier values, because EF Core would write them into value objects that other entities
-/// share. It keeps the other entities tracked, because EF Core silently ignores changes to a detached one.
+/// share. It keeps an entity tracked where that is safe, as for a job's status row, because EF Core silently ignores
+/// changes to a detached one.
 /// </remarks>
 internal sealed class StepEntityTracker : IDisposable
 {
@@ -31,21 +33,19 @@ internal sealed class StepEntityTracker : IDisposable
     }
 
     /// <summary>
-    /// Detaches the step's entities, and those whose navigations lead to them. If that would include a handler entity,
-    /// the call detaches all entities, and returns false.
+    /// Detaches the entities that the step has loaded, added or changed, and all that navigations connect to others. If
+    /// that includes a handler entity, the call detaches all entities, and returns false.
     /// </summary>
     /// <param name="cause">The exception with which EF Core has refused the step's changes, if any.</param>
     public bool TryDetach(out Exception? cause)
     {
-        var detects = _tracker.AutoDetectChangesEnabled;
-        _tracker.AutoDetectChangesEnabled = false;
+        var settings = (_tracker.AutoDetectChangesEnabled, _tracker.CascadeDeleteTiming);
+        (_tracker.AutoDetectChangesEnabled, _tracker.CascadeDeleteTiming) = (false, CascadeTiming.Never);
         cause = null;
         try
         {
             _tracker.DetectChanges();
-            while (!_hasReachedHandlerEntity && _tracker.Entries().Where(IsStale).ToList() is [_, ..] stale)
-                stale.ForEach(entry => entry.State = EntityState.Detached);
-            _tracker.DetectChanges();
+            foreach (var entry in _tracker.Entries().Where(MayBeStale).ToList()) entry.State = EntityState.Detached;
         }
         // EF Core refuses some changes, such as that of a key, and an entity's getter may throw any exception.
         catch (Exception e) when (e is not OutOfMemoryException)
@@ -57,7 +57,7 @@ internal sealed class StepEntityTracker : IDisposable
             _hasReachedHandlerEntity |= _tracker.Entries().Any(entry => !_lastSteps.TryGetValue(entry.Entity, out _));
             _tracker.Clear();
         }
-        _tracker.AutoDetectChangesEnabled = detects;
+        (_tracker.AutoDetectChangesEnabled, _tracker.CascadeDeleteTiming) = settings;
         return !_hasReachedHandlerEntity;
     }
 
@@ -67,19 +67,21 @@ internal sealed class StepEntityTracker : IDisposable
         _tracker.StateChanged -= OnStateChanged;
     }
 
+    /// <summary>A step can change a collection, as by adding a link, without changing the state of its owner.</summary>
+    private static bool HasNavigations(IEntityType type) =>
+        type.GetForeignKeys().Concat(type.GetReferencingForeignKeys()).Any(key =>
+            (key.PrincipalToDependent ?? key.DependentToPrincipal) is not null
+            || key.GetReferencingSkipNavigations().Any());
+
     private void OnTracked(object? sender, EntityTrackedEventArgs e) => _lastSteps.AddOrUpdate(e.Entry.Entity, this);
 
-    /// <summary>Detaching is a change of state too, so it makes the entities that refer to this one stale.</summary>
+    /// <summary>Notices a change by the step, and also the detaching by <see cref="TryDetach"/>.</summary>
     private void OnStateChanged(object? sender, EntityStateChangedEventArgs e)
     {
         if (_lastSteps.TryGetValue(e.Entry.Entity, out _)) _lastSteps.AddOrUpdate(e.Entry.Entity, this);
         else _hasReachedHandlerEntity = true;
     }
 
-    private bool IsStale(EntityEntry entry) => IsOfThisStep(entry.Entity) || entry.Navigations.Any(navigation =>
-        navigation is CollectionEntry { CurrentValue: { } items }
-            ? items.Cast<object?>().Any(IsOfThisStep) : IsOfThisStep(navigation.CurrentValue));
-
-    private bool IsOfThisStep(object? entity) =>
-        entity is not null && _lastSteps.TryGetValue(entity, out var step) && step == this;
+    private bool MayBeStale(EntityEntry entry) =>
+        (_lastSteps.TryGetValue(entry.Entity, out var step) && step == this) || HasNavigations(entry.Metadata);
 }

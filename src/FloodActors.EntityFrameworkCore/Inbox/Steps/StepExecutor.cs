@@ -97,10 +97,10 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         {
             if (_clearedContexts.Contains(context.ContextId))
                 throw Refuse(
-                    $"An earlier step has failed after using entities that {name} had loaded outside it, so the inbox "
-                    + "has detached all entities, and changes to them would not be saved. To continue after a failed "
-                    + "step, load only ids or use AsNoTracking outside the steps, and load each entity inside the work "
-                    + "that changes it.");
+                    $"An earlier step has failed, so the inbox has detached all entities of {name}, including some "
+                    + "that were loaded outside the steps. Changes to those would not be saved. To continue after a "
+                    + "failed step, load each entity inside the work that changes it. Outside the steps, load only "
+                    + "ids or use AsNoTracking, and write with ExecuteUpdateAsync.");
             if (!_runningSteps.TryAdd(context.ContextId, ended))
                 throw Refuse(
                     $"Two steps use one instance of {name} at once. Await each call of RunOnceAsync, or give each "

@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Microsoft.Data.Sqlite;
-using Microsoft.EntityFrameworkCore.ChangeTracking;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
 
@@ -23,8 +23,9 @@ public sealed class StepEntityTrackerTests : IDisposable
         ["moved child"] = (_, team, other) => team.Members.Take(1).ToList().ForEach(member => member.Team = other),
         ["new parent"] = (_, team, _) => team.Members.Take(1).ToList().ForEach(member => member.Team = new()),
         ["deleted child"] = (db, team, _) => db.RemoveRange(team.Members.Take(1).ToList()),
-        ["deleted parent"] = (db, team, _) => db.Remove(team),
+        ["deleted parent"] = (db, _, _) => db.Remove(Load(db, 2)),
         ["new link"] = (_, team, _) => team.Tags.Add(new()),
+        ["shared link"] = (_, team, other) => team.Tags.AddRange([.. other.Tags.Except(team.Tags)]),
         ["removed link"] = (_, team, _) => team.Tags.Clear(),
         ["new graph"] = (db, _, _) => db.Add(new Team { Members = [new()] }),
     };
@@ -42,36 +43,34 @@ public sealed class StepEntityTrackerTests : IDisposable
             Name = $"{number}", Members = [new(), new()], Tags = [number == 3 ? single : shared],
             Branches = [new() { City = "a" }, new() { City = "b" }, new() { City = "c" }],
         }));
-        db.Add(new League());
+        db.SaveChanges();
+        db.Add(new League { ChampionId = 1 });
         db.SaveChanges();
     }
 
     public void Dispose() => _connection.Dispose();
 
-    /// <summary>The handler loads a league, an earlier step some teams, and the failed step changes any team.</summary>
+    /// <summary>The handler loads a league, an earlier step all teams, and the failed step changes some.</summary>
     [Fact]
-    public void Whatever_stays_tracked_agrees_with_the_database_and_includes_the_unrelated_handler_entity()
+    public void Graph_that_is_loaded_after_a_failed_step_is_the_stored_one_and_the_status_row_stays_tracked()
     {
         var kept = 0;
         for (var seed = 0; seed < 100; seed++)
         {
-            var (random, steps) = (new Random(seed), new ConditionalWeakTable<object, StepEntityTracker>());
+            var steps = new ConditionalWeakTable<object, StepEntityTracker>();
             using var db = Open();
             var league = db.Set<League>().Single();
-            using (new StepEntityTracker(db.ChangeTracker, steps)) Load(db, random.Next(1, 4));
-            using var step = new StepEntityTracker(db.ChangeTracker, steps);
-            using (db.Database.BeginTransaction()) ChangeAtRandom(db, random);
-            if (step.TryDetach(out var cause))
+            string stored;
+            using (new StepEntityTracker(db.ChangeTracker, steps)) stored = LoadAndDescribe(db);
+            using (var step = new StepEntityTracker(db.ChangeTracker, steps))
             {
-                kept++;
-                Assert.Equal(EntityState.Unchanged, db.Entry(league).State);
-                Assert.All(db.ChangeTracker.Entries(), entry => AssertCurrent(db, entry, seed));
+                using (db.Database.BeginTransaction()) ChangeAtRandom(db, new Random(seed));
+                var isKept = step.TryDetach(out var cause);
+                Assert.True(isKept || cause is not null, $"Seed {seed} has detached the league without a reason.");
+                Assert.Equal(isKept ? [league] : [], db.ChangeTracker.Entries().Select(entry => entry.Entity));
+                if (isKept) kept++;
             }
-            else
-            {
-                Assert.True(cause is not null, $"Seed {seed} has detached the league without a reason.");
-                Assert.Empty(db.ChangeTracker.Entries());
-            }
+            Assert.Equal($"Seed {seed}: {stored}", $"Seed {seed}: {LoadAndDescribe(db)}");
         }
         Assert.InRange(kept, 90, 100);
     }
@@ -79,7 +78,7 @@ public sealed class StepEntityTrackerTests : IDisposable
     [Fact]
     public void Any_change_to_the_graph_of_a_handler_entity_is_reported()
     {
-        foreach (var (name, change) in Changes.Where(one => one.Key != "new graph"))
+        foreach (var (name, change) in Changes)
         {
             using var db = Open();
             Team[] teams = [Load(db, 1), Load(db, 2)];
@@ -137,19 +136,12 @@ public sealed class StepEntityTrackerTests : IDisposable
         }
     });
 
-    private static void AssertCurrent(TeamsDb db, EntityEntry entry, int seed)
-    {
-        var what = $"Seed {seed}: {entry.DebugView.ShortView}";
-        Assert.True(entry.State == EntityState.Unchanged, what);
-        var targets = entry.References.Select(reference => reference.CurrentValue)
-            .Concat(entry.Collections.SelectMany(collection => collection.CurrentValue!.Cast<object>()))
-            .OfType<object>();
-        Assert.All(targets, target => Assert.Contains(db.ChangeTracker.Entries(), other => other.Entity == target));
-        if (entry.Metadata.IsOwned()) return;
-        var stored = entry.GetDatabaseValues();
-        Assert.True(stored is not null, what);
-        Assert.All(entry.Properties, property => Assert.Equal(stored[property.Metadata], property.CurrentValue));
-    }
+    private static string LoadAndDescribe(TeamsDb db) => JsonSerializer.Serialize(
+        Enumerable.Range(1, 3).Select(id => Load(db, id)).ToList().Select(team => new
+        {
+            team.Name, team.Scores, team.Budget, team.Office, team.Branches,
+            Members = team.Members.Select(member => member.Id), Tags = team.Tags.Select(tag => tag.Id),
+        }));
 
     private TeamsDb Open() => new(new DbContextOptionsBuilder().UseSqlite(_connection).Options);
 
@@ -190,9 +182,12 @@ public sealed class StepEntityTrackerTests : IDisposable
         public List<Team> Teams { get; set; } = [];
     }
 
+    /// <summary>Has a foreign key, but no navigation.</summary>
     private sealed class League
     {
         public int Id { get; set; }
+
+        public int ChampionId { get; set; }
     }
 
     private sealed class Money
@@ -214,7 +209,7 @@ public sealed class StepEntityTrackerTests : IDisposable
             team.OwnsOne(one => one.Office);
             team.ComplexProperty(one => one.Budget);
             team.OwnsMany(one => one.Branches).ToJson();
-            modelBuilder.Entity<League>();
+            modelBuilder.Entity<League>().HasOne<Team>().WithMany().HasForeignKey(league => league.ChampionId);
         }
     }
 }
