@@ -18,13 +18,21 @@ internal static class ChangedRowCounter
         .Where(entry => entry.State != EntityState.Unchanged)
         .SelectMany(ChangedTablesOf, RowOf).Distinct(SameValues).Count();
 
-    /// <summary>An update of an entity with several tables writes only those that have a modified column.</summary>
-    private static List<ITableMapping> ChangedTablesOf(EntityEntry entry)
+    /// <summary>
+    /// An update writes only the tables that have a modified column. A mapping does not list the columns of JSON and of
+    /// complex properties, so a change to these counts for the entity's first table.
+    /// </summary>
+    private static IEnumerable<ITableMapping> ChangedTablesOf(EntityEntry entry)
     {
         var tables = entry.Metadata.GetTableMappings().ToList();
-        return entry.State != EntityState.Modified || tables.Count == 1 ? tables
-            : tables.FindAll(table => table.ColumnMappings.Any(column => entry.Property(column.Property).IsModified));
+        if (entry.State != EntityState.Modified) return tables;
+        var modified = tables.FindAll(
+            table => table.ColumnMappings.Any(column => entry.Property(column.Property).IsModified));
+        return modified.Count == 0 && HasUnlistedChange(entry) ? tables.Take(1) : modified;
     }
+
+    private static bool HasUnlistedChange(EntityEntry entry) => entry.Metadata.IsMappedToJson()
+        || entry.ComplexProperties.Any(one => one.IsModified) || entry.ComplexCollections.Any(one => one.IsModified);
 
     /// <summary>Returns the table and the key. The key of an entity in a JSON column begins with its row's.</summary>
     private static object?[] RowOf(EntityEntry entry, ITableMapping mapping) =>

@@ -74,6 +74,8 @@ public sealed class WrappingCompatibilityTests : StepTest
     private sealed class Car : Vehicle
     {
         public int Seats { get; set; }
+
+        public Address Garage { get; set; } = new();
     }
 
     private sealed class Invoice
@@ -107,7 +109,7 @@ public sealed class WrappingCompatibilityTests : StepTest
         protected override void OnModelCreating(ModelBuilder modelBuilder)
         {
             modelBuilder.AddFloodInbox().Entity<Vehicle>().UseTptMappingStrategy();
-            modelBuilder.Entity<Car>();
+            modelBuilder.Entity<Car>().OwnsOne(car => car.Garage);
             modelBuilder.Entity<Blob>();
             modelBuilder.Entity<Invoice>().OwnsMany(invoice => invoice.Lines).ToJson();
             modelBuilder.Entity<Invoice>().OwnsOne(invoice => invoice.Address);

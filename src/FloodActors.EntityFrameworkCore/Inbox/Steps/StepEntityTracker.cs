@@ -52,7 +52,7 @@ internal sealed class StepEntityTracker : IDisposable
         {
             cause = e;
         }
-        if (_hasReachedHandlerEntity || cause is not null || _tracker.HasChanges())
+        if (_hasReachedHandlerEntity || cause is not null)
         {
             _hasReachedHandlerEntity |= _tracker.Entries().Any(entry => !_lastSteps.TryGetValue(entry.Entity, out _));
             _tracker.Clear();

@@ -2,6 +2,7 @@ using System.Data;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.EntityFrameworkCore.ChangeTracking;
 
 namespace FloodActors.EntityFrameworkCore;
 
@@ -78,13 +79,15 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     private static bool HasChanges(DbContext context)
     {
         if (!context.ChangeTracker.AutoDetectChangesEnabled) context.ChangeTracker.DetectChanges();
-        return context.ChangeTracker.HasChanges();
+        // HasChanges is cheap, but stays true after EF Core 10 has saved an update of a complex collection.
+        return context.ChangeTracker.HasChanges() && ChangedEntriesOf(context).Any();
     }
 
-    private static string DescribeChanges(DbContext context) => string.Join(
-        ", ",
-        context.ChangeTracker.Entries().Where(entry => entry.State != EntityState.Unchanged)
-            .Select(entry => entry.Metadata.ShortName()).Distinct());
+    private static IEnumerable<EntityEntry> ChangedEntriesOf(DbContext context) =>
+        context.ChangeTracker.Entries().Where(entry => entry.State != EntityState.Unchanged);
+
+    private static string DescribeChanges(DbContext context) =>
+        string.Join(", ", ChangedEntriesOf(context).Select(entry => entry.Metadata.ShortName()).Distinct());
 
     private void Reserve(DbContext context, Task ended)
     {

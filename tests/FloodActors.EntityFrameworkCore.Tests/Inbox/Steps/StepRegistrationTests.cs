@@ -103,6 +103,23 @@ public sealed class StepRegistrationTests : StepTest
     }
 
     [Fact]
+    public async Task Saved_update_of_a_complex_collection_is_no_unsaved_change()
+    {
+        await using var db = new BoxDb(Use(new DbContextOptionsBuilder(), "boxes").Options);
+        await db.Database.EnsureCreatedAsync();
+        var box = db.Add(new Box { Labels = [new()] }).Entity;
+        await db.SaveChangesAsync();
+        var service = await StartStepsAsync(call => call.Inbox.RunOnceAsync(db, () =>
+        {
+            db.Update(box);
+            return db.SaveChangesAsync();
+        }));
+        await service.RunAsync("a");
+        Assert.Empty(service.Failures.Failures);
+        Assert.Equal(1, await db.Set<FloodInboxReceipt>().CountAsync());
+    }
+
+    [Fact]
     public async Task Failed_step_can_be_repeated_in_the_same_call()
     {
         var service = await StartStepsAsync(async call =>
@@ -264,6 +281,24 @@ public sealed class StepRegistrationTests : StepTest
     public void Key_of_a_step_is_that_of_earlier_releases() => Assert.Equal(
         Guid.Parse("2fbd4ae5744e9a67d123b3faa40b7c50"),
         FloodInboxReceipt.KeyOf("work", new(1, 2), "jobs", "key", "step"));
+
+    private sealed class Box
+    {
+        public int Id { get; set; }
+
+        public List<Label> Labels { get; set; } = [];
+    }
+
+    private sealed class Label
+    {
+        public string Text { get; set; } = "";
+    }
+
+    private sealed class BoxDb(DbContextOptions options) : DbContext(options)
+    {
+        protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+            modelBuilder.AddFloodInbox().Entity<Box>().ComplexCollection(box => box.Labels).ToJson();
+    }
 
     private sealed class Repeater : IFloodHandlerFilter
     {
