@@ -74,6 +74,10 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
                 await StopAsync(peer);
                 var restarted = Start(peer);
                 await WaitAsync(() => !restarted.Run.Published.IsEmpty, $"node {peer} publishes");
+                // A cluster member publishes before it has joined. If it first linked with the returning node, which
+                // lacks its saved position, it would be allowed to repeat messages.
+                if (_deployment.Host == HostKind.Cluster && !_deployment.HasStore(peer))
+                    await WaitAsync(() => restarted.Run.IsReady, $"{restarted.Run.Name} is ready");
                 Start(node, isForgotten: true);
                 break;
             case EventKind.Kill:
