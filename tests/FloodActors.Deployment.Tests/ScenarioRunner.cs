@@ -74,8 +74,8 @@ internal sealed class ScenarioRunner(Scenario scenario) : Runner($"{scenario}")
                 await StopAsync(peer);
                 var restarted = Start(peer);
                 await WaitAsync(() => !restarted.Run.Published.IsEmpty, $"node {peer} publishes");
-                // A cluster member publishes before it has joined. If it first linked with the returning node, which
-                // lacks its saved position, it would be allowed to repeat messages.
+                // A cluster member publishes before joining. The peer must link before the stopped node returns,
+                // because that node lacks the peer's saved position, and a first link with it would allow repeats.
                 if (_deployment.Host == HostKind.Cluster && !_deployment.HasStore(peer))
                     await WaitAsync(() => restarted.Run.IsReady, $"{restarted.Run.Name} is ready");
                 Start(node, isForgotten: true);
