@@ -1,4 +1,3 @@
-using System.Collections;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 using Microsoft.EntityFrameworkCore.Metadata;
@@ -10,35 +9,43 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 internal static class ChangedRowCounter
 {
-    private static readonly EqualityComparer<object?[]> SameValues = EqualityComparer<object?[]>.Create(
-        StructuralComparisons.StructuralEqualityComparer.Equals,
-        StructuralComparisons.StructuralEqualityComparer.GetHashCode);
-
     public static int Count(DbContext context) => context.ChangeTracker.Entries()
         .Where(entry => entry.State != EntityState.Unchanged)
-        .SelectMany(ChangedTablesOf, RowOf).Distinct(SameValues).Count();
+        .SelectMany(ChangedTablesOf, RowOf).Distinct().Count();
 
     /// <summary>
-    /// An update writes only the tables that have a modified column. A mapping does not list the columns of JSON and of
-    /// complex properties, so a change to these counts for the entity's first table.
+    /// An update writes only the tables that have a modified column. The mapping of an entity in a JSON column lists no
+    /// columns. A complex property has mappings of its own. In a split entity, those do not say which table has its
+    /// columns, so that change is not counted.
     /// </summary>
-    private static IEnumerable<ITableMapping> ChangedTablesOf(EntityEntry entry)
+    private static IEnumerable<ITable> ChangedTablesOf(EntityEntry entry)
     {
-        var tables = entry.Metadata.GetTableMappings().ToList();
-        if (entry.State != EntityState.Modified) return tables;
-        var modified = tables.FindAll(
-            table => table.ColumnMappings.Any(column => entry.Property(column.Property).IsModified));
-        return modified.Count == 0 && HasUnlistedChange(entry) ? tables.Take(1) : modified;
+        var mappings = entry.Metadata.GetTableMappings();
+        if (entry.State == EntityState.Modified && !entry.Metadata.IsMappedToJson())
+            mappings = mappings
+                .Where(mapping => mapping.ColumnMappings.Any(column => entry.Property(column.Property).IsModified))
+                .Concat(entry.ComplexProperties.Concat<MemberEntry>(entry.ComplexCollections)
+                    .Where(member => member.IsModified).Select(member => (IComplexProperty)member.Metadata)
+                    .SelectMany(property => property.ComplexType.GetTableMappings())
+                    .Where(mapping => mapping.IsSplitEntityTypePrincipal != false));
+        return mappings.Select(mapping => mapping.Table);
     }
 
-    private static bool HasUnlistedChange(EntityEntry entry) => entry.Metadata.IsMappedToJson()
-        || entry.ComplexProperties.Any(one => one.IsModified) || entry.ComplexCollections.Any(one => one.IsModified);
+    /// <summary>The key of an entity in a JSON column begins with its row's key.</summary>
+    private static Row RowOf(EntityEntry entry, ITable table) => new(
+        table,
+        [
+            .. entry.Metadata.FindPrimaryKey()!.Properties.Take(table.PrimaryKey?.Columns.Count ?? int.MaxValue)
+                .Select(property => (property.GetKeyValueComparer(), entry.CurrentValues[property])),
+        ]);
 
-    /// <summary>Returns the table and the key. The key of an entity in a JSON column begins with its row's.</summary>
-    private static object?[] RowOf(EntityEntry entry, ITableMapping mapping) =>
-    [
-        mapping.Table,
-        .. entry.Metadata.FindPrimaryKey()!.Properties.Take(mapping.Table.PrimaryKey?.Columns.Count ?? int.MaxValue)
-            .Select(property => entry.CurrentValues[property]),
-    ];
+    /// <summary>Compares keys as EF Core does, because a key's class need not override <c>Equals</c>.</summary>
+    private sealed record Row(ITable Table, (ValueComparer Comparer, object? Value)[] Key)
+    {
+        public bool Equals(Row? other) => Table == other?.Table
+            && Key.Zip(other.Key).All(pair => pair.First.Comparer.Equals(pair.First.Value, pair.Second.Value));
+
+        public override int GetHashCode() => Key.Aggregate(
+            Table.GetHashCode(), (hash, part) => HashCode.Combine(hash, part.Comparer.GetHashCode(part.Value)));
+    }
 }

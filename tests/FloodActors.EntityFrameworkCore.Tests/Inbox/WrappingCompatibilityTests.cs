@@ -1,4 +1,5 @@
 using FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
+using Microsoft.EntityFrameworkCore.ChangeTracking;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox;
 
@@ -27,7 +28,8 @@ public sealed class WrappingCompatibilityTests : StepTest
     [Theory]
     [InlineData("one table of a hierarchy", true), InlineData("both tables of a hierarchy", false)]
     [InlineData("entities that share a row", true), InlineData("two new rows", false)]
-    [InlineData("two binary keys", false)]
+    [InlineData("two binary keys", false), InlineData("a shared row whose key has a comparer", true)]
+    [InlineData("complex and owned values in one table", true), InlineData("a complex value and another table", false)]
     public async Task Caught_failure_without_a_savepoint_is_refused_only_for_several_rows(string save, bool commits)
     {
         var service = await Build(
@@ -38,6 +40,18 @@ public sealed class WrappingCompatibilityTests : StepTest
                 if (save == "entities that share a row") db.Add(new Invoice { Id = 1, Lines = [new(), new()] });
                 else if (save == "two binary keys") db.AddRange(new Blob { Id = [0] }, new Blob { Id = [1] });
                 else if (save == "two new rows") db.AddRange(new Invoice(), new Invoice());
+                else if (save == "a shared row whose key has a comparer")
+                {
+                    db.Remove(await db.Set<Depot>().SingleAsync());
+                    await db.Set<Depot>().ExecuteDeleteAsync();
+                }
+                else if (save.Contains("complex", StringComparison.Ordinal))
+                {
+                    var missing = db.Attach(new Car { Id = 1 }).Entity;
+                    missing.Engine.Power = 5;
+                    if (commits) missing.Garage.City = "changed";
+                    else missing.Name = "changed";
+                }
                 else
                 {
                     var missing = db.Attach(new Car { Id = 1 }).Entity;
@@ -50,7 +64,7 @@ public sealed class WrappingCompatibilityTests : StepTest
                 .AddFloodConsumer<Worker, string>("jobs", "work", OneAttempt)).StartAsync();
         await using var reader = OpenMapped();
         await reader.Database.EnsureCreatedAsync();
-        reader.AddRange(new Invoice { Id = 1 }, new Blob { Id = [1] });
+        reader.AddRange(new Invoice { Id = 1 }, new Blob { Id = [1] }, new Depot { Id = new(1) });
         await reader.SaveChangesAsync();
         await service.RunAsync("a");
         if (commits) Assert.Empty(service.Failures.Failures);
@@ -76,6 +90,26 @@ public sealed class WrappingCompatibilityTests : StepTest
         public int Seats { get; set; }
 
         public Address Garage { get; set; } = new();
+
+        public Engine Engine { get; set; } = new();
+    }
+
+    private sealed class Engine
+    {
+        public int Power { get; set; }
+    }
+
+    private sealed class Depot
+    {
+        public DepotId Id { get; set; } = new(0);
+
+        public Address Address { get; set; } = new();
+    }
+
+    /// <summary>Does not override <c>Equals</c>.</summary>
+    private sealed class DepotId(int value)
+    {
+        public int Value => value;
     }
 
     private sealed class Invoice
@@ -110,6 +144,12 @@ public sealed class WrappingCompatibilityTests : StepTest
         {
             modelBuilder.AddFloodInbox().Entity<Vehicle>().UseTptMappingStrategy();
             modelBuilder.Entity<Car>().OwnsOne(car => car.Garage);
+            modelBuilder.Entity<Car>().ComplexProperty(car => car.Engine);
+            modelBuilder.Entity<Depot>().OwnsOne(depot => depot.Address);
+            modelBuilder.Entity<Depot>().Property(depot => depot.Id).HasConversion(
+                id => id.Value, value => new DepotId(value),
+                new ValueComparer<DepotId>(
+                    (one, other) => one!.Value == other!.Value, id => id.Value, id => new DepotId(id.Value)));
             modelBuilder.Entity<Blob>();
             modelBuilder.Entity<Invoice>().OwnsMany(invoice => invoice.Lines).ToJson();
             modelBuilder.Entity<Invoice>().OwnsOne(invoice => invoice.Address);
