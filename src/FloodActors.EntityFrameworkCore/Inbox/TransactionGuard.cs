@@ -1,7 +1,9 @@
 using System.Data.Common;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
+using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
+using Microsoft.EntityFrameworkCore.Update;
 
 namespace FloodActors.EntityFrameworkCore;
 
@@ -104,8 +106,19 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
         var source = (DbContext)sender!;
         if (failure.Exception is DbUpdateException
             && source.Database is not { AutoSavepointsEnabled: true, CurrentTransaction.SupportsSavepoints: true }
-            && source.Database.CurrentTransaction is not null && ChangedRowCounter.Count(source) > 1)
+            && source.Database.CurrentTransaction is not null && WritesSeveralRows(source))
             _fatalError ??= (failure.Exception, PartialSave);
+    }
+
+    /// <summary>
+    /// Lets EF Core plan the failed save again, without running it. The tracked entities do not give the number of
+    /// rows, because entities can share a row, and one entity can have rows in several tables.
+    /// </summary>
+    private static bool WritesSeveralRows(DbContext source)
+    {
+        var changes = source.GetService<IUpdateAdapterFactory>().Create();
+        return source.GetService<ICommandBatchPreparer>().BatchCommands(changes.GetEntriesToSave(), changes)
+            .SelectMany(batch => batch.ModificationCommands).Skip(1).Any();
     }
 
     private bool IsInside(DbContext source) =>

@@ -30,6 +30,7 @@ public sealed class WrappingCompatibilityTests : StepTest
     [InlineData("entities that share a row", true), InlineData("two new rows", false)]
     [InlineData("two binary keys", false), InlineData("a shared row whose key has a comparer", true)]
     [InlineData("complex and owned values in one table", true), InlineData("a complex value and another table", false)]
+    [InlineData("a replacement that changes one table", true), InlineData("a replacement that changes both", false)]
     public async Task Caught_failure_without_a_savepoint_is_refused_only_for_several_rows(string save, bool commits)
     {
         var service = await Build(
@@ -44,6 +45,11 @@ public sealed class WrappingCompatibilityTests : StepTest
                 {
                     db.Remove(await db.Set<Depot>().SingleAsync());
                     await db.Set<Depot>().ExecuteDeleteAsync();
+                }
+                else if (save.Contains("replacement", StringComparison.Ordinal))
+                {
+                    db.Remove(new Car { Id = 1 });
+                    db.Add(new Car { Id = 1, Name = "changed", Seats = commits ? 0 : 5 });
                 }
                 else if (save.Contains("complex", StringComparison.Ordinal))
                 {
