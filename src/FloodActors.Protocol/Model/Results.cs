@@ -80,6 +80,9 @@ public sealed record PeerInfo(
 
     /// <summary>The number of the peer's messages that the validator refused, by reason.</summary>
     public IReadOnlyDictionary<string, long> Refused { get; init; } = new Dictionary<string, long>();
+
+    /// <summary>The random id of the peer's current run.</summary>
+    internal ulong Incarnation { get; init; }
 }
 
 /// <summary>Whether one peer acknowledged this node's messages during <c>FlushAsync</c> or <c>LeaveAsync</c>.</summary>

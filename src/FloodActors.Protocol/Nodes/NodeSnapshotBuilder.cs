@@ -23,6 +23,7 @@ internal static class NodeSnapshotBuilder
             Spared = peer.DirtyKeys?.TotalConflated ?? 0,
             Refused = peer.ValidationFailures?.Counts ?? new Dictionary<string, long>(),
             IsCaughtUp = peer.Connected && peer.InitialSync.IsDone,
+            Incarnation = peer.Incarnation,
         };
     }).ToArray();
 

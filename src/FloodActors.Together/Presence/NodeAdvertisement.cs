@@ -59,6 +59,10 @@ internal sealed record NodeAdvertisement(
     [JsonPropertyName("about")]
     public JsonElement? About { get; init; }
 
+    /// <summary>The process that wrote a received advertisement; see <see cref="PresenceService.WriterOf"/>.</summary>
+    [JsonIgnore]
+    public ulong Writer { get; init; }
+
     /// <summary>
     /// Returns the key of a node's advertisement. Long addresses, as in Kubernetes, are shortened with a hash, because
     /// a key has at most 128 bytes.

@@ -27,6 +27,7 @@ internal sealed class PresenceService
     private readonly Dictionary<string, (string Address, ulong Incarnation)> _authors = []; // by key
     private readonly string _key;
     private readonly Timer _timer;
+    private HashSet<ulong> _linkedWriters = [];
     private TaskCompletionSource _changed = NewSignal();
     private (long Version, IReadOnlyList<FloodNode> List) _nodes = (-1, []);
     private long _timerDueAt = long.MaxValue;
@@ -122,6 +123,15 @@ internal sealed class PresenceService
     public bool IsReachable(string address)
     {
         lock (_gate) return _database.IsReachable(address);
+    }
+
+    /// <summary>
+    /// Whether an advertisement is this node's own, or was written by a process to which this node has a link. Any
+    /// other one may come from a store, and describe a process that has ended.
+    /// </summary>
+    public bool IsFromLinkedProcess(NodeAdvertisement node)
+    {
+        lock (_gate) return node.Address == Address || _linkedWriters.Contains(node.Writer);
     }
 
     /// <inheritdoc cref="LinkStateDatabase.HasLeft"/>
@@ -298,8 +308,9 @@ internal sealed class PresenceService
             }
             else if (isValid)
             {
-                _authors[record.Key!] = (record.Value.Address, WriterOf(record.Id));
-                _database.OnAdvertisement(record.Value.Address, record.Value, Now);
+                var node = record.Value with { Writer = WriterOf(record.Id) };
+                _authors[record.Key!] = (node.Address, node.Writer);
+                _database.OnAdvertisement(node.Address, node, Now);
             }
             Schedule(NotifyDelayMs);
         }
@@ -334,10 +345,9 @@ internal sealed class PresenceService
             // Ignore an outdated response. The node responds in order, but the continuations may run in any order.
             if (query < _linkQueryApplied) return;
             _linkQueryApplied = query;
-            _database.OnLinks(
-                peers.Where(peer => peer.Connected && ActorPath.TryParse(peer.Address, out _))
-                    .Select(peer => new LocalNodeLink(peer.Address, peer.Dialled)),
-                Now);
+            var linked = peers.Where(peer => peer.Connected && ActorPath.TryParse(peer.Address, out _)).ToList();
+            _linkedWriters = [.. linked.Select(peer => WriterOf(new MessageId(peer.Incarnation, 0)))];
+            _database.OnLinks(linked.Select(peer => new LocalNodeLink(peer.Address, peer.Dialled)), Now);
             Schedule(NotifyDelayMs);
         }
     }

@@ -115,6 +115,15 @@ public enum Faults : long
 
     /// <summary>An overdue backlog is dead-lettered faster than the stores can copy the dead letters.</summary>
     MassRejection = 1L << 31,
+
+    /// <summary>
+    /// The members stop gracefully in turn, and return in the same order. The last one returns late, or keeps working
+    /// but links late.
+    /// </summary>
+    StaggeredRestart = 1L << 32,
+
+    /// <summary>For some seconds after its first link, a restarted process sees the members that it saw last.</summary>
+    StaleAdvertisements = 1L << 33,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.

@@ -23,6 +23,8 @@ internal sealed partial class GroupSimulation
     {
         _lastActivityAt = Now;
         if (MustKnowOfPause(call.Process)) Fail($"{call} starts although the group is paused");
+        if (_lateNode is { } late && call.Process.Node != late)
+            Fail($"{call} starts although {late.Name}, which worked last, is not back");
         foreach (var other in _running) CheckNoOverlap(call, other);
         if (call.Job is not { } job) return;
         if (job.Calls.Find(earlier => earlier.HasSucceeded) is { } success) CheckRepeatIsExcused(call, success);

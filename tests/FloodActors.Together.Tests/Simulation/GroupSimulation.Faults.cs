@@ -11,7 +11,8 @@ internal sealed partial class GroupSimulation
     private const long KeepForMs = 6_000;
 
     private const Faults Events = Faults.WrongPresence | Faults.Kills | Faults.Partitions | Faults.Deployments
-        | Faults.ScaleToZero | Faults.Freezes | Faults.Overflow | Faults.SlowSync | Faults.Outages | Faults.Starvation;
+        | Faults.ScaleToZero | Faults.Freezes | Faults.Overflow | Faults.SlowSync | Faults.Outages | Faults.Starvation
+        | Faults.StaggeredRestart;
 
     private SimNode? _slowNode;
     private long _outageEndsAt;
@@ -73,6 +74,9 @@ internal sealed partial class GroupSimulation
             case Faults.ScaleToZero when !_isScaledToZero:
                 ScaleToZero(duration);
                 break;
+            case Faults.StaggeredRestart:
+                RestartInTurn();
+                break;
             case Faults.Freezes or Faults.Starvation:
                 Freeze(process, duration, isStarved: kind == Faults.Starvation);
                 break;
@@ -117,6 +121,8 @@ internal sealed partial class GroupSimulation
     private void End(SimProcess process)
     {
         process.Node.Process = null;
+        process.Node.StoredAdvertisements =
+            [.. process.Inbound.Select(link => link.From.Advertisement).OfType<ReachableMember>()];
         foreach (var call in _running.Where(call => call.Process == process)) call.EndedAt = Now;
         _running.RemoveAll(call => call.Process == process);
         Relink();
@@ -124,8 +130,13 @@ internal sealed partial class GroupSimulation
 
     private void Leave(SimProcess process, long downMs)
     {
-        process.IsLeaving = true;
         PlanStart(process.Node, downMs);
+        Leave(process);
+    }
+
+    private void Leave(SimProcess process)
+    {
+        process.IsLeaving = true;
         process.Enter(member => member.Leave());
         var deadlineMs = Has(Faults.LongJobs) ? 2 * LongJobMs : 10_000;
         process.After(deadlineMs, () => process.Enter(member => member.CancelCalls(abandons: true)));

@@ -50,8 +50,12 @@ internal sealed partial class GroupSimulation
         var hasSilentNodes = Has(Faults.SilentProducer);
         var members = reachable.Where(_ => Now >= process.PresenceReadyAt).Append(process)
             .Select(other => other.Advertisement)
-            .Concat(hasSilentNodes ? _nodes.Select(node => node.Ghost) : []).OfType<ReachableMember>().Distinct()
-            .ToList();
+            .Concat(hasSilentNodes ? _nodes.Select(node => node.Ghost) : []).OfType<ReachableMember>()
+            .Concat(Now < process.StalePresenceUntil ? process.Node.StoredAdvertisements : [])
+            .DistinctBy(one => one.Member).Select(one => one with
+            {
+                MayBeStale = one.Member != process.Self && !process.Inbound.Exists(to => to.From.Self == one.Member),
+            }).ToList();
         Trace?.Invoke($"{process} sees {string.Join(",", members.Select(one => one.Member.Node))}");
         process.Enter(member => member.OnPresence(new PresenceSnapshot(members, _ => true, hasSilentNodes)));
     }
@@ -93,8 +97,18 @@ internal sealed partial class GroupSimulation
             to.Inbound.Add(link);
             to.PlanRead(Random.Next(10, 500));
             Wake(link);
+            if (Has(Faults.StaleAdvertisements) && to.StalePresenceUntil is null) ShowStoredAdvertisements(to);
         }
         UpdatePresence();
+    }
+
+    private void ShowStoredAdvertisements(SimProcess process)
+    {
+        var durationMs = Random.Next(4_000);
+        process.StalePresenceUntil = Now + durationMs;
+        Extend(durationMs);
+        Disturb(durationMs);
+        After(durationMs, UpdatePresence);
     }
 
     private void Wake(SimLink link)

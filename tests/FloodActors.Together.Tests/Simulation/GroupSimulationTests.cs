@@ -60,6 +60,10 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.BusyMembers | Faults.SkewedClocks | Faults.Deployments | Faults.OperatorPause,
         Faults.BusyMembers | Operations | Failures | Handlers,
         Faults.BusyMembers | Faults.Quorum | Faults.Deployments | Failures,
+        Faults.StaleAdvertisements | Faults.StaggeredRestart,
+        Faults.StaleAdvertisements | Faults.StaggeredRestart | Faults.Singleton,
+        Faults.StaleAdvertisements | Faults.StaggeredRestart | Faults.Quorum | Faults.OperatorPause,
+        Faults.StaleAdvertisements | Operations | Failures,
     ];
 
     [Theory]

@@ -186,6 +186,9 @@ internal sealed class SimNode(int index, bool isConsumer)
     /// <summary>A dead member that the presence service still lists.</summary>
     public ReachableMember? Ghost { get; set; }
 
+    /// <summary>The advertisements that the node held when its last process ended.</summary>
+    public List<ReachableMember> StoredAdvertisements { get; set; } = [];
+
     /// <summary>How far the node's wall clock is ahead.</summary>
     public long ClockSkewMs { get; set; }
 

@@ -69,6 +69,9 @@ internal sealed partial class SimProcess
     /// <summary>When the process begins to see other members; 0 without <see cref="Faults.SlowPresence"/>.</summary>
     public long PresenceReadyAt { get; set; }
 
+    /// <summary>Until when the process sees the stored advertisements; null before its first link.</summary>
+    public long? StalePresenceUntil { get; set; }
+
     /// <summary>When the process last started or resumed.</summary>
     public long StableSince { get; private set; }
 

@@ -9,6 +9,12 @@ internal readonly record struct ReachableMember(Member Member, string Rule, bool
 {
     /// <inheritdoc cref="FloodNode.Application"/>
     public string? Application { get; init; }
+
+    /// <summary>
+    /// Whether the member may have stopped long ago, because this node has no link to the process that advertised it.
+    /// Stores keep advertisements, and after a restart their links can briefly form a path to a stopped node.
+    /// </summary>
+    public bool MayBeStale { get; init; }
 }
 
 /// <summary>A group's members according to the presence service, which tracks the reachable nodes.</summary>

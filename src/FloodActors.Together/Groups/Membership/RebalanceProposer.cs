@@ -56,7 +56,7 @@ internal sealed class RebalanceProposer(
     public void Invalidate()
     {
         _eligible = null;
-        foreach (var one in detector.Reachable.Values) _hasSeenActiveMember |= one.IsActive;
+        foreach (var one in detector.Reachable.Values) _hasSeenActiveMember |= one.IsActive && !one.MayBeStale;
     }
 
     /// <summary>Expects a member in the first view. A group that is working adds the member when it appears.</summary>
@@ -167,6 +167,10 @@ internal sealed class RebalanceProposer(
     /// last may know of completions that this node lacks. This member therefore waits until their nodes are back, or
     /// until a timeout. It also waits for members that have announced their start, because presence can lag by seconds.
     /// </summary>
+    /// <remarks>
+    /// The advertisement of a working member ends the wait only if it cannot be stale. A member that does work needs no
+    /// such proof, because it proposes a view with this member itself.
+    /// </remarks>
     private bool MayProposeFirstView(View? view, long joinedAt)
     {
         // Members that join together must see each other first, or each would propose a view of only itself.
@@ -175,8 +179,12 @@ internal sealed class RebalanceProposer(
         if (_hasSeenActiveMember) return true;
         if (waited < context.Timeouts.AckTimeoutMs && !_starting.All(HasMemberOnItsNode)) return false;
         return waited >= context.Timeouts.AbsentPeerMs || view is null
-            || view.Members.Where(member => !barrier.HasLeft(member.Id)).Concat(barrier.Busy).All(HasMemberOnItsNode);
+            || view.Members.Where(member => !barrier.HasLeft(member.Id)).Concat(barrier.Busy).All(IsBack);
     }
+
+    /// <summary>Whether a member that worked last is known to run, or has a successor on its node or store.</summary>
+    private bool IsBack(Member member) => detector.IsPredecessor(member) || detector.Reachable.Values.Any(
+        one => one.Member.Node == member.Node && (!one.MayBeStale || (one.Member != member && !one.IsActive)));
 
     /// <summary>Whether a member is reachable, or has a successor on the same node or store.</summary>
     private bool HasMemberOnItsNode(Member member) => detector.IsPredecessor(member)

@@ -394,7 +394,7 @@ internal sealed partial class GroupRunner
                     if (one.Name != _definition.Id) continue;
                     members.Add(new(new Member(one.Id, node.Name), one.Rule, one.IsAtWork, one.IsPaused)
                     {
-                        Application = node.Application,
+                        Application = node.Application, MayBeStale = !_presence.IsFromLinkedProcess(node),
                     });
                 }
             }
