@@ -10,8 +10,8 @@ namespace FloodActors.Cluster;
 /// <para>
 /// Before dialling a member, the actor sends it <c>Identify</c> to check that it runs the flood. When the neighbours
 /// change, new links are established before old links are closed. When a member is removed, the link is closed by
-/// either end, whichever dialled. A member that has exited gracefully first gets <c>leave-timeout</c> to hand over its
-/// messages and close the link itself.
+/// either end, whichever dialled. A member that leaves gracefully first gets the time to hand over its messages and
+/// close the link itself, and its successor at that address gets the time to join.
 /// </para>
 /// </summary>
 internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
@@ -27,6 +27,13 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     /// </summary>
     private const int DisconnectChecks = 5;
 
+    /// <summary>
+    /// How long a link to the address of a departed member may outlast <c>leave-timeout</c>. A process that restarts
+    /// there is redialled, and so is ready before it has joined. Akka refuses its first attempt to join, downs the old
+    /// member, and by default tries again after 10 s.
+    /// </summary>
+    private const long RejoinTimeoutMs = 30_000;
+
     /// <summary>Marks the message id of an <c>Identify</c> that only measures the round-trip time (RTT).</summary>
     private const string RttProbePrefix = "how far: ";
 
@@ -40,7 +47,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private readonly string _self;
     private readonly string _path;
     private readonly Dictionary<string, int> _removedMembers = [];
-    private readonly Dictionary<string, long> _exitDeadlinesMs = []; // removed members whose floods may be leaving
+    private readonly Dictionary<string, long> _exitDeadlinesMs = []; // of members that have left gracefully
     private bool _isPeerQueryPending;
 
     public ClusterFloodActor(Flood flood, ClusterFloodSettings settings)
@@ -138,10 +145,14 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         var address = changed.Member.Address.ToString();
         if (changed.Member.Status is MemberStatus.Leaving or MemberStatus.Exiting
             && _neighbours.Wanted.Contains(address)) _flood.Tell((node, now) => node.OnClusterNeighbourLeaving(now));
+        var isDeparture = _members.IsLeaving(address) || _exitDeadlinesMs.ContainsKey(address)
+            || changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting };
+        // A new process has taken the address, so a link to it cannot belong to the removed member.
+        if (changed is ClusterEvent.MemberJoined) _removedMembers.Remove(address);
         if (_members.Apply(changed.Member))
         {
-            if (changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting })
-                _exitDeadlinesMs[address] = Now + (long)_flood.Settings.LeaveTimeout.TotalMilliseconds;
+            var graceMs = (long)_flood.Settings.LeaveTimeout.TotalMilliseconds + RejoinTimeoutMs;
+            if (isDeparture) _exitDeadlinesMs.TryAdd(address, Now + graceMs);
             else OnMemberRemoved(address);
         }
         else if (_members.IsMember(address))

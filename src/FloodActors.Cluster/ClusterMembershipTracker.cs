@@ -33,6 +33,8 @@ internal sealed class ClusterMembershipTracker(string self, string role)
 
     public bool IsMember(string address) => _present.ContainsKey(address);
 
+    public bool IsLeaving(string address) => IsMember(address) && !_active.Contains(address);
+
     /// <summary>Applies a member's status. Returns true if the address has left the cluster.</summary>
     public bool Apply(Member member)
     {

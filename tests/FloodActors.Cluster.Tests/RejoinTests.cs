@@ -1,0 +1,52 @@
+using Akka.Actor;
+using Akka.Cluster;
+using FloodActors.Overlays;
+
+namespace FloodActors.Cluster.Tests;
+
+/// <summary>A member restarts at its address before the cluster has removed it.</summary>
+[Trait("Tier", "Integration")]
+public sealed class RejoinTests
+{
+    /// <summary>The second attempt to join comes long after the staying member's <c>leave-timeout</c>.</summary>
+    private const string Hocon =
+        """
+        akka.cluster.retry-unsuccessful-join-after = 3s
+        akka.remote.retry-gate-closed-for = 100ms
+        flood { leave-timeout = 100ms, peer-timeout = 30s }
+        """;
+
+    /// <summary>The successor is ready once it has this link, so a rollout goes on and relies on it.</summary>
+    [Fact]
+    public async Task Successor_of_a_leaving_member_keeps_its_link_while_the_cluster_downs_that_member()
+    {
+        // Only the member that has dialled a link dials it again.
+        var (dialling, dialled) = (FreePort.Next(), FreePort.Next());
+        if (!Overlay.DialsFirst(AddressAt(dialling), AddressAt(dialled))) (dialling, dialled) = (dialled, dialling);
+        await using var staying = StartAt(dialling, "staying");
+        await staying.Cluster.JoinAsync(staying.Address);
+        await using (var old = StartAt(dialled, "old"))
+        {
+            await old.Cluster.JoinAsync(staying.Address);
+            await Eventually.Holds(() => staying.Links == 1 && staying.CountUp == 2, "the members are linked");
+            await old.Flood.LeaveAsync();
+        }
+        staying.Cluster.Leave(Address.Parse(AddressAt(dialled)));
+        await Eventually.Holds(
+            () => staying.Cluster.State.Members.Any(member => member.Status == MemberStatus.Leaving), "it is leaving");
+
+        await using var successor = StartAt(dialled, "successor");
+        await successor.Flood.WhenConnectedAsync(1).WaitAsync(Eventually.DefaultTimeout);
+        await successor.Flood.WhenCaughtUpAsync().WaitAsync(Eventually.DefaultTimeout);
+        await successor.Cluster.JoinAsync(staying.Address).WaitAsync(Eventually.DefaultTimeout);
+
+        await staying.Flood.AppendAsync("after the join");
+        await Eventually.Holds(() => successor.Texts.Contains("after the join"), "the successor has the message");
+        Assert.Empty(successor.Events.OfType<PeerDisconnected>());
+    }
+
+    private static string AddressAt(int port) => $"akka.tcp://clustered@127.0.0.1:{port}";
+
+    private static ClusterNode StartAt(int port, string name) =>
+        ClusterNode.Start(name, $"{Hocon}\nakka.remote.dot-netty.tcp.port = {port}");
+}
