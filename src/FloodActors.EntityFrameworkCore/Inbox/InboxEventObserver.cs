@@ -9,10 +9,13 @@ namespace FloodActors.EntityFrameworkCore;
 internal static class InboxEventObserver
 {
     private static readonly string? Executing = RelationalEventId.CommandExecuting.Name;
+    private static readonly string? Saving = CoreEventId.SaveChangesStarting.Name;
+    private static readonly string? Batching = RelationalEventId.BatchReadyForExecution.Name;
+    private static readonly string? RolledBackToSavepoint = RelationalEventId.RolledBackToTransactionSavepoint.Name;
     private static readonly HashSet<string?> Boundaries =
         [RelationalEventId.TransactionStarting.Name, RelationalEventId.TransactionCommitting.Name];
 
-    private static readonly HashSet<string?> Starts = [Executing, CoreEventId.SaveChangesStarting.Name, .. Boundaries];
+    private static readonly HashSet<string?> Starts = [Executing, Saving, .. Boundaries];
 
     private static readonly HashSet<string?> Failures =
     [
@@ -20,16 +23,19 @@ internal static class InboxEventObserver
     ];
 
     private static readonly Lazy<IDisposable> Subscription =
-        new(new EfCoreEventObserver([.. Starts, .. Failures], OnEvent).Subscribe);
+        new(new EfCoreEventObserver([.. Starts, .. Failures, Batching, RolledBackToSavepoint], OnEvent).Subscribe);
 
     public static void EnsureSubscribed() => _ = Subscription.Value;
 
     private static void OnEvent(string name, object? data)
     {
+        if (name == Batching && data is BatchEventData batch) TransactionGuard.Current?.BeforeBatch(batch);
         if (data is not DbContextEventData { Context: { } context }) return;
         if (Starts.Contains(name)) UnawaitedOperationGuard.BeforeOperation(context);
         if (TransactionGuard.Current is not { } guard) return;
         if (name == Executing && data is CommandEventData command) guard.BeforeCommand(context, command);
+        else if (name == Saving) guard.Saves.OnSaveStarting(context);
+        else if (name == RolledBackToSavepoint) guard.Saves.OnRolledBackToSavepoint();
         else if (Boundaries.Contains(name)) guard.BeforeBeginOrCommit(context);
         else if (Failures.Contains(name) && data is IErrorEventData failure)
             guard.OnFailure(context, failure.Exception);

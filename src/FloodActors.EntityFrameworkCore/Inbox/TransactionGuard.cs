@@ -1,9 +1,7 @@
 using System.Data.Common;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.Diagnostics;
-using Microsoft.EntityFrameworkCore.Infrastructure;
 using Microsoft.EntityFrameworkCore.Storage;
-using Microsoft.EntityFrameworkCore.Update;
 
 namespace FloodActors.EntityFrameworkCore;
 
@@ -33,9 +31,8 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
 
     private readonly IDbContextTransaction _transaction = context.Database.CurrentTransaction!;
     private readonly DbTransaction _shared = context.Database.CurrentTransaction!.GetDbTransaction();
-    private readonly HashSet<DbContext> _savingContexts = [];
     private volatile bool _hasReturned;
-    private (Exception Cause, string Message)? _fatalError;
+    private Exception? _fatalError;
     private InvalidOperationException? _refusal;
 
     /// <summary>The guard of the handler that has called this code, or null if there is none or it has ended.</summary>
@@ -43,6 +40,8 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
 
     /// <summary>True if the work has passed its own SQL to EF Core. Such SQL can commit the transaction.</summary>
     public bool HasRunRawSql { get; private set; }
+
+    public PartialSaveDetector Saves { get; } = new();
 
     /// <summary>Runs the work, and throws unless it has stayed in the transaction and left it open.</summary>
     public async Task RunAsync(Func<Task> work)
@@ -64,7 +63,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
         finally
         {
             _hasReturned = true;
-            foreach (var saving in _savingContexts) saving.SaveChangesFailed -= OnSaveFailed;
+            Saves.Dispose();
         }
         if (_refusal is not null) throw new InvalidOperationException(_refusal.Message, _refusal);
         RequireOpen();
@@ -76,13 +75,18 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
         {
             RequireOpen();
             HasRunRawSql |= command.CommandSource is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery;
-            // Only the context's own event reports a concurrency conflict that no interceptor has suppressed.
-            if (command.CommandSource == CommandSource.SaveChanges && _savingContexts.Add(source))
-                source.SaveChangesFailed += OnSaveFailed;
+            if (command.CommandSource == CommandSource.SaveChanges) Saves.OnStatements(source, 1);
         }
         else if (command.CommandSource is CommandSource.SaveChanges or CommandSource.ExecuteSqlRaw
             or CommandSource.ExecuteUpdate or CommandSource.ExecuteDelete)
             throw RefuseOther(source);
+    }
+
+    /// <summary>Counts a batch's further statements. <see cref="BeforeCommand"/> counts its first.</summary>
+    public void BeforeBatch(BatchEventData batch)
+    {
+        var source = batch.Entries.First().Context;
+        if (IsInside(source)) Saves.OnStatements(source, batch.CommandCount - 1);
     }
 
     public void BeforeBeginOrCommit(DbContext source)
@@ -96,29 +100,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     {
         if (!IsInside(source)) return;
         for (var cause = error; cause is not null; cause = cause.InnerException)
-            if (cause is DbException failure && dialect.MayHaveRolledBack(failure))
-                _fatalError ??= (cause, EndedTransaction);
-    }
-
-    /// <summary>Without a savepoint, a failed save leaves its other rows, and the next save repeats them.</summary>
-    private void OnSaveFailed(object? sender, SaveChangesFailedEventArgs failure)
-    {
-        var source = (DbContext)sender!;
-        if (failure.Exception is DbUpdateException
-            && source.Database is not { AutoSavepointsEnabled: true, CurrentTransaction.SupportsSavepoints: true }
-            && source.Database.CurrentTransaction is not null && WritesSeveralRows(source))
-            _fatalError ??= (failure.Exception, PartialSave);
-    }
-
-    /// <summary>
-    /// Lets EF Core plan the failed save again, without running it. The tracked entities do not give the number of
-    /// rows, because entities can share a row, and one entity can have rows in several tables.
-    /// </summary>
-    private static bool WritesSeveralRows(DbContext source)
-    {
-        var changes = source.GetService<IUpdateAdapterFactory>().Create();
-        return source.GetService<ICommandBatchPreparer>().BatchCommands(changes.GetEntriesToSave(), changes)
-            .SelectMany(batch => batch.ModificationCommands).Skip(1).Any();
+            if (cause is DbException failure && dialect.MayHaveRolledBack(failure)) _fatalError ??= cause;
     }
 
     private bool IsInside(DbContext source) =>
@@ -127,9 +109,9 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     /// <summary>EF Core drops the transaction of a broken connection, and continues on a new connection.</summary>
     private void RequireOpen()
     {
-        if (_fatalError is null && context.Database.CurrentTransaction == _transaction
-            && _shared.Connection is not null) return;
-        throw Refuse(_fatalError?.Message ?? EndedTransaction);
+        if (_fatalError is null && Saves.Failure is not null) throw Refuse(PartialSave);
+        if (_fatalError is not null || context.Database.CurrentTransaction != _transaction
+            || _shared.Connection is null) throw Refuse(EndedTransaction);
     }
 
     private InvalidOperationException RefuseOther(DbContext other) => Refuse(
@@ -140,7 +122,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
 
     private InvalidOperationException Refuse(string message)
     {
-        var refusal = new InvalidOperationException(message, _fatalError?.Cause);
+        var refusal = new InvalidOperationException(message, _fatalError ?? Saves.Failure);
         _refusal ??= refusal;
         return refusal;
     }
