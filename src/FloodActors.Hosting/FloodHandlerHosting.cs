@@ -54,10 +54,10 @@ public static class FloodHandlerHosting
             var registered = (options ?? new SubscriptionOptions()) with { HandlerClass = typeof(THandler) };
             if (typeof(THandler).IsAssignableTo(typeof(IFloodLossHandler)))
             {
-                Action<FloodEvent> notify = loss => NotifyInScope(provider, typeof(THandler), loss);
+                Action<FloodEvent> notify = loss => HandlerPipeline.NotifyInScope(provider, typeof(THandler), loss);
                 registered = registered with { OnMessagesLost = notify + registered.OnMessagesLost };
             }
-            var handler = PipelineOf<THandler, T>(provider, flood, group: null, registered.DurableName);
+            var handler = HandlerPipeline.Create<THandler, T>(provider, flood, group: null, registered.DurableName);
             var subscription = await TopicOf<T>(provider, node, topic).SubscribeAsync(handler, registered, cancellation)
                 .ConfigureAwait(false);
             return subscription.DrainAsync;
@@ -96,7 +96,7 @@ public static class FloodHandlerHosting
         });
 
         TopicGroupHandler CreateHandler(IServiceProvider provider, Flood node) => options.ToHandler(
-            TopicOf<T>(provider, node, topic), PipelineOf<THandler, T>(provider, flood, group, group));
+            TopicOf<T>(provider, node, topic), HandlerPipeline.Create<THandler, T>(provider, flood, group, group));
 
         Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken _)
         {
@@ -133,7 +133,7 @@ public static class FloodHandlerHosting
         Task<StopHandler> StartAsync(IServiceProvider provider, Flood node, CancellationToken _) =>
             ConsumerGroupStarter.StartSingletonAsync(
                 cancellation => node.RunSingletonAsync(
-                    name, context => RunInScopeAsync<TTask>(provider, context), options, cancellation),
+                    name, context => HandlerPipeline.RunInScopeAsync<TTask>(provider, context), options, cancellation),
                 name, provider.GetRequiredService<ILogger<SingletonTask>>());
     }
 
@@ -163,57 +163,5 @@ public static class FloodHandlerHosting
         var stopsLast = services.Any(OrderedHostedService.IsWebServer);
         return services.AddSingleton(registration)
             .AddSingleton<IHostedService>(provider => new FloodHandlerService(provider, registration, stopsLast));
-    }
-
-    private static async Task RunInScopeAsync<TTask>(IServiceProvider provider, SingletonContext context)
-        where TTask : IFloodSingleton
-    {
-        var scope = provider.CreateAsyncScope();
-        await using (scope.ConfigureAwait(false))
-            await scope.ServiceProvider.GetRequiredService<TTask>().RunAsync(context).ConfigureAwait(false);
-    }
-
-    private static void NotifyInScope(IServiceProvider provider, Type handler, FloodEvent loss)
-    {
-        var scope = provider.CreateAsyncScope();
-        try
-        {
-            ((IFloodLossHandler)scope.ServiceProvider.GetRequiredService(handler)).OnMessagesLost(loss);
-        }
-        finally
-        {
-            // Loss notices are synchronous, but Dispose would throw for a service that has only DisposeAsync.
-            scope.DisposeAsync().AsTask().GetAwaiter().GetResult();
-        }
-    }
-
-    internal static Func<MessageContext<T>, Task> PipelineOf<THandler, T>(
-        IServiceProvider provider, string flood, string? group, string? durableName)
-        where THandler : IFloodHandler<T>
-    {
-        var inbox = durableName is null ? null : provider.GetServices<IHandlerInbox>()
-            .Where(one => one.Covers(flood, durableName)).MaxBy(one => one.WrapsHandlers);
-        return context => HandleInScopeAsync<THandler, T>(provider, context, group, inbox, durableName);
-    }
-
-    private static async Task HandleInScopeAsync<THandler, T>(
-        IServiceProvider provider, MessageContext<T> context, string? group, IHandlerInbox? inbox, string? durableName)
-        where THandler : IFloodHandler<T>
-    {
-        var scope = provider.CreateAsyncScope();
-        await using (scope.ConfigureAwait(false))
-        {
-            var handle = () => scope.ServiceProvider.GetRequiredService<THandler>().HandleAsync(context);
-            var call = inbox is null ? handle : () =>
-                inbox.HandleAsync(scope.ServiceProvider, durableName!, context.Message, handle, context.Cancellation);
-            MessageContext<T>? described = null;
-            foreach (var filter in scope.ServiceProvider.GetServices<IFloodHandlerFilter>().Reverse())
-            {
-                described ??= context with { Group = group, HandlerType = typeof(THandler) };
-                var inner = call;
-                call = () => filter.InvokeAsync(described, inner);
-            }
-            await call().ConfigureAwait(false);
-        }
     }
 }

@@ -56,7 +56,7 @@ public static class FloodRecurringJobHosting
             var (startedAt, logger) = (node.ScheduleTime, provider.GetRequiredService<ILogger<JobOccurrence>>());
             var handler = new OccurrenceHandler(
                 node, name, publisher.Schedule, typeof(THandler),
-                FloodHandlerHosting.PipelineOf<THandler, JobOccurrence>(provider, flood, name, name));
+                HandlerPipeline.Create<THandler, JobOccurrence>(provider, flood, name, name));
             Task<GroupConsumer>? joining = null;
             var stopMember = await ConsumerGroupStarter.StartAsync(
                 cancellation => joining = handler.JoinAsync(options, cancellation), $"{topic}/{name}",

@@ -63,13 +63,13 @@ public static class FloodTestingExtensions
             if (skipBackoff)
             {
                 foreach (var subscription in subscriptions.Keys) subscription.SkipBackoff();
-                GroupRunner.SkipBackoff(hosted);
+                GroupRegistry.SkipBackoff(hosted);
             }
             var (end, busy) = await hosted.Invoke(node =>
                 (node.State.Log.Next, subscriptions.Keys.FirstOrDefault(one => one.HasWorkWithin(horizon))))
                 .WaitAsync(cancellation).ConfigureAwait(false);
             var work = busy is not null ? $"a subscription to '{busy.Topic}' has unfinished messages"
-                : GroupRunner.DescribeBusy(hosted, end, horizon);
+                : GroupRegistry.DescribeBusy(hosted, end, horizon);
             foreach (var outbox in outboxes)
                 work ??= await outbox.FindUnfinishedWorkAsync(cancellation).ConfigureAwait(false);
             if (await MessageScheduler.WakeIfDueAsync(hosted).WaitAsync(cancellation).ConfigureAwait(false))

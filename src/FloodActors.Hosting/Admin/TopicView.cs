@@ -29,10 +29,10 @@ internal sealed record TopicView(int Total, long Untracked, IReadOnlyList<TopicJ
             var pattern = new SubscribedTopic(name, isPattern: true);
             patterns.Set(pattern.Name, pattern);
         }
-        foreach (var member in GroupRunner.All.Where(member => member.Flood.Actor.Equals(flood.Actor)))
+        foreach (var member in GroupRegistry.Of(flood))
         {
             if (member.Definition.Topic is { } topic)
-                RowOf(topic).Subscribers.Add(member.Telemetry.Statistics(member.Status.Lag, member.PassedOver));
+                RowOf(topic).Subscribers.Add(member.Statistics);
         }
         var hasAllTopicSubscriber = rows.ContainsKey("");
         foreach (var topic in traffic)

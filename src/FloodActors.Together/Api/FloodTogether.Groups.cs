@@ -128,8 +128,7 @@ public static partial class FloodTogether
     public static IReadOnlyList<GroupStatus> GetLocalGroups(this Flood flood)
     {
         ArgumentNullException.ThrowIfNull(flood);
-        return [
-            .. GroupRunner.All.Where(runner => runner.Flood.Actor.Equals(flood.Actor)).Select(runner => runner.Status)];
+        return [.. GroupRegistry.Of(flood).Select(runner => runner.Status)];
     }
 
     /// <summary>Returns the dead-letter queue of a consumer group. This node need not have a member.</summary>

@@ -43,6 +43,19 @@ internal static class InvalidRecords
     public static void Report(Flood flood, MessageUndecodable invalid) =>
         Report(flood, invalid.Message.Topic!, invalid.Message.Origin, invalid.Reason);
 
+    /// <summary>Processes a message of a reserved topic, or reports it if it is malformed.</summary>
+    public static void ProcessOrReport(Flood flood, FloodMessage message, Action process)
+    {
+        try
+        {
+            process();
+        }
+        catch (InvalidDataException e)
+        {
+            Report(flood, message.Topic!, message.Origin, e.Message);
+        }
+    }
+
     /// <summary>Returns the number of invalid records that a running flood has skipped in a topic.</summary>
     public static long CountOf(Flood flood, string topic) =>
         Counts.GetValueOrDefault(flood)?.GetValueOrDefault(topic) ?? 0;

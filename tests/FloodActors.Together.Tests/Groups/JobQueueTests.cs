@@ -114,7 +114,7 @@ public sealed class JobQueueTests(ITestOutputHelper output) : InFolder
             await Eventually.Holds(() => _handled.Count == 20 && consumer.Status.Lag == 0, "the jobs are handled");
             // Starting 17,400 nodes would take too long, so the test supplies their completions.
             var completed = new WorkCompleted([.. Enumerable.Range(1, 17_400).Select(i => new MessageId((ulong)i, 1))]);
-            GroupRunner.Find(node.Flood, "orders/billing")!.Enter(member =>
+            GroupRegistry.Find(node.Flood, "orders/billing")!.Enter(member =>
             {
                 member.OnRecord(new Member(2, "two"), completed, member.Head, isFromThisStore: true);
                 member.Leave();

@@ -33,7 +33,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
 
     public async Task<IReadOnlyList<string>> FindMembersAsync()
     {
-        if (GroupRunner.Find(flood, _id)?.Status.State is not (null or GroupState.Stopped))
+        if (GroupRegistry.Find(flood, _id)?.Status.State is not (null or GroupState.Stopped))
             return [PresenceService.NameOf(flood)];
         // A node that has just started knows no members yet. Its peers may also have gone for good, so limit the wait.
         using var timeout = new CancellationTokenSource(flood.Settings.PeerTimeout);
@@ -68,7 +68,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
 
     public async Task DiscardAsync(IReadOnlyCollection<MessageId> ids)
     {
-        GroupRunner.Find(flood, _id)?.Enter(member =>
+        GroupRegistry.Find(flood, _id)?.Enter(member =>
         {
             if (member is { HasJoined: true, IsStopped: false }) member.DiscardDeadLetters(ids);
         });
@@ -98,7 +98,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
     public async Task SynchronizeStoreAsync()
     {
         await ReplicateDiscardsAsync().ConfigureAwait(false);
-        if (GroupRunner.Find(flood, _id) is not null || !await flood.IsGroupAsync(group, topic).ConfigureAwait(false))
+        if (GroupRegistry.Find(flood, _id) is not null || !await flood.IsGroupAsync(group, topic).ConfigureAwait(false))
             return;
         var state = await LoadAsync().ConfigureAwait(false);
         var isRequested = await flood.SetAsidePositionsAsync(group, topic).ConfigureAwait(false);

@@ -72,7 +72,7 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
     private bool TryEnterMember(Action<GroupMemberStateMachine> action)
     {
         var isRunning = false;
-        GroupRunner.Find(flood, _id)?.Enter(member =>
+        GroupRegistry.Find(flood, _id)?.Enter(member =>
         {
             isRunning = member is { HasJoined: true, IsStopped: false };
             if (isRunning) action(member);

@@ -26,7 +26,7 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
         {
             await flood.WaitForInitialSyncAsync("a group command", timeout.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            await GroupRunner.WhenCreatedAsync(flood).WaitAsync(timeout.Token)
+            await GroupRegistry.WhenCreatedAsync(flood).WaitAsync(timeout.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
         var known = await flood.GetGroupsAsync().ConfigureAwait(false);
@@ -70,7 +70,7 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
         await WriteAsync(hash, new GroupValueDto(name) { Topic = group.Topic, Pause = pause }).ConfigureAwait(false);
         var (id, expected) = (GroupDefinition.IdOf(group.Topic, name), pause?.Since.ToUnixTimeMilliseconds() ?? 0);
         // A local member that is still joining has no advertisement, but its status must show the change.
-        GroupRunner.Find(flood, id)?.PassValues();
+        GroupRegistry.Find(flood, id)?.PassValues();
         var members = await AwaitMembersAsync(id, IsBehind).ConfigureAwait(false);
         var unreachable = (await NonMemberGroupSnapshot.LoadAsync(flood, hash).ConfigureAwait(false))
             .SelectMany(state => state.Checkpoints).Where(one => one.State != (int)GroupState.Stopped)

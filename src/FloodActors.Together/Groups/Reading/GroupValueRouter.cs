@@ -8,7 +8,7 @@ namespace FloodActors.Together.Groups;
 /// <summary>
 /// Routes a node's checkpoints, dead letters, mirrors and votes to the member of their group, and measures the space
 /// that the dead letters and mirrors of all groups take. A value is queued in the same step in which the node accepts
-/// it, so a member that has emptied its <see cref="Inbox"/> knows every value of a completed sync.
+/// it, so a member that has taken its <see cref="UnreadValues"/> knows every value of a completed sync.
 /// </summary>
 internal sealed class GroupValueRouter
 {
@@ -17,7 +17,7 @@ internal sealed class GroupValueRouter
 
     private static readonly byte[] VoteTopic = Encoding.UTF8.GetBytes(VoteRecord.Topic);
 
-    private readonly ConcurrentDictionary<string, Inbox> _inboxes = new(); // by each of Inbox.Names
+    private readonly ConcurrentDictionary<string, UnreadValues> _members = new(); // by each of their Names
     private readonly Dictionary<string, int> _sizes = []; // by key; a tombstone removes the entry
     private long _bytes;
 
@@ -30,19 +30,19 @@ internal sealed class GroupValueRouter
         lock (_sizes) return _sizes.ContainsKey(key) || (_sizes.Count < maxCount && _bytes + size <= maxBytes);
     }
 
-    /// <summary>Creates a member's inbox, with the group's current values. Runs in the node's actor.</summary>
-    public Inbox Subscribe(Node node, GroupDefinition group)
+    /// <summary>Registers a member, and queues the group's current values. Runs in the node's actor.</summary>
+    public UnreadValues Subscribe(Node node, GroupDefinition group)
     {
-        var (inbox, log) = (new Inbox(this, group), LogRouter.Of(node));
-        foreach (var name in inbox.Names) _inboxes[name] = inbox;
+        var (unread, log) = (new UnreadValues(this, group), LogRouter.Of(node));
+        foreach (var name in unread.Names) _members[name] = unread;
         var hash = Encoding.UTF8.GetBytes(group.KeyHash);
         // The first member routes the values of all groups, to measure them.
         foreach (var value in node.State.Keys.Latest(GroupMessageDto.Topic))
             if (log.Values is null || MessageHeader.KeyOf(value.Header).IndexOf(hash) >= 0) Route(value);
         foreach (var vote in node.State.Keys.Latest(VoteRecord.Topic))
-            if (AddresseeOfVote(vote) == inbox) inbox.Add(vote);
+            if (AddresseeOfVote(vote) == unread) unread.Add(vote);
         log.Values = this;
-        return inbox;
+        return unread;
     }
 
     public void Route(FloodMessage value)
@@ -50,7 +50,7 @@ internal sealed class GroupValueRouter
         var topic = MessageHeader.TopicOf(value.Header);
         if (topic.SequenceEqual(VoteTopic)) AddresseeOfVote(value)?.Add(value);
         if (!topic.SequenceEqual(LogRouter.RecordTopic) || value.Key is not { } key) return;
-        _inboxes.GetValueOrDefault(ConsumerGroupKeyFormat.HashIn(key))?.Add(value);
+        _members.GetValueOrDefault(ConsumerGroupKeyFormat.HashIn(key))?.Add(value);
         if (!ConsumerGroupKeyFormat.IsDeadLetter(key) && ConsumerGroupKeyFormat.PostponedIn(key) is null) return;
         lock (_sizes)
         {
@@ -59,19 +59,19 @@ internal sealed class GroupValueRouter
         }
     }
 
-    private Inbox? AddresseeOfVote(FloodMessage vote)
+    private UnreadValues? AddresseeOfVote(FloodMessage vote)
     {
         if (vote.IsRemoval || vote.IsOwn) return null;
         // A vote that names no group goes to one member, which reports it as invalid.
         return GroupMessageCodec.NameIn(vote.Body.Span) is { } name
-            ? _inboxes.GetValueOrDefault(name) : _inboxes.FirstOrDefault().Value;
+            ? _members.GetValueOrDefault(name) : _members.FirstOrDefault().Value;
     }
 
     /// <summary>
     /// The values that one member has yet to read. It holds only the latest value of each key. Each member has its own
-    /// inbox, because application code can block a member, and must not delay the votes of other groups.
+    /// instance, because application code can block a member, and must not delay the votes of other groups.
     /// </summary>
-    internal sealed class Inbox(GroupValueRouter router, GroupDefinition group) : IAsyncDisposable
+    internal sealed class UnreadValues(GroupValueRouter router, GroupDefinition group) : IAsyncDisposable
     {
         private readonly Channel<bool> _signal = Channel.CreateBounded<bool>(1);
         private readonly Dictionary<(string? Topic, string? Key), FloodMessage> _values = [];
@@ -100,7 +100,7 @@ internal sealed class GroupValueRouter
 
         public ValueTask DisposeAsync()
         {
-            foreach (var name in Names) router._inboxes.TryRemove(new(name, this));
+            foreach (var name in Names) router._members.TryRemove(new(name, this));
             return default;
         }
     }

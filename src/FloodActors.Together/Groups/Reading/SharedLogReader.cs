@@ -62,7 +62,7 @@ internal sealed class SharedLogReader(Flood flood)
     {
         var deadline = Environment.TickCount64 + Patience.TotalMilliseconds;
         do await Task.Delay(GatherIntervalMs).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
-        while (GroupRunner.IsAnyStarting(flood) && Environment.TickCount64 < deadline);
+        while (GroupRegistry.IsAnyStarting(flood) && Environment.TickCount64 < deadline);
         lock (_gate) _gathering = null;
         await Task.WhenAll(SplitIntoPasses(requests).Select(RunAsync)).ConfigureAwait(false);
     }

@@ -32,9 +32,8 @@ internal static class RetryingJobResponder
 
     private static async Task<RetryingAnswer> AnswerAsync(Flood flood, RetryingQuestion question)
     {
-        var members = GroupRunner.All
-            .Where(one => one.Flood.Actor.Equals(flood.Actor)
-                && question.Selects(one.Definition.Topic, one.Definition.Name))
+        var members = GroupRegistry.Of(flood)
+            .Where(one => question.Selects(one.Definition.Topic, one.Definition.Name))
             .Select(one => (Runner: one, Found: one.FindRetrying())).ToList();
         var all = members.SelectMany(member => member.Found.Items, (member, job) => (member.Runner, Job: job))
             .Where(one => question.Id is null || one.Job.Item.Id.ToString() == question.Id)

@@ -1,106 +1,81 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
-using Akka.Event;
-using FloodActors.Storage;
+using FloodActors.Subscriptions;
 using FloodActors.Together.Presence;
+using FloodActors.Together.Recurring;
 
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Connects the <see cref="GroupMemberStateMachine"/> of a consumer group to a running node. The runner feeds it log
-/// entries, keyed values, the reachable members and the time, and performs the side effects that it requests. The
-/// runner makes no decisions.
+/// One member of a consumer group or singleton task on a running node. The runner assembles the member's parts, starts
+/// them and ends them. The readers pass their inputs through the <see cref="MemberGate"/> to the
+/// <see cref="GroupMemberStateMachine"/>, whose requests the <see cref="GroupDriver"/> carries out.
 /// </summary>
-internal sealed partial class GroupRunner
+internal sealed class GroupRunner
 {
     /// <summary>A member reads ahead with at most a tenth of the memory that the process may use.</summary>
     private const int ReadAheadHeapDivisor = 10;
 
-    /// <summary>
-    /// The creation task of each node's member of each group. An entry reserves the group from the start of the
-    /// creation. If the creation fails, its entry is removed first and its task is then cancelled.
-    /// </summary>
-    private static readonly ConcurrentDictionary<(IActorRef Flood, string Group), Task<GroupRunner>> Running = new();
+    private const int ReadPollMs = 5;
 
-    private static readonly HandlerThreadPool Handlers = new("flood group handler");
-
-    /// <summary>Cancellations have their own threads, so that they do not queue behind starting handlers.</summary>
-    private static readonly HandlerThreadPool Cancellations = new("flood group cancellation");
-
-    private readonly Lock _gate = new();
-    private readonly Task<GroupRunner> _creation;
-    private readonly Flood _flood;
-    private readonly GroupDefinition _definition;
     private readonly GroupHandler _handler;
     private readonly PresenceService _presence;
-    private readonly Member _self;
-    private readonly GroupMemberStateMachine _member;
-    private readonly EscapingLogger _log;
+    private readonly Action _unregister;
+    private readonly MemberGate _gate;
+    private readonly MemberLogReader _reader;
+    private readonly MemberValueReader _values;
+    private readonly GroupRecordWriter _writer;
+    private readonly HandlerCallExecutor _calls;
     private readonly MessageCopyStore _copies;
-    private readonly NameConflictDetector _nameConflicts;
-    private readonly Timer _timer;
-    private readonly List<IAsyncDisposable> _subscriptions = [];
-    private readonly TaskCompletionSource _hasReadLog = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _joined = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly TaskCompletionSource _drained = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private readonly CancellationTokenSource _ended = new();
-    private Task _lifetime = Task.CompletedTask;
-    private long _timerDueAt = long.MaxValue;
-    private volatile GroupStatus? _finalStatus;
+    private readonly GroupDriver _driver;
+    private IAsyncDisposable? _topicRegistration;
     private volatile bool _hasActorStopped;
 
     private GroupRunner(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
-        PresenceService presence, ulong memberId, Task<GroupRunner> creation)
+        PresenceService presence, ulong memberId, Action unregister)
     {
-        (_flood, _definition, _handler, _presence, _creation) = (flood, definition, handler, presence, creation);
-        _testClock = flood.TestClock;
-        _self = new Member(memberId, presence.Present[0].Name);
-        _member = new GroupMemberStateMachine(_self, definition, policy, timeouts, this, Environment.TickCount64);
-        var system = BackgroundWork.SystemOf(flood);
-        _log = EscapingLogger.For(
-            system, typeof(GroupRunner), $"{(definition.IsSingleton ? "singleton" : "group")} {definition.Id}");
-        (_records, _values) = (GroupMessageDto.TopicOf(flood), GroupValueDto.TopicOf(flood));
-        _votes = flood.Topic(VoteRecord.Topic, VoteJsonContext.Default.VoteRecord);
-        _orderedStarts = policy.CallsQueueInMailbox ? new() : null;
-        _copies = new MessageCopyStore(flood, definition, handler, _log, Enter);
-        _nameConflicts = new(definition, presence.Present[0].Application, [.. handler.Classes], _log);
-        _timer = new Timer(_ => OnTimer());
-        // Ignore a dispatcher that the application has chosen for its callbacks, which could block the member.
-        _readSignal = new ReadLoopSignal(system.Dispatchers.Lookup(new FloodSettings().ListenerDispatcher));
-        Telemetry = new GroupTelemetry(flood, definition, _member);
-        handler.OnStarting(definition.Name, _log);
+        (Flood, Definition, _handler, _presence, _unregister) = (flood, definition, handler, presence, unregister);
+        var self = new Member(memberId, presence.Present[0].Name);
+        var log = EscapingLogger.For(
+            BackgroundWork.SystemOf(flood), typeof(GroupRunner),
+            $"{(definition.IsSingleton ? "singleton" : "group")} {definition.Id}");
+        var conflicts = new NameConflictDetector(
+            definition, presence.Present[0].Application, [.. handler.Classes], log);
+        Telemetry = new GroupTelemetry(flood, definition);
+        _gate = new MemberGate(definition, log) { TestDelays = flood.TestClock is { } clock ? new(clock) : null };
+        _copies = new MessageCopyStore(flood, definition, handler, log, _gate.Enter);
+        _values = new MemberValueReader(flood, definition, _gate, conflicts);
+        _reader = new MemberLogReader(flood, definition, handler.StartFrom, _gate, _values, _copies, Telemetry, log);
+        _writer = new GroupRecordWriter(flood, _gate, log);
+        _calls = new HandlerCallExecutor(flood, definition, policy, handler, _gate, _reader, Telemetry, log);
+        _driver = new GroupDriver(
+            flood, definition, self, handler, presence, _gate, _writer.Queue, _reader, _calls, _copies, conflicts,
+            Telemetry, log);
+        _gate.Open(
+            new GroupMemberStateMachine(self, definition, policy, timeouts, _driver, Environment.TickCount64),
+            _writer.Queue);
+        handler.OnStarting(definition.Name, log);
     }
 
-    public static IEnumerable<GroupRunner> All => Running.Values.Select(IfCreated).OfType<GroupRunner>();
+    public Flood Flood { get; }
 
-    public Flood Flood => _flood;
-
-    public GroupDefinition Definition => _definition;
+    public GroupDefinition Definition { get; }
 
     public GroupTelemetry Telemetry { get; }
 
-    public GroupStatus Status
-    {
-        get
-        {
-            lock (_gate) return _finalStatus ?? _member.Status;
-        }
-    }
+    /// <summary>Completes when the member and its loops have ended.</summary>
+    public Task Lifetime { get; private set; } = Task.CompletedTask;
 
-    /// <inheritdoc cref="MemberTypePolicy.PassedOver"/>
-    public long PassedOver => _member.PassedOver;
+    /// <inheritdoc cref="GroupHandler.Actor"/>
+    public IActorRef? Actor => _handler.Actor;
 
-    public static GroupRunner? Find(Flood flood, string groupId) =>
-        IfCreated(Running.GetValueOrDefault((flood.Actor, groupId)));
+    public GroupStatus Status => _gate.Status;
 
-    /// <summary>Whether a member of this node is being created, and will soon ask for the log.</summary>
-    public static bool IsAnyStarting(Flood flood) =>
-        Running.Any(entry => !entry.Value.IsCompleted && entry.Key.Flood.Equals(flood.Actor));
+    /// <inheritdoc cref="MemberValueReader.JobStatus"/>
+    public RecurringJobStatus? JobStatus => _values.JobStatus;
 
-    /// <summary>Completes when the members that this node is creating have been created or have failed.</summary>
-    public static Task WhenCreatedAsync(Flood flood) => Task.WhenAll(
-        Running.Where(entry => entry.Key.Flood.Equals(flood.Actor)).Select(entry => Task.WhenAny(entry.Value)));
+    public SubscriberStatistics Statistics =>
+        new(Definition.Name, "group", _gate.Member.Handled, _gate.Member.Failed, Status.Lag, _gate.Member.PassedOver);
 
     /// <summary>Starts a group member on this node. The task completes when the member has joined.</summary>
     public static async Task<GroupRunner> StartAsync(
@@ -117,46 +92,16 @@ internal sealed partial class GroupRunner
             ReadAheadBytes = Math.Min(
                 GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / ReadAheadHeapDivisor, GroupTimeouts.MaxReadAheadBytes),
         };
-        var key = (Flood: flood.Actor, Group: definition.Id);
-        var creation = new TaskCompletionSource<GroupRunner>(TaskCreationOptions.RunContinuationsAsynchronously);
-        while (!Running.TryAdd(key, creation.Task))
-        {
-            if (handler.Actor is { } actor && await WaitForStoppingActorAsync(key, actor, cancellation)
-                .ConfigureAwait(false)) continue;
-            var holder = IfCreated(Running.GetValueOrDefault(key))?._handler.Actor;
-            throw new InvalidOperationException(
-                $"This node already has a member of '{definition.Id}'{(holder is null ? "" : $" ({holder.Path})")}: "
-                + $"dispose of it first, or use another name for {handler.Actor?.Path.ToString() ?? "this handler"}.");
-        }
-        GroupRunner runner;
-        try
-        {
-            var memberId = Member.NewId();
-            AnnounceTypes(flood, definition, memberId, handler.Types);
-            Task<GroupRunner> creating;
-            // Timers and loops would otherwise keep the caller's AsyncLocal values and trace for their whole life.
-            using (ExecutionContext.SuppressFlow())
-                creating = Task.Run(
-                    () => CreateAsync(flood, definition, policy, timeouts, handler, memberId, creation.Task),
-                    CancellationToken.None);
-            // The caller's token does not end this wait, because a runner that is created later would have no owner.
-            runner = await creating.ConfigureAwait(false);
-        }
-        catch
-        {
-            Running.TryRemove(new(key, creation.Task));
-            creation.SetCanceled(CancellationToken.None);
-            throw;
-        }
-        creation.SetResult(runner);
+        var runner = await GroupRegistry.AddAsync(flood, definition.Id, handler.Actor, Create, cancellation)
+            .ConfigureAwait(false);
         flood.LeaveGroups ??= LeaveGroupsOf(flood);
         try
         {
             var waiter = $"the member of '{definition.Id}'";
             // The time for reading the node's own log is no wait for peers, and the reader logs its progress.
-            await flood.AwaitPeersAsync(Reached(runner._hasReadLog), waiter).ConfigureAwait(false);
-            await flood.AwaitInitialSyncAsync(Reached(runner._joined), waiter).ConfigureAwait(false);
-            if (runner._joined.Task.IsCompleted || runner._hasActorStopped) return runner;
+            await flood.AwaitPeersAsync(Reached(runner._reader.HasReadLog), waiter).ConfigureAwait(false);
+            await flood.AwaitInitialSyncAsync(Reached(runner._gate.Joined), waiter).ConfigureAwait(false);
+            if (runner._gate.Joined.IsCompleted || runner._hasActorStopped) return runner;
             throw new ObjectDisposedException(
                 nameof(Flood), $"The flood ended before this node had joined '{definition.Id}'.");
         }
@@ -166,7 +111,18 @@ internal sealed partial class GroupRunner
             throw;
         }
 
-        Task Reached(TaskCompletionSource stage) => Task.WhenAny(stage.Task, runner._lifetime).WaitAsync(cancellation);
+        Task Reached(Task stage) => Task.WhenAny(stage, runner.Lifetime).WaitAsync(cancellation);
+
+        Task<GroupRunner> Create(Action unregister)
+        {
+            var memberId = Member.NewId();
+            AnnounceTypes(flood, definition, memberId, handler.Types);
+            // Timers and loops would otherwise keep the caller's AsyncLocal values and trace for their whole life.
+            using (ExecutionContext.SuppressFlow())
+                return Task.Run(
+                    () => CreateAsync(flood, definition, policy, timeouts, handler, memberId, unregister),
+                    CancellationToken.None);
+        }
     }
 
     /// <summary>
@@ -178,9 +134,9 @@ internal sealed partial class GroupRunner
     {
         Enter(member => member.Leave());
         // A handler that stops its own member must not wait here, because the stop waits for that handler.
-        if (IsInsideHandler) return;
-        await using (deadline.Register(OnDeadline).ConfigureAwait(false)) await _lifetime.ConfigureAwait(false);
-        Unregister();
+        if (_calls.IsInsideHandler) return;
+        await using (deadline.Register(OnDeadline).ConfigureAwait(false)) await Lifetime.ConfigureAwait(false);
+        _unregister();
 
         void OnDeadline()
         {
@@ -196,54 +152,52 @@ internal sealed partial class GroupRunner
         await StopAsync(abandons, deadline.Token).ConfigureAwait(false);
     }
 
-    /// <summary>
-    /// Passes an input to the member's state machine under the lock, appends the resulting records and schedules the
-    /// next tick. Does nothing once the runner has ended.
-    /// </summary>
-    public void Enter(Action<GroupMemberStateMachine>? input)
+    /// <inheritdoc cref="MemberGate.Enter"/>
+    public void Enter(Action<GroupMemberStateMachine>? input) => _gate.Enter(input);
+
+    /// <inheritdoc cref="MemberValueReader.PassValues"/>
+    public void PassValues() => _values.PassValues();
+
+    /// <inheritdoc cref="GroupMemberStateMachine.FindRetrying"/>
+    public (List<RetryingItem> Items, int Partitions) FindRetrying()
     {
-        lock (_gate)
+        lock (_gate.Lock) return _gate.IsClosed ? ([], 0) : _gate.Member.FindRetrying();
+    }
+
+    /// <summary>Returns a queued message without prefetching others; null if the store has lost it.</summary>
+    public async Task<FloodMessage?> PeekAsync(WorkItem item) =>
+        item.Payload as FloodMessage ?? await _copies.ReadAsync(item).ConfigureAwait(false);
+
+    /// <summary>Returns the status once the member has read every message that its node has now.</summary>
+    /// <exception cref="InvalidOperationException">The member has stopped.</exception>
+    public async Task<GroupStatus> GetCurrentStatusAsync(CancellationToken cancellation)
+    {
+        var end = await Flood.Invoke(node => node.State.Log.Next).ConfigureAwait(false);
+        while (true)
         {
-            if (_finalStatus is not null) return;
-            try
+            lock (_gate.Lock)
             {
-                var now = Environment.TickCount64;
-                _member.Advance(now);
-                input?.Invoke(_member);
-                ExpediteByTestClock();
-                _member.Tick();
-                SendUnsent();
-                if (_member.HasJoined) _joined.TrySetResult();
-                if (_member.IsStopped) _drained.TrySetResult();
-                var delay = _unsent.Count > 0 ? SendRetryMs : _member.NextTickInMs;
-                if (now + delay >= _timerDueAt) return;
-                _timerDueAt = now + delay;
-                _timer.Change(delay, Timeout.Infinite);
+                if (_gate.IsClosed)
+                    throw new InvalidOperationException($"This node's member of '{Definition.Id}' has stopped.");
+                if (_gate.Member.Head >= end) return _gate.Member.Status;
             }
-            catch (Exception e) when (e is not OutOfMemoryException)
-            {
-                Fail(e);
-            }
+            _reader.Wake();
+            await Task.Delay(ReadPollMs, cancellation).ConfigureAwait(false);
         }
     }
 
-    /// <summary>
-    /// If this node's member of a group belongs to an actor that is stopping, waits until that member has left. Returns
-    /// false if the member stays.
-    /// </summary>
-    private static async Task<bool> WaitForStoppingActorAsync(
-        (IActorRef Flood, string Group) key, IActorRef successor, CancellationToken cancellation)
+    /// <summary>Whether the member has read the log up to a position, and has no work within a horizon.</summary>
+    public bool IsIdle(long end, TimeSpan horizon)
     {
-        if (!Running.TryGetValue(key, out var creation)) return true;
-        // WhenAny does not throw if the other member's creation fails, which leaves the group free for this caller.
-        await Task.WhenAny(creation).WaitAsync(cancellation).ConfigureAwait(false);
-        if (IfCreated(creation) is not { } holder) return true;
-        if (holder._handler.Actor is not { } actor || actor.Equals(successor)
-            || !await ActorStopDetector.IsStoppingAsync(actor).WaitAsync(cancellation).ConfigureAwait(false))
-            return false;
-        await holder._lifetime.WaitAsync(cancellation).ConfigureAwait(false);
-        holder.Unregister();
-        return true;
+        lock (_gate.Lock)
+        {
+            if (Definition.IsSingleton) return true;
+            // The test may have advanced its clock since the last tick.
+            Enter(null);
+            if (_gate.Member.Head >= end) return _gate.Member.IsIdleFor((long)horizon.TotalMilliseconds);
+        }
+        _reader.Wake();
+        return false;
     }
 
     /// <summary>
@@ -260,19 +214,16 @@ internal sealed partial class GroupRunner
         _ = GroupMessageDto.TopicOf(flood).Append(GroupMessageCodec.Encode(envelope, new TypesAnnounced(types)));
     }
 
-    private static GroupRunner? IfCreated(Task<GroupRunner>? creation) =>
-        creation is { IsCompletedSuccessfully: true } ? creation.Result : null;
-
     private static Func<Task> LeaveGroupsOf(Flood flood) => () => Task.WhenAll(
-        All.Where(runner => runner.Flood == flood)
+        GroupRegistry.All.Where(runner => runner.Flood == flood)
             .Select(runner => runner.StopAsync(abandons: true, CancellationToken.None)));
 
     private static async Task<GroupRunner> CreateAsync(
         Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupTimeouts timeouts, GroupHandler handler,
-        ulong memberId, Task<GroupRunner> creation)
+        ulong memberId, Action unregister)
     {
         var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
-        var runner = new GroupRunner(flood, definition, policy, timeouts, handler, presence, memberId, creation);
+        var runner = new GroupRunner(flood, definition, policy, timeouts, handler, presence, memberId, unregister);
         try
         {
             await runner.RecoverAsync().ConfigureAwait(false);
@@ -283,102 +234,74 @@ internal sealed partial class GroupRunner
             await runner.EndAsync().ConfigureAwait(false);
             throw;
         }
-        runner._lifetime = runner.LiveAsync();
+        runner.Lifetime = runner.LiveAsync();
         if (!definition.IsSingleton) RetryingJobResponder.Start(flood);
         return runner;
+    }
+
+    /// <summary>Restores what the previous member left in this node's store.</summary>
+    private async Task RecoverAsync()
+    {
+        await _reader.ResumeAsync().ConfigureAwait(false);
+        if (Definition.Topic is { } topic)
+        {
+            _topicRegistration = Flood.RegisterGroupMember(topic, Definition.Name, () => Status.Lag);
+            await _copies.RestorePostponedAsync(_gate.Member).ConfigureAwait(false);
+            // This call fails if a durable subscription on this node has the group's name, because the two would share
+            // one dead-letter table.
+            var refusal = await _driver.SetOffsetAsync(_gate.Member.Head).ConfigureAwait(false);
+            if (refusal is not null) throw new InvalidOperationException(refusal);
+            await _copies.RestoreAsync(_gate.Member).ConfigureAwait(false);
+        }
+        await _driver.AnnounceStartAsync().ConfigureAwait(false);
+    }
+
+    private async Task SubscribeAsync()
+    {
+        await _reader.SubscribeAsync().ConfigureAwait(false);
+        await _values.SubscribeAsync().ConfigureAwait(false);
+        if (Definition.Topic is { } topic) await _reader.SubscribeToNoticesAsync(topic).ConfigureAwait(false);
+    }
+
+    private async Task LiveAsync()
+    {
+        if (Actor is { } actor) _ = _gate.Guard(WatchActorAsync(actor));
+        Task[] loops =
+        [
+            _reader.RunAsync(), WatchPresenceAsync(), _copies.RunAsync(_gate.Ended), _copies.PollAsync(_gate.Ended),
+            _values.RunAsync(),
+        ];
+        var guarded = Task.WhenAll(loops.Select(_gate.Guard));
+        await Task.WhenAny(_gate.Stopped, Flood.Completion).ConfigureAwait(false);
+        if (!Flood.Completion.IsCompleted)
+        {
+            await Task.WhenAny(_writer.DrainAsync(_copies.DrainAsync()), Flood.Completion).ConfigureAwait(false);
+            await _gate.Guard(_driver.WithdrawAsync()).ConfigureAwait(false);
+        }
+        await EndAsync().ConfigureAwait(false);
+        await guarded.ConfigureAwait(false);
+        // A member that has failed stays listed, so that health checks report it.
+        if (Status.IsHealthy || Flood.Completion.IsCompleted) _unregister();
+    }
+
+    private async Task EndAsync()
+    {
+        lock (_gate.Lock)
+        {
+            _gate.Close();
+            _calls.CancelAll();
+        }
+        _handler.Dispose();
+        foreach (var part in (IAsyncDisposable?[])[_gate, _topicRegistration, _reader, _values])
+            if (part is not null) await part.DisposeAsync().ConfigureAwait(false);
     }
 
     /// <summary>Leaves the group when an actor stops, without waiting for the replies that will not come.</summary>
     private async Task WatchActorAsync(IActorRef actor)
     {
-        await actor.WatchAsync(_ended.Token).ConfigureAwait(false);
+        await actor.WatchAsync(_gate.Ended).ConfigureAwait(false);
         _hasActorStopped = true;
         Enter(member => member.CancelCalls(abandons: true));
-    }
-
-    private async Task LiveAsync()
-    {
-        if (_handler.Actor is { } actor) _ = Guard(WatchActorAsync(actor));
-        var loops = Task.WhenAll(
-            Guard(ReadLoopAsync()), Guard(WatchPresenceAsync()), Guard(_copies.RunAsync(_ended.Token)),
-            Guard(_copies.PollAsync(_ended.Token)), Guard(WatchValuesAsync()));
-        await Task.WhenAny(_drained.Task, _flood.Completion).ConfigureAwait(false);
-        if (!_flood.Completion.IsCompleted)
-        {
-            await Task.WhenAny(FlushOutputsAsync(), _flood.Completion).ConfigureAwait(false);
-            await Guard(_presence.PublishAsync(WithoutSelf)).ConfigureAwait(false);
-        }
-        await EndAsync().ConfigureAwait(false);
-        await loops.ConfigureAwait(false);
-        // A member that has failed stays listed, so that health checks report it.
-        if (_finalStatus!.IsHealthy || _flood.Completion.IsCompleted) Unregister();
-    }
-
-    /// <summary>Removes this runner's entry from <see cref="Running"/>, but never the entry of a successor.</summary>
-    private void Unregister() => Running.TryRemove(new((_flood.Actor, _definition.Id), _creation));
-
-    private async Task EndAsync()
-    {
-        lock (_gate)
-        {
-            _finalStatus ??= _member.Status with { State = GroupState.Stopped, Problems = [] };
-            foreach (var call in _running) Cancellations.Post(() => Cancel(call));
-        }
-        _handler.Dispose();
-        await _ended.CancelAsync().ConfigureAwait(false);
-        _readSignal.Dispose();
-        await _timer.DisposeAsync().ConfigureAwait(false);
-        foreach (var subscription in _subscriptions) await subscription.DisposeAsync().ConfigureAwait(false);
-    }
-
-    private void OnTimer() => Enter(_ => _timerDueAt = long.MaxValue);
-
-    /// <summary>
-    /// Fires a call's token on a dedicated thread. <c>CancelAsync</c> would run its callbacks on the thread pool.
-    /// </summary>
-    private void Cancel(MessageHandlerInvocation call)
-    {
-        try
-        {
-            ((CancellationTokenSource)call.DriverState!).Cancel();
-        }
-        catch (AggregateException e)
-        {
-            _log.Error(e, "A callback on a handler's cancellation token has thrown an exception");
-        }
-    }
-
-    /// <summary>
-    /// Observes a background task. An unexpected exception stops the member, so that others take over.
-    /// </summary>
-    private async Task Guard(Task task)
-    {
-        try
-        {
-            await task.ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is OperationCanceledException or ObjectDisposedException)
-        {
-            // The runner or the flood has ended.
-        }
-        catch (Exception e) when (e is not OutOfMemoryException)
-        {
-            lock (_gate) Fail(e);
-        }
-    }
-
-    private void Fail(Exception error)
-    {
-        if (_finalStatus is not null) return;
-        _log.Error(error, "This member has stopped because of an internal error; the other members take over its work");
-        var cause = UntrustedTextSanitizer.EscapeMessage(DeadLetterReason.Describe(error));
-        _finalStatus = new GroupStatus(_definition.Name, _definition.Topic)
-        {
-            IsLocal = true, State = GroupState.Stopped,
-            Problems = [$"This member has stopped because of an internal error: {cause} Restart the process."],
-        };
-        _unsent.Clear();
-        _drained.TrySetResult();
     }
 
     private async Task WatchPresenceAsync()
@@ -391,7 +314,7 @@ internal sealed partial class GroupRunner
             {
                 foreach (var one in node.Shares)
                 {
-                    if (one.Name != _definition.Id) continue;
+                    if (one.Name != Definition.Id) continue;
                     members.Add(new(new Member(one.Id, node.Name), one.Rule, one.IsAtWork, one.IsPaused)
                     {
                         Application = node.Application, MayBeStale = !_presence.IsFromLinkedProcess(node),
@@ -402,13 +325,10 @@ internal sealed partial class GroupRunner
                 members, _presence.KnowsNode, _presence.Nodes.Any(node => node.Since is null));
             // Most changes concern other groups.
             var isSame = previous?.HasSilentNodes == snapshot.HasSilentNodes && previous.Members.SequenceEqual(members);
-            lock (_gate)
-                if (!isSame || _member.HasMembersBeyondPresence) Enter(member => member.OnPresence(snapshot));
+            lock (_gate.Lock)
+                if (!isSame || _gate.Member.HasMembersBeyondPresence) Enter(member => member.OnPresence(snapshot));
             previous = snapshot;
-            await changed.WaitAsync(_ended.Token).ConfigureAwait(false);
+            await changed.WaitAsync(_gate.Ended).ConfigureAwait(false);
         }
     }
-
-    private NodeAdvertisement WithoutSelf(NodeAdvertisement own) =>
-        own with { Shares = [.. own.Shares.Where(membership => membership.Id != _self.Id)] };
 }

@@ -1,11 +1,10 @@
 using System.Diagnostics.Metrics;
 using FloodActors.Diagnostics;
-using FloodActors.Subscriptions;
 
 namespace FloodActors.Together.Groups;
 
 /// <summary>The metrics and spans of one member. They use the library's meter and activity source.</summary>
-internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition, GroupMemberStateMachine machine)
+internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
 {
     private static readonly Meter Meter = new(FloodDiagnostics.MeterName);
 
@@ -30,12 +29,12 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition, Gr
     {
         Meter.CreateObservableCounter(
             "flood.group.calls",
-            () => GroupRunner.All.SelectMany(runner => Outcomes.Select((outcome, i) => new Measurement<long>(
+            () => GroupRegistry.All.SelectMany(runner => Outcomes.Select((outcome, i) => new Measurement<long>(
                 runner.Telemetry._calls[i], [.. runner.Telemetry._tags, new("outcome", outcome)]))),
             "{call}", "Handler calls that have ended, by outcome.");
         Meter.CreateObservableGauge(
             "flood.recurring.overdue",
-            () => from runner in GroupRunner.All
+            () => from runner in GroupRegistry.All
                 let job = runner.JobStatus
                 where job is not null
                 select new Measurement<long>((long)job.Overdue.TotalSeconds, runner.Telemetry._tags),
@@ -86,9 +85,6 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition, Gr
         Interlocked.Increment(ref _calls[Array.IndexOf(Outcomes, name)]);
     }
 
-    public SubscriberStatistics Statistics(long lag, long passedOver) =>
-        new(definition.Name, "group", machine.Handled, machine.Failed, lag, passedOver);
-
     public void OnDeadLettered() => Interlocked.Increment(ref _deadLettered);
 
     public void OnKeyedValue() => Interlocked.Increment(ref _keyedValues);
@@ -96,12 +92,12 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition, Gr
     private static void Counter(string name, string description, Func<GroupTelemetry, long> read) =>
         Meter.CreateObservableCounter(
             $"flood.group.{name}",
-            () => GroupRunner.All.Select(one => new Measurement<long>(read(one.Telemetry), one.Telemetry._tags)),
+            () => GroupRegistry.All.Select(one => new Measurement<long>(read(one.Telemetry), one.Telemetry._tags)),
             "{message}", description);
 
     private static void Gauge(string name, string unit, string description, Func<GroupStatus, long> read) =>
         Meter.CreateObservableGauge(
             $"flood.group.{name}",
-            () => GroupRunner.All.Select(runner => new Measurement<long>(read(runner.Status), runner.Telemetry._tags)),
+            () => GroupRegistry.All.Select(one => new Measurement<long>(read(one.Status), one.Telemetry._tags)),
             unit, description);
 }

@@ -67,10 +67,10 @@ internal sealed partial class GroupMemberStateMachine
         _intake = new UnfinishedMessageLoader(_context, TryDismiss);
         _failures = new HandlerCircuitBreaker(_context, _attempts);
         _singleton = new SingletonFailureTracker(_context, _failures);
-        var decider = new RetryOrDeadLetterDecider(_context, _progress, _deadLetters, _attempts, _failures);
-        _calls = new HandlerCallScheduler(_context, _coordinator, _attempts, _failures, decider);
+        var lifecycle = new AttemptLifecycle(_context, _progress, _deadLetters, _attempts, _failures);
+        _calls = new HandlerCallScheduler(_context, _coordinator, _attempts, _failures, lifecycle);
         _checkpoints = new CheckpointPublisher(_context, _progress, _detector);
-        Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _intake, decider);
+        Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _intake, lifecycle);
         _sharer = new WorkSharer(_context, _detector, _coordinator, _intake, _calls, _failures, _attempts, Postponed);
         _status = new GroupStatusReporter(
             _context, _detector, _coordinator, _intake, _calls, _failures, _deadLetters, Postponed, _singleton);

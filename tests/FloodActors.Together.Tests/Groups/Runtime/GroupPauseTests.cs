@@ -120,7 +120,7 @@ public sealed class GroupPauseTests : InFolder, IAsyncLifetime
             runner.Enter(member => member.OnPause(null));
         }
 
-        GroupRunner FindRunner() => GroupRunner.Find(_worker.Flood, GroupDefinition.IdOf(null, "report"))!;
+        GroupRunner FindRunner() => GroupRegistry.Find(_worker.Flood, GroupDefinition.IdOf(null, "report"))!;
     }
 
     [Fact]

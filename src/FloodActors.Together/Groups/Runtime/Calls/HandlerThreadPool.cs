@@ -23,6 +23,11 @@ internal sealed class HandlerThreadPool(string name)
     private int _idle;
     private bool _isWaking; // a thread is on its way to the queue
 
+    public static HandlerThreadPool Handlers { get; } = new("flood group handler");
+
+    /// <summary>Cancellations have their own threads, so that they do not queue behind starting handlers.</summary>
+    public static HandlerThreadPool Cancellations { get; } = new("flood group cancellation");
+
     public void Post(Action call)
     {
         lock (_queue)

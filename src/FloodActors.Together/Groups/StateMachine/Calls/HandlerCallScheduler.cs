@@ -1,11 +1,11 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Starts, times out and cancels handler calls. <see cref="RetryOrDeadLetterDecider"/> decides what their results mean.
+/// Decides when handler calls start, time out and are cancelled. <see cref="AttemptLifecycle"/> has the steps of each.
 /// </summary>
 internal sealed class HandlerCallScheduler(
     GroupContext context, GroupCoordinator coordinator, DeliveryAttemptTracker attempts, HandlerCircuitBreaker failures,
-    RetryOrDeadLetterDecider judge)
+    AttemptLifecycle lifecycle)
 {
     /// <summary>
     /// No more calls start once the abandoned calls (timed out but still running) reach this multiple of the
@@ -83,16 +83,15 @@ internal sealed class HandlerCallScheduler(
         while (HasRoom && !context.Types.IsYielding && NextReady() is { } item)
         {
             var history = attempts.Find(item.Id);
-            var runsAlone = history?.WasInterrupted == true;
-            if (runsAlone && _calls.Count > 0) break;
+            if (history?.WasInterrupted == true && _calls.Count > 0) break;
             Queues.MarkInFlight(item);
-            if (history is not null && judge.TryRefuse(item, history, out var retryAt))
+            if (history is not null && lifecycle.TryRefuse(item, history, out var retryAt))
             {
                 Release(item, retryAt);
                 continue;
             }
             if (failures.IsOpen) failures.OnProbe(item.IsRetry);
-            needsFlush |= Begin(item, history, runsAlone);
+            needsFlush |= Begin(item, history);
         }
         if (!needsFlush) return;
         var ticket = context.Records.Flush();
@@ -135,7 +134,7 @@ internal sealed class HandlerCallScheduler(
             return;
         }
         _abandoned--;
-        if (result.Outcome == HandlerCallOutcome.Succeeded) judge.OnLateSuccess(call);
+        if (result.Outcome == HandlerCallOutcome.Succeeded) lifecycle.OnLateSuccess(call);
     }
 
     /// <summary>Cancels all running calls, when the shutdown deadline has passed.</summary>
@@ -207,19 +206,13 @@ internal sealed class HandlerCallScheduler(
     /// <summary>
     /// Creates a call and starts it. Returns true if the start is deferred until the attempt record has been flushed.
     /// </summary>
-    private bool Begin(WorkItem item, AttemptHistory? history, bool runsAlone)
+    private bool Begin(WorkItem item, AttemptHistory? history)
     {
-        var isRecorded = runsAlone || attempts.TakeRecordedStart(item);
-        var call = new MessageHandlerInvocation(
-            item, (history?.Count ?? 0) + 1, coordinator.FencingTokenFor(item.Partition))
-        {
-            IsRecorded = isRecorded, RunsAlone = runsAlone, Sequence = ++_sequence, StartedAt = context.Now,
-        };
+        var call = lifecycle.Begin(item, history, coordinator.FencingTokenFor(item.Partition), ++_sequence);
         _calls.Add(call);
-        judge.OnStarting(call);
-        if (isRecorded) call.AwaitedFlush = 0;
+        if (call.IsRecorded) call.AwaitedFlush = 0;
         else Start(call);
-        return isRecorded;
+        return call.IsRecorded;
     }
 
     private void Start(MessageHandlerInvocation call)
@@ -247,7 +240,7 @@ internal sealed class HandlerCallScheduler(
     private void End(MessageHandlerInvocation call, HandlerCallResult result)
     {
         _calls.Remove(call);
-        Release(call.Item, judge.Judge(call, result));
+        Release(call.Item, lifecycle.End(call, result));
     }
 
     private void Release(WorkItem item, long? retryAt)

@@ -16,7 +16,7 @@ namespace FloodActors.Together.Groups;
 /// </remarks>
 internal sealed partial class PostponedMessageKeeper(
     GroupContext context, DeliveryAttemptTracker attempts, GroupDeadLetterTracker deadLetters,
-    UnfinishedMessageLoader intake, RetryOrDeadLetterDecider decider)
+    UnfinishedMessageLoader intake, AttemptLifecycle lifecycle)
 {
     private const long SweepIntervalMs = 1_000;
     private const long SaveRetryMs = 5_000;
@@ -216,7 +216,7 @@ internal sealed partial class PostponedMessageKeeper(
             var history = attempts.Find(item.Id);
             var dueUnixMs = Math.Max(blockedUntil, history?.Postponement?.RetryAtUnixMs ?? 0);
             if (mayDeadLetter && !first.IsClosed && OutlastsLog(item, dueUnixMs)
-                && decider.TryDeadLetter(item, NoRoomForCopy, history?.Count ?? 0, error: null, mayBeOutage: false))
+                && lifecycle.TryDeadLetter(item, NoRoomForCopy, history?.Count ?? 0, error: null, mayBeOutage: false))
                 continue;
             // After the first message has become a dead letter, the others no longer wait for it.
             item.DueUnixMs = Math.Max(first.IsClosed ? context.Driver.UnixTimeMs : item.DueUnixMs, dueUnixMs);

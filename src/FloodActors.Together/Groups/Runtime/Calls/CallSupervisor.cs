@@ -1,16 +1,18 @@
 namespace FloodActors.Together.Groups;
 
-/// <content>
+/// <summary>
 /// Supervises the running calls of all members on one dedicated thread. The members' timers and inputs use the thread
 /// pool, so an application that starves the pool would otherwise keep its calls running without a lease.
-/// </content>
-internal sealed partial class GroupRunner
+/// </summary>
+/// <param name="gate">The member that this instance supervises.</param>
+/// <param name="running">The member's running calls.</param>
+internal sealed class CallSupervisor(MemberGate gate, IReadOnlyCollection<MessageHandlerInvocation> running)
 {
     /// <summary>The interval is well below the second by which a voter's wait exceeds a lease.</summary>
     private const int SupervisionIntervalMs = 250;
 
     /// <summary>The members that await their next check. The thread ends when it finds none.</summary>
-    private static readonly List<GroupRunner> Supervised = [];
+    private static readonly List<CallSupervisor> Supervised = [];
 
     private static bool s_hasSupervisor;
     private bool _isSupervised;
@@ -20,7 +22,7 @@ internal sealed partial class GroupRunner
         while (true)
         {
             Thread.Sleep(SupervisionIntervalMs);
-            GroupRunner[] due;
+            CallSupervisor[] due;
             lock (Supervised)
             {
                 s_hasSupervisor = Supervised.Count > 0;
@@ -29,13 +31,14 @@ internal sealed partial class GroupRunner
                 Supervised.Clear();
             }
             // Wait for a locked member on another thread, because application code may block while it holds the lock.
-            foreach (var runner in due)
-                if (!runner.TrySupervise(0)) Cancellations.Post(() => runner.TrySupervise(Timeout.Infinite));
+            foreach (var member in due)
+                if (!member.TrySupervise(0))
+                    HandlerThreadPool.Cancellations.Post(() => member.TrySupervise(Timeout.Infinite));
         }
     }
 
-    /// <summary>Schedules the next check, unless one is pending. The caller holds the runner's lock.</summary>
-    private void RequestSupervision()
+    /// <summary>Schedules the next check, unless one is pending. The caller holds the member's lock.</summary>
+    public void RequestSupervision()
     {
         if (_isSupervised) return;
         _isSupervised = true;
@@ -48,24 +51,24 @@ internal sealed partial class GroupRunner
         }
     }
 
-    /// <summary>Checks the running calls. Returns false if the runner's lock was not free in time.</summary>
+    /// <summary>Checks the running calls. Returns false if the member's lock was not free in time.</summary>
     private bool TrySupervise(int lockTimeoutMs)
     {
-        if (!_gate.TryEnter(lockTimeoutMs)) return false;
+        if (!gate.Lock.TryEnter(lockTimeoutMs)) return false;
         try
         {
             _isSupervised = false;
-            if (_running.Count == 0 || _finalStatus is not null) return true;
-            _member.SuperviseCalls(Environment.TickCount64);
+            if (running.Count == 0 || gate.IsClosed) return true;
+            gate.Member.SuperviseCalls(Environment.TickCount64);
             RequestSupervision();
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            Fail(e);
+            gate.Fail(e);
         }
         finally
         {
-            _gate.Exit();
+            gate.Lock.Exit();
         }
         return true;
     }

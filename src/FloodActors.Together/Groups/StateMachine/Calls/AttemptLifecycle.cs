@@ -3,8 +3,21 @@ using FloodActors.Storage;
 
 namespace FloodActors.Together.Groups;
 
-/// <summary>Decides whether a message is finished, retried or dead-lettered after an attempt.</summary>
-internal sealed class RetryOrDeadLetterDecider(
+/// <summary>An attempt at a message, or a round of a singleton task, from its start to its outcome.</summary>
+/// <remarks>
+/// The <see cref="HandlerCallScheduler"/> chooses a message, and takes it through these steps:
+/// <list type="number">
+/// <item><see cref="TryRefuse"/> dead-letters or delays the message if its history allows no attempt now.</item>
+/// <item><see cref="Begin"/> creates the call. After a crash, the call waits until its record is durable.</item>
+/// <item>
+/// The driver runs the handler, until it returns or the scheduler gives it up. In production, that driver is
+/// <c>HandlerCallExecutor</c>, and a hosted handler class runs inside a <c>HandlerPipeline</c>.
+/// </item>
+/// <item><see cref="ResultOf"/> says what an exception of the handler means.</item>
+/// <item><see cref="End"/> finishes, postpones, retries or dead-letters the message.</item>
+/// </list>
+/// </remarks>
+internal sealed class AttemptLifecycle(
     GroupContext context, MessageOutcomeRecorder progress, GroupDeadLetterTracker deadLetters,
     DeliveryAttemptTracker attempts, HandlerCircuitBreaker failures)
 {
@@ -55,18 +68,34 @@ internal sealed class RetryOrDeadLetterDecider(
         return true;
     }
 
-    public void OnStarting(MessageHandlerInvocation call)
+    /// <summary>Creates a call, and records its start if a crash must count as an attempt.</summary>
+    public MessageHandlerInvocation Begin(WorkItem item, AttemptHistory? history, long fencingToken, long sequence)
     {
+        var runsAlone = history?.WasInterrupted == true;
+        var call = new MessageHandlerInvocation(item, (history?.Count ?? 0) + 1, fencingToken)
+        {
+            IsRecorded = runsAlone || attempts.TakeRecordedStart(item), RunsAlone = runsAlone, Sequence = sequence,
+            StartedAt = context.Now,
+        };
         if (Policy is { DeadLettersOnlyAfterSuccess: true, MaxAttempts: 1 }) call.SuccessesAtStart = failures.Successes;
-        if (!call.IsRecorded) return;
-        var history = attempts.GetOrAdd(call.Item.Id);
-        (history.Count, history.State) =
-            (call.Attempt, call.RunsAlone ? AttemptState.StartedAlone : AttemptState.Started);
-        attempts.Publish(call.Item.Id, history);
+        if (!call.IsRecorded) return call;
+        history = attempts.GetOrAdd(item.Id);
+        (history.Count, history.State) = (call.Attempt, runsAlone ? AttemptState.StartedAlone : AttemptState.Started);
+        attempts.Publish(item.Id, history);
+        return call;
     }
 
+    /// <summary>Classifies the exception of a handler. A singleton task has no message to dead-letter.</summary>
+    public static HandlerCallResult ResultOf(Exception error, bool hasMessage) => error switch
+    {
+        RetryAfterException retry => new(HandlerCallOutcome.Postponed, error, (long)retry.Delay.TotalMilliseconds),
+        DeadLetterException when hasMessage => new(HandlerCallOutcome.Rejected, error),
+        UnreadableMessageException or UndecodablePayloadException => new(HandlerCallOutcome.Unreadable, error),
+        _ => new(HandlerCallOutcome.Failed, error),
+    };
+
     /// <summary>Returns the time of the next attempt, or null if the message needs no delay.</summary>
-    public long? Judge(MessageHandlerInvocation call, HandlerCallResult result)
+    public long? End(MessageHandlerInvocation call, HandlerCallResult result)
     {
         var item = call.Item;
         if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
@@ -77,9 +106,13 @@ internal sealed class RetryOrDeadLetterDecider(
         if (result.Outcome == HandlerCallOutcome.Sibling) return OnSibling(item);
         if (result.Outcome == HandlerCallOutcome.StoreFailed || (call.IsCancelled && call.TimedOutAt is null))
             return OnInconclusive(call, result);
-        if (!result.CountsAsAttempt) return OnPostponed(call, result.RetryAfterMs);
+        return result.CountsAsAttempt ? OnFailure(call, result) : OnPostponed(call, result.RetryAfterMs);
+    }
 
-        var history = attempts.GetOrAdd(item.Id);
+    /// <summary>Spends an attempt, and then dead-letters the message or delays its next attempt.</summary>
+    private long? OnFailure(MessageHandlerInvocation call, HandlerCallResult result)
+    {
+        var (item, history) = (call.Item, attempts.GetOrAdd(call.Item.Id));
         var reason = ReasonOf(call, result);
         var lastError = DeadLetterReason.Describe(reason, result.Error);
         var isRequested = result.Outcome is HandlerCallOutcome.Postponed or HandlerCallOutcome.Rejected;

@@ -1,0 +1,140 @@
+using System.Diagnostics;
+using Akka.Event;
+using FloodActors.Storage;
+
+namespace FloodActors.Together.Groups;
+
+/// <summary>
+/// Runs a member's handler calls on dedicated threads, and cancels them. This is the step of an
+/// <see cref="AttemptLifecycle"/> that performs I/O.
+/// </summary>
+internal sealed class HandlerCallExecutor(
+    Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupHandler handler, MemberGate gate,
+    MemberLogReader reader, GroupTelemetry telemetry, ILoggingAdapter log)
+{
+    /// <summary>A call that reaches its thread this late asks the member whether it may still start.</summary>
+    private const long DelayedStartMs = 500;
+
+    private static readonly AsyncLocal<MessageHandlerInvocation?> CurrentCall = new();
+
+    // An actor's calls start one at a time, so that they reach its mailbox in order. Null for other handlers.
+    private readonly Queue<Action>? _orderedStarts = policy.CallsQueueInMailbox ? new() : null;
+    private readonly HashSet<MessageHandlerInvocation> _running = []; // guarded by the member's lock
+    private CallSupervisor? _supervisor;
+
+    /// <summary>Whether the caller runs inside one of this member's calls.</summary>
+    public bool IsInsideHandler
+    {
+        get
+        {
+            var current = CurrentCall.Value;
+            lock (gate.Lock)
+                return (_running.Count > 0 && handler.IsCurrent) || (current is not null && _running.Contains(current));
+        }
+    }
+
+    /// <summary>Starts a call. The caller holds the member's lock.</summary>
+    public void Start(MessageHandlerInvocation call)
+    {
+        call.DriverState = new CancellationTokenSource();
+        _running.Add(call);
+        if (_orderedStarts is null) HandlerThreadPool.Handlers.Post(() => Run(call));
+        else HandlerThreadPool.Handlers.PostInOrder(_orderedStarts, () => Run(call));
+        (_supervisor ??= new(gate, _running)).RequestSupervision();
+    }
+
+    /// <summary>Cancels a call. The caller holds the member's lock.</summary>
+    public void Cancel(MessageHandlerInvocation call)
+    {
+        PostCancellation(call);
+        // The member confirms a pause next, so the round's token must have fired by then. The handle is set before the
+        // token's callbacks run, so this never waits for the application's code.
+        if (definition.IsSingleton && gate.Member.Pause is not null) SourceOf(call).Token.WaitHandle.WaitOne();
+    }
+
+    /// <summary>Cancels the calls that outlive their member. The caller holds the member's lock.</summary>
+    public void CancelAll()
+    {
+        foreach (var call in _running) PostCancellation(call);
+    }
+
+    private static CancellationTokenSource SourceOf(MessageHandlerInvocation call) =>
+        (CancellationTokenSource)call.DriverState!;
+
+    /// <summary>Runs on a dedicated thread, without the member's lock.</summary>
+    private void Run(MessageHandlerInvocation call)
+    {
+        if (!gate.IsClosed) _ = gate.Guard(RunAsync(call));
+    }
+
+    private async Task RunAsync(MessageHandlerInvocation call)
+    {
+        var (cancellation, started) = (SourceOf(call).Token, Stopwatch.GetTimestamp());
+        HandlerCallResult result = default;
+        // Read a test's clock before the call, because the test may advance it as soon as the handler has run.
+        var testTime = gate.TestDelays?.Now;
+        try
+        {
+            // Block on reading the message instead of awaiting it. The handler then starts on this dedicated thread,
+            // and an actor handler receives its messages in order.
+            var message = definition.IsSingleton ? null
+                : call.Payload as FloodMessage ?? reader.ReadPayloadAsync(call.Item).GetAwaiter().GetResult();
+            result = message is null && !definition.IsSingleton
+                ? new HandlerCallResult(HandlerCallOutcome.Missing)
+                : await InvokeAsync(message, call, cancellation).ConfigureAwait(false);
+        }
+        catch (FloodStoreException e)
+        {
+            result = new HandlerCallResult(HandlerCallOutcome.StoreFailed, e);
+        }
+        gate.Enter(member =>
+        {
+            _running.Remove(call);
+            member.OnCallEnded(call, result);
+            if (testTime is { } start && result.Error is RetryAfterException retry)
+                gate.TestDelays!.Add(call.Item, PostponedCopies.DueAt(start, retry.Delay));
+        });
+        // A timeout also cancels the token, but is a failure of the handler.
+        var isCancelled = cancellation.IsCancellationRequested && call.TimedOutAt is null;
+        telemetry.OnCallEnded(result.Outcome, isCancelled, Stopwatch.GetElapsedTime(started));
+    }
+
+    private async Task<HandlerCallResult> InvokeAsync(
+        FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation)
+    {
+        try
+        {
+            if (message is not null && (call.Route ??= handler.RouteOf(message)).IsSibling)
+                return new HandlerCallResult(HandlerCallOutcome.Sibling);
+            var isConfirmed = Environment.TickCount64 - call.StartedAt < DelayedStartMs;
+            if (!isConfirmed) gate.Enter(member => isConfirmed = member.ConfirmStart(call));
+            if (!isConfirmed) return new HandlerCallResult(HandlerCallOutcome.Failed);
+            CurrentCall.Value = call;
+            await flood.CallHandlerAsync(
+                message, call.Attempt, telemetry.SpanTags,
+                static state => state.Handler.InvokeAsync(state.message, state.call, state.cancellation),
+                (Handler: handler, message, call, cancellation)).ConfigureAwait(false);
+            return new HandlerCallResult(HandlerCallOutcome.Succeeded);
+        }
+        // The handler is the application's code, and may throw anything.
+        catch (Exception e)
+        {
+            return AttemptLifecycle.ResultOf(e, hasMessage: message is not null);
+        }
+    }
+
+    /// <summary>
+    /// Fires a call's token on a dedicated thread. <c>CancelAsync</c> would run its callbacks on the thread pool.
+    /// </summary>
+    private void PostCancellation(MessageHandlerInvocation call) => HandlerThreadPool.Cancellations.Post(() =>
+    {
+        try
+        {
+            SourceOf(call).Cancel();
+        }
+        catch (AggregateException e)
+        {
+            log.Error(e, "A callback on a handler's cancellation token has thrown an exception");
+        }
+    });
+}

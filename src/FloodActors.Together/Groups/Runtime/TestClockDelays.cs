@@ -1,0 +1,22 @@
+namespace FloodActors.Together.Groups;
+
+/// <summary>
+/// Ends the delays that handlers have requested when a test advances its clock. The member's lock guards the class.
+/// </summary>
+internal sealed class TestClockDelays(TimeProvider clock)
+{
+    private readonly PriorityQueue<(WorkItem Item, long RetryAt), DateTimeOffset> _delayed = new();
+
+    public DateTimeOffset Now => clock.GetUtcNow();
+
+    public void Add(WorkItem item, DateTimeOffset dueAt) => _delayed.Enqueue((item, item.RetryAt), dueAt);
+
+    public void Expedite(GroupMemberStateMachine member)
+    {
+        while (_delayed.TryPeek(out var delayed, out var dueAt) && dueAt <= Now)
+        {
+            _delayed.Dequeue();
+            member.Postponed.Expedite(delayed.Item, delayed.RetryAt);
+        }
+    }
+}
