@@ -124,6 +124,11 @@ public enum Faults : long
 
     /// <summary>For some seconds after its first link, a restarted process sees the members that it saw last.</summary>
     StaleAdvertisements = 1L << 33,
+
+    /// <summary>
+    /// A node confirms appends late, refuses large records, and for some seconds rejects its member's records.
+    /// </summary>
+    RejectedAppends = 1L << 34,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.
@@ -134,6 +139,7 @@ public enum InjectedGroupDefect
     NoHandoverGrace,
     AckHidesInFlight,
     CompletionsAreDropped,
+    AppendsAreConfirmedEarly,
     CheckpointsAreIgnored,
     SyncIsIgnored,
     OrderingKeysAreIgnored,

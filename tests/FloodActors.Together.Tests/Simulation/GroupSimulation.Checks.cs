@@ -34,10 +34,12 @@ internal sealed partial class GroupSimulation
             && !HasExpiredUnseen(previous, call))
             Fail($"{call} overtakes {previous}");
 
-        // Attempts that were in flight or unreported at a failure cannot be counted.
+        // Attempts that were in flight or unreported at a failure cannot be counted. Neither can those whose record
+        // was rejected, because it may be lost in a stop, or arrive after the record of a later attempt.
         const Faults Uncounted =
             Faults.Kills | Faults.Partitions | Faults.Freezes | Faults.FatalMessage | Faults.MixedReleases
-            | Faults.LostStores | Faults.SlowSync | Faults.Overflow | Faults.ScaleToZero | Faults.Starvation;
+            | Faults.LostStores | Faults.SlowSync | Faults.Overflow | Faults.ScaleToZero | Faults.Starvation
+            | Faults.RejectedAppends;
         if (!IsRepaired && !Has(Uncounted) && !_policy.DeadLettersOnlyAfterSuccess
             && !(job.WasDeadLettered && _policy.RetriesDeadLettersAfterSuccess)
             && job.Calls.Where(SpendsAttempt).Count(

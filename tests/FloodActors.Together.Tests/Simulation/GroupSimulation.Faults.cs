@@ -12,7 +12,7 @@ internal sealed partial class GroupSimulation
 
     private const Faults Events = Faults.WrongPresence | Faults.Kills | Faults.Partitions | Faults.Deployments
         | Faults.ScaleToZero | Faults.Freezes | Faults.Overflow | Faults.SlowSync | Faults.Outages | Faults.Starvation
-        | Faults.StaggeredRestart;
+        | Faults.StaggeredRestart | Faults.RejectedAppends;
 
     private SimNode? _slowNode;
     private long _outageEndsAt;
@@ -87,6 +87,9 @@ internal sealed partial class GroupSimulation
             case Faults.SlowSync when _consumers.Length > 1:
                 _slowNode = node;
                 Leave(process, 100);
+                break;
+            case Faults.RejectedAppends:
+                RejectAppends(process);
                 break;
             case Faults.Outages:
                 _outageEndsAt = Math.Max(_outageEndsAt, Now + duration);

@@ -44,6 +44,10 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.LongJobs | Faults.Deployments | Faults.Quorum | Failures | Faults.Starvation,
         Faults.BadBatch | Faults.Deployments,
         Faults.MassRejection,
+        Faults.RejectedAppends | Faults.HotKey,
+        Faults.RejectedAppends | Faults.Quorum | Faults.Deployments,
+        Faults.RejectedAppends | Faults.Kills | Faults.Freezes | Faults.Retention,
+        Faults.RejectedAppends | Faults.Singleton | Faults.Quorum,
         Faults.SlowPresence | Faults.Deployments,
         Faults.SlowPresence | Faults.Singleton | Faults.Deployments | Faults.Kills | Faults.LostStores,
         Faults.LongDelays | Faults.Retention | Faults.Deployments | Faults.Kills,
@@ -171,6 +175,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(InjectedGroupDefect.NoHandoverGrace, Faults.WrongPresence)]
     [InlineData(InjectedGroupDefect.AckHidesInFlight, Faults.Deployments)]
     [InlineData(InjectedGroupDefect.CompletionsAreDropped, Faults.Deployments)]
+    [InlineData(InjectedGroupDefect.AppendsAreConfirmedEarly, Faults.RejectedAppends | Faults.HotKey)]
     [InlineData(InjectedGroupDefect.CheckpointsAreIgnored, Operations)]
     [InlineData(
         InjectedGroupDefect.SyncIsIgnored,

@@ -44,18 +44,14 @@ internal sealed partial class SimProcess : IGroupDriver
             record = reply with { FreeSlots = 0 };
         _world.Trace?.Invoke($"{this} appends {GroupSimulation.Describe(record)}");
         _world.CheckSharingRecord(this, record);
-        AppendRecord(_world.UsesCodec ? RoundTrip(record) : record);
+        Records.Add(GroupMessageCodec.Encode(Envelope(), record));
+        OnQueued();
     }
 
     public void Flush(long ticket)
     {
-        AppendRecord(null);
-        var end = Store.Log.Count;
-        After(_world.Random.Next(2, 30), () =>
-        {
-            Store.Synced = Math.Max(Store.Synced, end);
-            Enter(member => member.OnFlushed(ticket, isDurable: true));
-        });
+        Records.AddFlush(Envelope(), ticket);
+        OnQueued();
     }
 
     public void RequestBacklog() => PlanRead(1);
@@ -141,11 +137,6 @@ internal sealed partial class SimProcess : IGroupDriver
         _deadLetterOperations.Enqueue(operation);
         After(_world.DeadLetterWriteMs, () => _deadLetterOperations.Dequeue()());
     }
-
-    private void AppendRecord(GroupMessage? record) =>
-        Publish(
-            NextId(),
-            new SimCoordinationRecord(Self, record, Member!.ResumePosition, Member.ViewPosition, !IsOldRelease));
 
     private void Set(string key, object? body)
     {

@@ -1,4 +1,3 @@
-using System.Text.Json;
 using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Tests.Simulation;
@@ -143,8 +142,13 @@ internal sealed partial class SimProcess
         member.Advance(_world.Now + _clockOffset);
         input?.Invoke(member);
         member.Tick();
-        if (member.IsStopped) _world.OnMemberStopped(this);
-        var dueAt = _world.Now + member.NextTickInMs;
+        Records.Send();
+        if (member.IsStopped)
+        {
+            _world.OnLastRecordsQueued(this);
+            AwaitLastRecords(_world.Now);
+        }
+        var dueAt = _world.Now + (Records.HasUnsent ? GroupRecordQueue.PollMs : member.NextTickInMs);
         if (dueAt >= _timerDueAt) return;
         _timerDueAt = dueAt;
         After(dueAt - _world.Now, () =>
@@ -303,13 +307,5 @@ internal sealed partial class SimProcess
                 member.OnCheckpointRemoved(ConsumerGroupKeyFormat.MemberIn(key)!.Value);
             }
         });
-    }
-
-    /// <summary>Sends a record through the production codec.</summary>
-    private GroupMessage RoundTrip(GroupMessage record)
-    {
-        var dto = GroupMessageCodec.Encode(new GroupMessageDto("group", Self.Id, Self.Node, 0, -1), record);
-        var json = JsonSerializer.SerializeToUtf8Bytes(dto, GroupMessageJsonContext.Default.GroupMessageDto);
-        return GroupMessageCodec.Decode(GroupMessageCodec.Parse(json))!;
     }
 }
