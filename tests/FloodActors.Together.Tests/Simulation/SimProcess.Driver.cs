@@ -44,8 +44,7 @@ internal sealed partial class SimProcess : IGroupDriver
             record = reply with { FreeSlots = 0 };
         _world.Trace?.Invoke($"{this} appends {GroupSimulation.Describe(record)}");
         _world.CheckSharingRecord(this, record);
-        Records.Add(GroupMessageCodec.Encode(Envelope(), record));
-        OnQueued();
+        Enqueue(record);
     }
 
     public void Flush(long ticket)

@@ -15,6 +15,10 @@ internal sealed partial class SimProcess : IGroupRecordLog
 
     private const long StopTimeoutMs = 5_000;
 
+    // The completions that the member has reported, and how many of them precede each acknowledgement and view.
+    private readonly List<MessageId> _reported = [];
+    private readonly Dictionary<GroupMessageDto, int> _reportedBefore = new(ReferenceEqualityComparer.Instance);
+    private readonly HashSet<MessageId> _logged = [];
     private int _appendsInProgress;
     private int _flushesInProgress;
 
@@ -50,6 +54,15 @@ internal sealed partial class SimProcess : IGroupRecordLog
 
     private GroupMessageDto Envelope() =>
         new("group", Self.Id, Self.Node, Member!.ResumePosition, Member.ViewPosition);
+
+    private void Enqueue(GroupMessage payload)
+    {
+        var record = GroupMessageCodec.Encode(Envelope(), payload);
+        if (payload is WorkCompleted done) _reported.AddRange(done.Ids.Concat(done.ContentIds));
+        if (payload is ViewAck or View) _reportedBefore[record] = _reported.Count;
+        Records.Add(record);
+        OnQueued();
+    }
 
     /// <summary>
     /// Without <see cref="Faults.RejectedAppends"/>, the node accepts each record at once, so that the seeds of the
@@ -112,6 +125,7 @@ internal sealed partial class SimProcess : IGroupRecordLog
         }
         var isStored = !isWriting && !Records.HasUnsent && _appendsInProgress == 0;
         if (!isStored) _world.Trace?.Invoke($"{this} gives up its last records");
+        // The early confirmation must be found by its effect on a handover, so this check ignores it.
         if (!isStored && !isOverdue && !Has(InjectedGroupDefect.AppendsAreConfirmedEarly))
             throw new GroupGuaranteeViolationException($"{this} ends before its last records are stored");
         _world.OnMemberStopped(this);
@@ -119,13 +133,16 @@ internal sealed partial class SimProcess : IGroupRecordLog
 
     private void AppendRecord(GroupMessageDto record)
     {
+        if (_reportedBefore.Remove(record, out var count) && !_reported.Take(count).All(_logged.Contains))
+            throw new GroupGuaranteeViolationException($"An acknowledgement of {this} overtakes a completion");
         if (_world.UsesCodec)
             record = GroupMessageCodec.Parse(
                 JsonSerializer.SerializeToUtf8Bytes(record, GroupMessageJsonContext.Default.GroupMessageDto));
+        var payload = GroupMessageCodec.Decode(record);
+        if (payload is WorkCompleted done) _logged.UnionWith(done.Ids.Concat(done.ContentIds));
         Publish(
             NextId(),
-            new SimCoordinationRecord(
-                Self, GroupMessageCodec.Decode(record), record.ResumePosition, record.ViewPosition, !IsOldRelease));
+            new SimCoordinationRecord(Self, payload, record.ResumePosition, record.ViewPosition, !IsOldRelease));
     }
 }
 
