@@ -15,6 +15,9 @@ internal sealed class HandlerCallExecutor(
     /// <summary>A call that reaches its thread this late asks the member whether it may still start.</summary>
     private const long DelayedStartMs = 500;
 
+    /// <summary>How long a pause may hold the member's lock while a cancellation waits for its thread.</summary>
+    private const int CancellationWaitMs = 5_000;
+
     private static readonly AsyncLocal<MessageHandlerInvocation?> CurrentCall = new();
 
     // An actor's calls start one at a time, so that they reach its mailbox in order. Null for other handlers.
@@ -49,7 +52,9 @@ internal sealed class HandlerCallExecutor(
         PostCancellation(call);
         // The member confirms a pause next, so the round's token must have fired by then. The handle is set before the
         // token's callbacks run, so this never waits for the application's code.
-        if (definition.IsSingleton && gate.Member.Pause is not null) SourceOf(call).Token.WaitHandle.WaitOne();
+        if (!definition.IsSingleton || gate.Member.Pause is null) return;
+        if (!SourceOf(call).Token.WaitHandle.WaitOne(CancellationWaitMs))
+            log.Warning("The pause is confirmed although the task's cancellation still waits for its thread");
     }
 
     /// <summary>Cancels the calls that outlive their member. The caller holds the member's lock.</summary>
