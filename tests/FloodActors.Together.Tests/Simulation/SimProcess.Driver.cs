@@ -13,7 +13,7 @@ internal sealed partial class SimProcess : IGroupDriver
 
     public TypeSet Types => Node.Types;
 
-    public ulong? KeyHashOf(object payload, MessageRoute? route = null)
+    public ulong? KeyHashOf(object payload, HandlerRoute? route = null)
     {
         var job = (SimWorkMessage)payload;
         if (job.Kind == SimHandlerBehavior.Unreadable && !_world.IsRepaired) return null;

@@ -33,11 +33,11 @@ internal sealed class GroupDriver(
 
     public TypeSet Types => handler.Types;
 
-    public MessageRoute RouteOf(object payload) => handler.RouteOf((FloodMessage)payload);
+    public HandlerRoute RouteOf(object payload) => handler.RouteOf((FloodMessage)payload);
 
-    public void WarnOfGuess(MessageRoute route) => handler.WarnOfGuess(route, definition.Topic!);
+    public void WarnOfGuess(HandlerRoute route) => handler.WarnOfGuess(route, definition.Topic!);
 
-    public ulong? KeyHashOf(object payload, MessageRoute? route = null) =>
+    public ulong? KeyHashOf(object payload, HandlerRoute? route = null) =>
         handler.KeyHashOf((FloodMessage)payload, route ?? handler.RouteOf((FloodMessage)payload));
 
     public void Append(GroupMessage record) => records.Add(GroupMessageCodec.Encode(Envelope(), record));

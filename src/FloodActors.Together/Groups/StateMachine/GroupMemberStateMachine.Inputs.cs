@@ -242,7 +242,7 @@ internal sealed partial class GroupMemberStateMachine
     /// Returns true if a message must be skipped although no checkpoint lists it as finished. That applies to dead
     /// letters, and to messages that an older release has already handled.
     /// </summary>
-    private bool TryDismiss(LogEntry entry, MessageRoute? route)
+    private bool TryDismiss(LogEntry entry, HandlerRoute? route)
     {
         var isAdopted = entry.Position < _adoptBefore;
         if (_deadLetters.Contains(entry.Id) || (isAdopted && _deadLetters.HasCopyOf(entry.Id)))
@@ -267,7 +267,7 @@ internal sealed partial class GroupMemberStateMachine
     /// Finishes a sibling without queueing it, so that it never waits for a busy or paused handler. A sibling is queued
     /// if a checkpoint cannot list it, if this member does not know the other members yet, or if a successor wants it.
     /// </summary>
-    private bool TryPassOver(LogEntry entry, MessageRoute? route)
+    private bool TryPassOver(LogEntry entry, HandlerRoute? route)
     {
         if (!HasJoined || entry.SequenceId.Low == 0 || route is not { IsSibling: true }
             || _context.Types.MustHold(route) || !_context.Types.TryPassOver(route))

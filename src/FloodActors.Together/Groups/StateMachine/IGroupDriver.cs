@@ -22,15 +22,15 @@ internal interface IGroupDriver
     TypeSet Types => TypeSet.Empty;
 
     /// <summary>Decides what to do with a message's type. Returns null if the driver knows no types.</summary>
-    MessageRoute? RouteOf(object payload) => null;
+    HandlerRoute? RouteOf(object payload) => null;
 
     /// <summary>Logs that the member has passed over a message on a guess. Called at most once.</summary>
-    void WarnOfGuess(MessageRoute route)
+    void WarnOfGuess(HandlerRoute route)
     {
     }
 
     /// <summary>The hash of a message's ordering key; null if this program cannot decode the message.</summary>
-    ulong? KeyHashOf(object payload, MessageRoute? route = null);
+    ulong? KeyHashOf(object payload, HandlerRoute? route = null);
 
     /// <summary>Appends a record to the log, after all earlier ones.</summary>
     void Append(GroupMessage record);

@@ -82,11 +82,11 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
     /// <summary>The name of every message's type. Without a <see cref="TypeName"/>, that type is unknown.</summary>
     public string? UnhandledType { get; init; }
 
-    public MessageRoute? RouteOf(object payload)
+    public HandlerRoute? RouteOf(object payload)
     {
         RouteCount++;
         var outcome = TypeName is null ? TypeOutcome.Undecodable : TypeOutcome.PassOver;
-        return (TypeName ?? UnhandledType) is null ? MessageRoute.Plain : new(new TypeDecision(outcome, UnhandledType));
+        return (TypeName ?? UnhandledType) is null ? HandlerRoute.Plain : new(new TypeDecision(outcome, UnhandledType));
     }
 
     public MessageId Publish(ulong keyHash = 0, long ageMs = 0)
@@ -152,7 +152,7 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
     public void End(MessageHandlerInvocation call, HandlerCallOutcome outcome) =>
         Member.OnCallEnded(call, new HandlerCallResult(outcome));
 
-    public ulong? KeyHashOf(object payload, MessageRoute? route)
+    public ulong? KeyHashOf(object payload, HandlerRoute? route)
     {
         LoadedCount++;
         return (ulong)payload;

@@ -11,7 +11,7 @@ internal abstract class GroupHandler : IDisposable
     /// <summary>Peers choose the type names, so only this many routes are shared.</summary>
     private const int MaxSharedRoutes = 1024;
 
-    private readonly ConcurrentDictionary<(TypeDecision, int?), MessageRoute> _routes = [];
+    private readonly ConcurrentDictionary<(TypeDecision, int?), HandlerRoute> _routes = [];
     private int _routeCount;
 
     /// <summary>
@@ -41,15 +41,15 @@ internal abstract class GroupHandler : IDisposable
     }
 
     /// <summary>Decides whether the member receives a message, and warns of an unexpected decision.</summary>
-    public virtual MessageRoute RouteOf(FloodMessage message) => MessageRoute.Plain;
+    public virtual HandlerRoute RouteOf(FloodMessage message) => HandlerRoute.Plain;
 
     /// <inheritdoc cref="IGroupDriver.WarnOfGuess"/>
-    public virtual void WarnOfGuess(MessageRoute route, string topic)
+    public virtual void WarnOfGuess(HandlerRoute route, string topic)
     {
     }
 
     /// <inheritdoc cref="IGroupDriver.KeyHashOf"/>
-    public virtual ulong? KeyHashOf(FloodMessage message, MessageRoute route) => null;
+    public virtual ulong? KeyHashOf(FloodMessage message, HandlerRoute route) => null;
 
     /// <exception cref="UnreadableMessageException">The message cannot be decoded.</exception>
     public abstract Task InvokeAsync(
@@ -60,11 +60,11 @@ internal abstract class GroupHandler : IDisposable
     }
 
     /// <summary>Returns a shared route, because a member can hold a million messages.</summary>
-    protected MessageRoute SharedRoute(in TypeDecision decision, int? handler)
+    protected HandlerRoute SharedRoute(in TypeDecision decision, int? handler)
     {
-        if (handler == 0 && decision == default) return MessageRoute.Plain;
+        if (handler == 0 && decision == default) return HandlerRoute.Plain;
         if (_routes.TryGetValue((decision, handler), out var route)) return route;
-        route = new MessageRoute(decision, handler);
+        route = new HandlerRoute(decision, handler);
         if (_routeCount < MaxSharedRoutes && _routes.TryAdd((decision, handler), route))
             Interlocked.Increment(ref _routeCount);
         return route;

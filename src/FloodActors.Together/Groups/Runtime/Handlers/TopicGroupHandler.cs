@@ -43,14 +43,14 @@ internal abstract class TopicGroupHandler(IMessageTypeFilter reader) : GroupHand
 
     public override void OnStarting(string group, ILoggingAdapter log) => (Group, Log) = (group, log);
 
-    public override MessageRoute RouteOf(FloodMessage message)
+    public override HandlerRoute RouteOf(FloodMessage message)
     {
         var decision = DecideSilently(message);
         WarnOf(decision, message);
         return SharedRoute(decision, handler: 0);
     }
 
-    public override void WarnOfGuess(MessageRoute route, string topic) =>
+    public override void WarnOfGuess(HandlerRoute route, string topic) =>
         TypeWarningLog.WriteGuess(Log, route.Decision, topic, $"{Name} of the group '{Group}'", Family!);
 
     /// <summary>Decides without a warning, because another handler of the member may get the message.</summary>
@@ -86,7 +86,7 @@ internal abstract class DecodingGroupHandler<T> : TopicGroupHandler
         UnrelatedTypesWarning.Check(_topic.Flood, _topic.Name, _decoder);
     }
 
-    public override ulong? KeyHashOf(FloodMessage message, MessageRoute route)
+    public override ulong? KeyHashOf(FloodMessage message, HandlerRoute route)
     {
         if (_orderingKey is null || route.IsSibling) return PartitionSet.KeyHashOf(message.Id);
         try
@@ -118,7 +118,7 @@ internal abstract class DecodingGroupHandler<T> : TopicGroupHandler
             Attempt = call.Attempt, FencingToken = call.FencingToken, Cancellation = cancellation,
         };
 
-    private T Decode(FloodMessage message, MessageRoute route)
+    private T Decode(FloodMessage message, HandlerRoute route)
     {
         try
         {

@@ -43,14 +43,14 @@ internal sealed class TypeDispatchingHandler : GroupHandler
         foreach (var handler in _handlers) handler.OnStarting(group, log);
     }
 
-    public override MessageRoute RouteOf(FloodMessage message)
+    public override HandlerRoute RouteOf(FloodMessage message)
     {
         var (handler, decision) = Choose(message);
         if (handler is { } index) _handlers[index].WarnOf(decision, message);
         return SharedRoute(decision, handler);
     }
 
-    public override void WarnOfGuess(MessageRoute route, string topic)
+    public override void WarnOfGuess(HandlerRoute route, string topic)
     {
         // A message without a type may be meant for any of the handlers.
         var handlers =
@@ -60,7 +60,7 @@ internal sealed class TypeDispatchingHandler : GroupHandler
             [.. handlers.Select(one => one.Family!)]);
     }
 
-    public override ulong? KeyHashOf(FloodMessage message, MessageRoute route) =>
+    public override ulong? KeyHashOf(FloodMessage message, HandlerRoute route) =>
         route.Handler is { } index ? _handlers[index].KeyHashOf(message, route) : null;
 
     public override Task InvokeAsync(

@@ -13,7 +13,7 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
     public object? Payload { get; } = item.Payload;
 
     /// <summary>The <see cref="WorkItem.Route"/>. If it is null, the driver sets it once it has the message.</summary>
-    public MessageRoute? Route { get; set; } = item.Route;
+    public HandlerRoute? Route { get; set; } = item.Route;
 
     public int Attempt { get; } = attempt;
 

@@ -71,7 +71,7 @@ internal sealed record PeerSyncSnapshot(
 /// also wait until the initial sync with that peer has ended, because the sync includes the checkpoints. Old messages
 /// that a synced peer relays from a third node are recognised by their age, and wait until no more arrive.
 /// </remarks>
-internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntry, MessageRoute?, bool> tryDismiss)
+internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntry, HandlerRoute?, bool> tryDismiss)
 {
     private const long MaxBufferBytes = 16 << 20;
     private const long MaxWindowPayloadBytes = 16 << 20;
@@ -86,7 +86,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
     private readonly HashSet<ulong> _publishers = []; // the origins that have published to the group's topic
     private readonly Dictionary<string, (long FromPosition, long? LostAt)> _syncs = [];
     private readonly Dictionary<ulong, long> _lateAges = []; // by origin
-    private MessageRoute? _firstRoute; // of the buffer's first message, which may wait for room in the window
+    private HandlerRoute? _firstRoute; // of the buffer's first message, which may wait for room in the window
     private long _bufferBytes;
     private long _bufferedUpTo;
     private long _unbuffered; // the group's messages between _bufferedUpTo and Head
@@ -309,7 +309,7 @@ internal sealed class UnfinishedMessageLoader(GroupContext context, Func<LogEntr
         Admit(entry, route, context.Driver.KeyHashOf(entry.Payload!, route));
     }
 
-    private WorkItem Admit(in LogEntry entry, MessageRoute? route, ulong? keyHash)
+    private WorkItem Admit(in LogEntry entry, HandlerRoute? route, ulong? keyHash)
     {
         var queues = context.Queues;
         var item = new WorkItem(entry.Id, entry.Position, keyHash ?? PartitionSet.KeyHashOf(entry.Id))

@@ -39,7 +39,7 @@ internal sealed class WorkItem(MessageId id, long position, ulong keyHash)
     public bool IsUnreadable { get; init; }
 
     /// <summary>The decision for the message's type. An item without a payload gets it from its first call.</summary>
-    public MessageRoute? Route { get; set; }
+    public HandlerRoute? Route { get; set; }
 
     /// <summary>Whether the message has waited for a member that receives its type. It is never passed over.</summary>
     public bool IsHeld { get; set; }

@@ -113,7 +113,7 @@ internal sealed class MemberTypePolicy(GroupContext context)
     }
 
     /// <summary>Returns whether the caller may finish a sibling without a handler call.</summary>
-    public bool TryPassOver(MessageRoute? route)
+    public bool TryPassOver(HandlerRoute? route)
     {
         if (Conflict is not null) return false;
         if (_hasMemberOfUnknownType) WarnOfUnknownType();
@@ -143,7 +143,7 @@ internal sealed class MemberTypePolicy(GroupContext context)
     }
 
     /// <summary>Returns whether a message must wait for a successor.</summary>
-    public bool MustHold(MessageRoute? route)
+    public bool MustHold(HandlerRoute? route)
     {
         if (!_hasSuccessor || route?.UnhandledType is not { } type || !HasSuccessorFor(type)) return false;
         _heldTypes.Add(type);

@@ -3,15 +3,15 @@ using FloodActors.Topics;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// What a member does with a message, given the message's type. The driver decides once for each message, and the
-/// messages of one type share an instance.
+/// Which of a member's handlers gets a message, if any, given the message's type. The driver decides once for each
+/// message, and the messages of one type share an instance.
 /// </summary>
 /// <param name="Decision">The decision of the chosen handler.</param>
 /// <param name="Handler">The index of that handler in the member; null if no handler can be chosen.</param>
-internal sealed record MessageRoute(TypeDecision Decision, int? Handler = 0)
+internal sealed record HandlerRoute(TypeDecision Decision, int? Handler = 0)
 {
     /// <summary>Delivers a message without a type to a handler without a family.</summary>
-    public static MessageRoute Plain { get; } = new(Decision: default);
+    public static HandlerRoute Plain { get; } = new(Decision: default);
 
     /// <summary>Whether the message has a type that the member's handlers pass over.</summary>
     public bool IsSibling => Decision.PassesOver;
