@@ -38,7 +38,7 @@ internal sealed partial class GroupMemberStateMachine
         _context.Predecessors.Add(predecessor);
         _hasOwnHistory = true;
         if (!isCheckpointed && !_context.Definition.IsSingleton) (_adoptBefore, resumePosition) = (resumePosition, 0);
-        _intake.StartAt(resumePosition);
+        _loader.StartAt(resumePosition);
         _checkpoints.StartAt(resumePosition);
     }
 
@@ -51,7 +51,7 @@ internal sealed partial class GroupMemberStateMachine
     /// <summary>Receives the next message of the node's log, whatever its topic.</summary>
     public void OnLogEntry(in LogEntry entry)
     {
-        _intake.OnHead(entry);
+        _loader.OnHead(entry);
         _deadLetters.Head = entry.Position;
     }
 
@@ -60,7 +60,7 @@ internal sealed partial class GroupMemberStateMachine
     /// not reach <see cref="OnLogEntry"/>. The caller need not call <see cref="Advance"/> or <see cref="Tick"/> for
     /// this input.
     /// </summary>
-    public void OnOtherTopic(ulong origin, ulong first, ulong last) => _intake.OnOtherTopic(origin, first, last);
+    public void OnOtherTopic(ulong origin, ulong first, ulong last) => _loader.OnOtherTopic(origin, first, last);
 
     /// <summary>
     /// Receives the node's notice that it may have missed messages, which may belong to the group's topic.
@@ -83,7 +83,7 @@ internal sealed partial class GroupMemberStateMachine
             if (record is not (RetryRequested or WorkCompleted)) _context.Predecessors.Add(author.Id);
             _hasOwnHistory |= record is MemberJoined or Groups.View or ViewAck;
         }
-        else if (!isOwn && HasJoined && !_intake.IsReplaying)
+        else if (!isOwn && HasJoined && !_loader.IsReplaying)
         {
             _detector.OnRecord(author, record);
         }
@@ -92,7 +92,7 @@ internal sealed partial class GroupMemberStateMachine
         if (record is Groups.View or ViewAck or WorkCompleted or WorkDeadLettered or AttemptsRecorded)
         {
             var before = View;
-            _attempts.OnOrphaned(_coordinator.OnRecord(author, record), _intake.Head);
+            _attempts.OnOrphaned(_coordinator.OnRecord(author, record), _loader.Head);
             if (!ReferenceEquals(View, before)) ViewPosition = position;
         }
         if (record is RetryRequested retry && !_context.Definition.IsSingleton)
@@ -105,7 +105,7 @@ internal sealed partial class GroupMemberStateMachine
     /// </summary>
     public void OnLogEnd(PeerSyncSnapshot links)
     {
-        _intake.OnLogEnd(links);
+        _loader.OnLogEnd(links);
         if (links.HasBacklog) _coordinator.OnBacklog();
         if (HasJoined || _coordinator.HasLeft) return;
         var (now, patience) = (_context.Now, _context.Timeouts.AbsentPeerMs);
@@ -114,7 +114,7 @@ internal sealed partial class GroupMemberStateMachine
         // that was copied from a peer does not show that this node was a member.
         if (links.IsNewcomer && (View is null || !_hasOwnHistory)) return;
         // The wait for a peer's sync counts from the last old message, however long the history is.
-        _joinWaitBeganAt = Math.Max(_joinWaitBeganAt, _intake.LastLateAt);
+        _joinWaitBeganAt = Math.Max(_joinWaitBeganAt, _loader.LastLateAt);
         // Join when the node has caught up. Keep waiting while a peer is connected and sending history, but give up on
         // unreachable peers after a timeout.
         var isReady = links.IsCaughtUp
@@ -129,10 +129,10 @@ internal sealed partial class GroupMemberStateMachine
     /// Receives the messages that the driver read from the log for <see cref="BacklogRequest"/>. The read stopped
     /// before position <paramref name="next"/>.
     /// </summary>
-    public void OnBacklog(IReadOnlyList<LogEntry> entries, long next) => _intake.OnBacklog(entries, next);
+    public void OnBacklog(IReadOnlyList<LogEntry> entries, long next) => _loader.OnBacklog(entries, next);
 
     /// <inheritdoc cref="UnfinishedMessageLoader.OnPayloads"/>
-    public void OnPayloads(IReadOnlyList<LogEntry> entries) => _intake.OnPayloads(entries);
+    public void OnPayloads(IReadOnlyList<LogEntry> entries) => _loader.OnPayloads(entries);
 
     public void OnPresence(PresenceSnapshot presence) => _detector.OnPresence(presence);
 
@@ -155,7 +155,7 @@ internal sealed partial class GroupMemberStateMachine
         ulong member, MessageId version, MessageIdRangeSet finished, long generation, MemberReport report)
     {
         if (member == _context.Self.Id) return;
-        if (!_context.Definition.IsSingleton) _progress.OnCheckpoint(finished);
+        if (!_context.Definition.IsSingleton) _outcomes.OnCheckpoint(finished);
         if (IsPlausible(generation)) _coordinator.OnGeneration(generation);
         _checkpoints.OnForeign(member, version);
         _context.Reports[member] = report;
@@ -169,7 +169,7 @@ internal sealed partial class GroupMemberStateMachine
     public void OnGuessCount(long count) => _context.Types.OnGuessCount(count);
 
     /// <summary>Receives the progress that the group had when it was deleted.</summary>
-    public void OnDeletedProgress(MessageIdRangeSet finished) => _progress.OnCheckpoint(finished);
+    public void OnDeletedProgress(MessageIdRangeSet finished) => _outcomes.OnCheckpoint(finished);
 
     public void OnCheckpointRemoved(ulong member)
     {
@@ -202,16 +202,16 @@ internal sealed partial class GroupMemberStateMachine
         switch (record)
         {
             case WorkCompleted completed when hasMessages:
-                _progress.OnCompleted(completed);
+                _outcomes.OnCompleted(completed);
                 // A message that is passed over for its type also gets this record, although no handler has succeeded.
-                if (_context.Types.PassedOver == 0) _failures.OnSuccessElsewhere();
+                if (_context.Types.PassedOver == 0) _breaker.OnSuccessElsewhere();
                 break;
             case WorkDeadLettered deadLettered when hasMessages:
-                _progress.OnDeadLettered(deadLettered, isOwn: false);
+                _outcomes.OnDeadLettered(deadLettered, isOwn: false);
                 break;
             case AttemptsRecorded recorded when hasMessages:
                 foreach (var attempt in recorded.Attempts) _attempts.OnRecord(attempt);
-                if (recorded.Attempts.Any(one => one.State == AttemptState.Failed)) _failures.OnFailureElsewhere();
+                if (recorded.Attempts.Any(one => one.State == AttemptState.Failed)) _breaker.OnFailureElsewhere();
                 break;
             case MemberStarting:
                 _coordinator.OnStarting(author);
@@ -247,7 +247,7 @@ internal sealed partial class GroupMemberStateMachine
         var isAdopted = entry.Position < _adoptBefore;
         if (_deadLetters.Contains(entry.Id) || (isAdopted && _deadLetters.HasCopyOf(entry.Id)))
             _deadLetters.OnMessageFound(entry);
-        else if (isAdopted) _progress.Adopt(entry.Id);
+        else if (isAdopted) _outcomes.Adopt(entry.Id);
         else return TryPassOver(entry, route);
         return true;
     }
@@ -260,7 +260,7 @@ internal sealed partial class GroupMemberStateMachine
     {
         var siblings = _context.Queues.Items.Where(item => item is { Route.IsSibling: true, IsHeld: false }).ToList();
         foreach (var item in siblings)
-            if (_context.Types.TryPassOver(item.Route)) _progress.Complete(item.Id, item.SequenceId);
+            if (_context.Types.TryPassOver(item.Route)) _outcomes.Complete(item.Id, item.SequenceId);
     }
 
     /// <summary>
@@ -274,8 +274,8 @@ internal sealed partial class GroupMemberStateMachine
             return false;
         // The owner writes a completion record, because another node's copy of the message may have another number.
         if (_coordinator.Owned.Contains(PartitionSet.PartitionOf(PartitionSet.KeyHashOf(entry.Id))))
-            _progress.Complete(entry.Id, entry.SequenceId);
-        else _progress.Adopt(entry.SequenceId);
+            _outcomes.Complete(entry.Id, entry.SequenceId);
+        else _outcomes.Adopt(entry.SequenceId);
         return true;
     }
 
@@ -309,7 +309,7 @@ internal sealed partial class GroupMemberStateMachine
         if (!HasJoined || _coordinator.HasLeft) return;
         // The log is causally ordered, so the messages that another member asks about precede its query. A message that
         // has not arrived by now never will.
-        var hasReadEverything = _intake.Pending == 0 && !_intake.IsSyncing;
+        var hasReadEverything = _loader.Pending == 0 && !_loader.IsSyncing;
         foreach (var id in query.Ids)
         {
             if (_context.Finished.Contains(id))
@@ -324,7 +324,7 @@ internal sealed partial class GroupMemberStateMachine
                     GroupDiagnosticEventKind.DeadLettered,
                     $"Message {id} is dead-lettered, because it belongs to this member but is only in other members' "
                     + "stores. Retry it, and give all nodes the same retention settings");
-                _progress.DeadLetter(id, GroupDeadLetterTracker.OwnerLacksMessage, attempts: 1);
+                _outcomes.DeadLetter(id, GroupDeadLetterTracker.OwnerLacksMessage, attempts: 1);
             }
         }
     }

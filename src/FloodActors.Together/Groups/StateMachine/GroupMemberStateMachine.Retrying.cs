@@ -18,12 +18,12 @@ internal sealed partial class GroupMemberStateMachine
     /// <returns>The messages, and the number of partitions for which they are complete.</returns>
     public (List<RetryingItem> Items, int Partitions) FindRetrying()
     {
-        var (items, isComplete) = (new List<RetryingItem>(), !_intake.IsSyncing && !_intake.IsReplaying);
+        var (items, isComplete) = (new List<RetryingItem>(), !_loader.IsSyncing && !_loader.IsReplaying);
         foreach (var (id, history) in _attempts.All)
         {
             // An attempt that was cancelled, as by a rebalance, does not count.
             if (history is { Count: 0, Postponement: null }) continue;
-            if (_context.Queues.Find(id) is not { } item) isComplete &= _intake.Pending == 0;
+            if (_context.Queues.Find(id) is not { } item) isComplete &= _loader.Pending == 0;
             else if (item.State != WorkItemState.InFlight && _coordinator.Owned.Contains(item.Partition))
             {
                 var isPostponed = history is { State: AttemptState.Ended, Postponement: not null };

@@ -30,9 +30,9 @@ internal sealed partial class GroupMemberStateMachine
     private readonly GroupCoordinator _coordinator;
     private readonly DeliveryAttemptTracker _attempts;
     private readonly GroupDeadLetterTracker _deadLetters;
-    private readonly MessageOutcomeRecorder _progress;
-    private readonly UnfinishedMessageLoader _intake;
-    private readonly HandlerCircuitBreaker _failures;
+    private readonly MessageOutcomeRecorder _outcomes;
+    private readonly UnfinishedMessageLoader _loader;
+    private readonly HandlerCircuitBreaker _breaker;
     private readonly SingletonFailureTracker _singleton;
     private readonly HandlerCallScheduler _calls;
     private readonly WorkSharer _sharer;
@@ -63,17 +63,17 @@ internal sealed partial class GroupMemberStateMachine
         _coordinator = new GroupCoordinator(_context, _detector);
         _attempts = new DeliveryAttemptTracker(_context);
         _deadLetters = new GroupDeadLetterTracker(_context);
-        _progress = new MessageOutcomeRecorder(_context, _deadLetters, _attempts);
-        _intake = new UnfinishedMessageLoader(_context, TryDismiss);
-        _failures = new HandlerCircuitBreaker(_context, _attempts);
-        _singleton = new SingletonFailureTracker(_context, _failures);
-        var lifecycle = new AttemptLifecycle(_context, _progress, _deadLetters, _attempts, _failures);
-        _calls = new HandlerCallScheduler(_context, _coordinator, _attempts, _failures, lifecycle);
-        _checkpoints = new CheckpointPublisher(_context, _progress, _detector);
-        Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _intake, lifecycle);
-        _sharer = new WorkSharer(_context, _detector, _coordinator, _intake, _calls, _failures, _attempts, Postponed);
+        _outcomes = new MessageOutcomeRecorder(_context, _deadLetters, _attempts);
+        _loader = new UnfinishedMessageLoader(_context, TryDismiss);
+        _breaker = new HandlerCircuitBreaker(_context, _attempts);
+        _singleton = new SingletonFailureTracker(_context, _breaker);
+        var lifecycle = new AttemptLifecycle(_context, _outcomes, _deadLetters, _attempts, _breaker);
+        _calls = new HandlerCallScheduler(_context, _coordinator, _attempts, _breaker, lifecycle);
+        _checkpoints = new CheckpointPublisher(_context, _outcomes, _detector);
+        Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _loader, lifecycle);
+        _sharer = new WorkSharer(_context, _detector, _coordinator, _loader, _calls, _breaker, _attempts, Postponed);
         _status = new GroupStatusReporter(
-            _context, _detector, _coordinator, _intake, _calls, _failures, _deadLetters, Postponed, _singleton);
+            _context, _detector, _coordinator, _loader, _calls, _breaker, _deadLetters, Postponed, _singleton);
         (_hasReplacement, _isRunning) = (_coordinator.HasReplacement, _calls.IsRunning);
         _mayOwnPartitions = _coordinator.MayOwnPartitions;
         // A singleton task (one that runs on one member at a time) is modelled as a single message in partition 0 that
@@ -95,7 +95,7 @@ internal sealed partial class GroupMemberStateMachine
     public View? View => _coordinator.View;
 
     /// <summary>The position of the next message that the member expects in <see cref="OnLogEntry"/>.</summary>
-    public long Head => _intake.Head;
+    public long Head => _loader.Head;
 
     /// <summary>
     /// The log position from which a restarted member reads. It is written into every record; see
@@ -114,10 +114,10 @@ internal sealed partial class GroupMemberStateMachine
     /// further messages now.
     /// </summary>
     public (long From, long Before, int MaxCount)? BacklogRequest =>
-        _intake.BacklogRequest is { } from ? (from, _intake.Head, _intake.BacklogBatchSize) : null;
+        _loader.BacklogRequest is { } from ? (from, _loader.Head, _loader.BacklogBatchSize) : null;
 
     /// <summary>Whether the member would keep messages that the driver passes to <see cref="OnPayloads"/>.</summary>
-    public bool HasRoomForPayloads => _intake.HasRoomForPayloads;
+    public bool HasRoomForPayloads => _loader.HasRoomForPayloads;
 
     /// <inheritdoc cref="MemberTypePolicy.PassedOver"/>
     public long PassedOver => _context.Types.PassedOver;
@@ -155,20 +155,19 @@ internal sealed partial class GroupMemberStateMachine
     /// Whether a handler slot is free, and a message further on in the log might fill it. With a quorum, a member
     /// without work has no lease, and so no startable partition.
     /// </summary>
-    private bool IsStarved => _intake.Pending > 0 && _calls.HasRoom && !_calls.HasReadyWork && !_failures.IsOpen
+    private bool IsStarved => _loader.Pending > 0 && _calls.HasRoom && !_calls.HasReadyWork && !_breaker.IsOpen
         && !_context.IsPaused && !(HasOwnWork ? _context.Queues.Startable : _coordinator.Owned).IsEmpty();
 
     /// <summary>Whether no call runs, and every unfinished message is paused or postponed beyond a time.</summary>
     public bool IsIdleFor(long durationMs) => _calls.Count == 0 && !_deadLetters.HasPendingWrites
-        && (_context.IsPaused || (_intake.Pending == 0 && Postponed.AreAllDueAfter(durationMs)));
+        && (_context.IsPaused || (_loader.Pending == 0 && Postponed.AreAllDueAfter(durationMs)));
 
     /// <summary>
-    /// Ends the backoff of each failed message, and the pause after failures. A delay that a handler has requested
-    /// stays.
+    /// Ends the backoff of each failed message, and closes the circuit. A delay that a handler has requested stays.
     /// </summary>
     public void SkipBackoff()
     {
-        if (_failures.IsOpen) _failures.OnIdle();
+        if (_breaker.IsOpen) _breaker.OnIdle();
         foreach (var item in _context.Queues.Items)
             if (_attempts.Find(item.Id) is { State: AttemptState.Failed }) _context.Queues.Expedite(item);
     }
@@ -202,12 +201,12 @@ internal sealed partial class GroupMemberStateMachine
     {
         if (IsStopped) return;
         if (_detector.Tick(HasJoined)) _coordinator.OnReachableChanged();
-        _intake.Tick(IsStarved);
-        _coordinator.Tick(_intake.IsSyncing);
+        _loader.Tick(IsStarved);
+        _coordinator.Tick(_loader.IsSyncing);
         if (HasJoined)
         {
             if (_coordinator.Quorum is not null) StoreView();
-            if (!_intake.IsSyncing && !_intake.IsReplaying) TickDeadLetters();
+            if (!_loader.IsSyncing && !_loader.IsReplaying) TickDeadLetters();
             if (!_coordinator.HasLeft) TickFailures();
             if (!_coordinator.HasLeft && _context.Types.Tick(_mayOwnPartitions)) _coordinator.OnStandby();
             Postponed.PlaceOrderedMirrors();
@@ -265,7 +264,7 @@ internal sealed partial class GroupMemberStateMachine
 
     public void DiscardDeadLetters(IEnumerable<MessageId> ids)
     {
-        foreach (var id in ids.Where(_deadLetters.HasCopyOf).ToList()) _progress.Complete(id, id);
+        foreach (var id in ids.Where(_deadLetters.HasCopyOf).ToList()) _outcomes.Complete(id, id);
         _context.Records.SendPending();
     }
 
@@ -290,20 +289,20 @@ internal sealed partial class GroupMemberStateMachine
     private void TickDeadLetters()
     {
         _deadLetters.Tick(
-            _intake.Pending == 0 && _intake.AdmittedUpTo >= _intake.Head ? long.MaxValue : _intake.AdmittedUpTo);
+            _loader.Pending == 0 && _loader.AdmittedUpTo >= _loader.Head ? long.MaxValue : _loader.AdmittedUpTo);
         if (View is not { } view || _coordinator.HasLeft) return;
         if (_context.Policy.RetriesDeadLettersAfterSuccess && !_context.IsPaused)
             _deadLetters.RetrySuspects(_coordinator.Owned);
-        _deadLetters.AdmitRetries(_intake.ConfirmedEnd, view, _isRunning);
+        _deadLetters.AdmitRetries(_loader.ConfirmedEnd, view, _isRunning);
         if (!_context.IsPaused) QueryOverdue(view);
     }
 
     private void TickFailures()
     {
-        if (_context.IsPaused) _failures.OnPaused();
-        else if (_calls.Count == 0 && !HasOwnWork) _failures.OnIdle();
+        if (_context.IsPaused) _breaker.OnPaused();
+        else if (_calls.Count == 0 && !HasOwnWork) _breaker.OnIdle();
         var areCallsStuck = _calls.IsStuck && (_context.IsOnStandby || _calls.HasReadyWork);
-        if (_failures.Tick(_hasReplacement, areCallsStuck, _calls.FailingForMs) && _context.IsOnStandby)
+        if (_breaker.Tick(_hasReplacement, areCallsStuck, _calls.FailingForMs) && _context.IsOnStandby)
             _coordinator.OnStandby();
         if (_context.Definition.IsSingleton && View is { } view)
             _singleton.Tick(view.OwnerOf(0).Id, _calls.Oldest, _calls.FailingForMs);
@@ -325,7 +324,7 @@ internal sealed partial class GroupMemberStateMachine
         {
             // Trim the set of finished message ids only when the backlog is empty. A message that is still to be loaded
             // from the log may be finished, and would be delivered again if its id were forgotten.
-            if (_intake is { Pending: 0, IsSyncing: false, IsReplaying: false })
+            if (_loader is { Pending: 0, IsSyncing: false, IsReplaying: false })
                 _context.Finished.Ranges.Trim();
             _checkpoints.Write(Status, OldestNeededPosition(), isFinal: false, HasOwnWork);
         }
@@ -356,7 +355,7 @@ internal sealed partial class GroupMemberStateMachine
 
     private long OldestNeededPosition()
     {
-        var oldest = Math.Min(_intake.AdmittedUpTo, _deadLetters.OldestNeededPosition());
+        var oldest = Math.Min(_loader.AdmittedUpTo, _deadLetters.OldestNeededPosition());
         foreach (var item in _context.Queues.Items) oldest = Math.Min(oldest, item.Position);
         return oldest;
     }

@@ -15,7 +15,7 @@ internal abstract class GroupHandler : IDisposable
     private int _routeCount;
 
     /// <summary>
-    /// Whether the caller is running inside the handler. Actor handlers override this, because the runner's AsyncLocal
+    /// Whether the caller is running inside the handler. Actor handlers override this, because an AsyncLocal
     /// does not flow into an actor.
     /// </summary>
     public virtual bool IsCurrent => false;

@@ -18,8 +18,8 @@ namespace FloodActors.Together.Groups;
 /// </list>
 /// </remarks>
 internal sealed class AttemptLifecycle(
-    GroupContext context, MessageOutcomeRecorder progress, GroupDeadLetterTracker deadLetters,
-    DeliveryAttemptTracker attempts, HandlerCircuitBreaker failures)
+    GroupContext context, MessageOutcomeRecorder outcomes, GroupDeadLetterTracker deadLetters,
+    DeliveryAttemptTracker attempts, HandlerCircuitBreaker breaker)
 {
     /// <summary>A message that kills this many processes is dead-lettered, even with unlimited attempts.</summary>
     private const int MaxCrashes = 3;
@@ -77,7 +77,7 @@ internal sealed class AttemptLifecycle(
             IsRecorded = runsAlone || attempts.TakeRecordedStart(item), RunsAlone = runsAlone, Sequence = sequence,
             StartedAt = context.Now,
         };
-        if (Policy is { DeadLettersOnlyAfterSuccess: true, MaxAttempts: 1 }) call.SuccessesAtStart = failures.Successes;
+        if (Policy is { DeadLettersOnlyAfterSuccess: true, MaxAttempts: 1 }) call.SuccessesAtStart = breaker.Successes;
         if (!call.IsRecorded) return call;
         history = attempts.GetOrAdd(item.Id);
         (history.Count, history.State) = (call.Attempt, runsAlone ? AttemptState.StartedAlone : AttemptState.Started);
@@ -124,12 +124,12 @@ internal sealed class AttemptLifecycle(
         // An undecodable message is no sign of an outage, and a type that no member knows is no fault of this member.
         var isUnreadable = result is
             { Outcome: HandlerCallOutcome.Unreadable, Error: not UnreadableMessageException { IsCodecFailure: true } };
-        if (!isRequested && !isUnreadable) failures.OnFailure(item.Id, history, lastError);
+        if (!isRequested && !isUnreadable) breaker.OnFailure(item.Id, history, lastError);
         if (isUnreadable && (item.Route?.UnhandledType is not { } type || context.Types.IsReceivedElsewhere(type)))
-            failures.OnLocalFailure(item.Id, history, lastError);
+            breaker.OnLocalFailure(item.Id, history, lastError);
 
-        var hasSucceededSince = failures.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
-        (history.SuccessesBefore, history.LastError) = (failures.Successes, reason);
+        var hasSucceededSince = breaker.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
+        (history.SuccessesBefore, history.LastError) = (breaker.Successes, reason);
         var delay = result.Outcome == HandlerCallOutcome.Postponed ? result.RetryAfterMs : DelayMs(history.Count);
         if (!context.Definition.IsSingleton)
         {
@@ -166,15 +166,15 @@ internal sealed class AttemptLifecycle(
     private long? OnSuccess(MessageHandlerInvocation call)
     {
         var item = call.Item;
-        failures.OnSuccess(item.Position, call.StartedAt);
-        if (item.IsRetry) failures.OnRecovered();
+        breaker.OnSuccess(item.Position, call.StartedAt);
+        if (item.IsRetry) breaker.OnRecovered();
         deadLetters.OnSuccess(call.StartedAt);
         if (context.Definition.IsSingleton)
         {
             attempts.Remove(item.Id);
             return context.Now + SingletonRoundGapMs;
         }
-        progress.Complete(item.Id, item.SequenceId);
+        outcomes.Complete(item.Id, item.SequenceId);
         // A success shows that there is no outage. Retry some messages that have used up their attempts, so that they
         // are dead-lettered if they fail again.
         _deadLetteredSinceSuccess = 0;
@@ -196,7 +196,7 @@ internal sealed class AttemptLifecycle(
     private long? OnSibling(WorkItem item)
     {
         var reason = item.IsHeld ? MemberTypePolicy.SuccessorStopped : context.Types.Conflict;
-        if (!item.IsHeld && context.Types.TryPassOver(item.Route)) progress.Complete(item.Id, item.SequenceId);
+        if (!item.IsHeld && context.Types.TryPassOver(item.Route)) outcomes.Complete(item.Id, item.SequenceId);
         else if (!TryDeadLetter(item, reason!, count: 1, error: null, mayBeOutage: false))
             return context.Now + StoreRetryMs;
         return null;
@@ -213,7 +213,7 @@ internal sealed class AttemptLifecycle(
             GroupDiagnosticEventKind.MessageLost,
             $"Retention deleted message {item.Id} at position {item.Position} before it was handled. It is lost unless "
             + "another member still has it. Raise flood.store.keep-bytes or flood.store.keep-unhandled");
-        progress.DeadLetter(item.Id, GroupDeadLetterTracker.OwnerLacksMessage, attempts: 1);
+        outcomes.DeadLetter(item.Id, GroupDeadLetterTracker.OwnerLacksMessage, attempts: 1);
         return null;
     }
 
@@ -255,7 +255,7 @@ internal sealed class AttemptLifecycle(
         {
             RepeatsWarning = item.Route?.UnhandledType is not null && error is UnreadableMessageException,
         });
-        progress.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected);
+        outcomes.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected);
         return true;
     }
 

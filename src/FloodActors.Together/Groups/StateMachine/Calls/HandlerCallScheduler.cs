@@ -4,7 +4,7 @@ namespace FloodActors.Together.Groups;
 /// Decides when handler calls start, time out and are cancelled. <see cref="AttemptLifecycle"/> has the steps of each.
 /// </summary>
 internal sealed class HandlerCallScheduler(
-    GroupContext context, GroupCoordinator coordinator, DeliveryAttemptTracker attempts, HandlerCircuitBreaker failures,
+    GroupContext context, GroupCoordinator coordinator, DeliveryAttemptTracker attempts, HandlerCircuitBreaker breaker,
     AttemptLifecycle lifecycle)
 {
     /// <summary>
@@ -60,14 +60,14 @@ internal sealed class HandlerCallScheduler(
 
     /// <summary>The suspected poison message that runs alone, or that waits for the running calls to end.</summary>
     public WorkItem? Isolated => Oldest is { RunsAlone: true } alone ? alone.Item
-        : Oldest is not null && !failures.IsOpen && NextReady() is { } next
+        : Oldest is not null && !breaker.IsOpen && NextReady() is { } next
             && attempts.Find(next.Id)?.WasInterrupted == true ? next : null;
 
     /// <summary>
     /// How long every handler call has failed; null if the last one succeeded. The time of the calls that are still
     /// running does not count, because they may succeed.
     /// </summary>
-    public long? FailingForMs => (Oldest?.StartedAt ?? context.Now) - failures.FailingSince;
+    public long? FailingForMs => (Oldest?.StartedAt ?? context.Now) - breaker.FailingSince;
 
     private bool HasTooManyAbandoned => AbandonedCount >= (long)MaxAbandonedFactor * context.Policy.MaxConcurrency;
 
@@ -90,7 +90,7 @@ internal sealed class HandlerCallScheduler(
                 Release(item, retryAt);
                 continue;
             }
-            if (failures.IsOpen) failures.OnProbe(item.IsRetry);
+            if (breaker.IsOpen) breaker.OnProbe(item.IsRetry);
             needsFlush |= Begin(item, history);
         }
         if (!needsFlush) return;
@@ -197,10 +197,10 @@ internal sealed class HandlerCallScheduler(
     {
         if (context.IsPaused) return null;
         var (first, retry) = (Queues.PeekFirstAttempt(), Queues.PeekRetry());
-        if (!failures.IsOpen) return retry is null || first?.Position < retry.Position ? first : retry;
-        if (first is not null && failures.MayProbe(isRetry: false)) return failures.ChooseProbe();
-        if (first is not null && failures.Allows(first)) return first;
-        return retry is not null && failures.MayProbe(isRetry: true) ? retry : null;
+        if (!breaker.IsOpen) return retry is null || first?.Position < retry.Position ? first : retry;
+        if (first is not null && breaker.MayProbe(isRetry: false)) return breaker.ChooseProbe();
+        if (first is not null && breaker.Allows(first)) return first;
+        return retry is not null && breaker.MayProbe(isRetry: true) ? retry : null;
     }
 
     /// <summary>

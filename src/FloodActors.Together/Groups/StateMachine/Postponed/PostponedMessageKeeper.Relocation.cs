@@ -22,7 +22,7 @@ internal sealed partial class PostponedMessageKeeper
         if (attempt.RetryAtUnixMs > (attempts.Find(entry.Id)?.Postponement?.RetryAtUnixMs ?? 0))
             attempts.OnRecord(attempt);
         _copies.GetValueOrDefault(entry.Id)?.RelocateAt = long.MinValue;
-        intake.OnRelocated(entry);
+        loader.OnRelocated(entry);
     }
 
     /// <summary>Ends a batch. A message whose relocation does not reach the log is tried again later.</summary>

@@ -16,7 +16,7 @@ namespace FloodActors.Together.Groups;
 /// </remarks>
 internal sealed partial class PostponedMessageKeeper(
     GroupContext context, DeliveryAttemptTracker attempts, GroupDeadLetterTracker deadLetters,
-    UnfinishedMessageLoader intake, AttemptLifecycle lifecycle)
+    UnfinishedMessageLoader loader, AttemptLifecycle lifecycle)
 {
     private const long SweepIntervalMs = 1_000;
     private const long SaveRetryMs = 5_000;
@@ -117,7 +117,7 @@ internal sealed partial class PostponedMessageKeeper(
             || (!attempts.HasPostponed && _copies.Count + _mirrors.Count == 0)) return;
         // A member that has read far ahead sweeps less often, because a sweep visits every queued message.
         _nextSweepAt = context.Now + (SweepIntervalMs * (1 + (context.Queues.Count / 100_000)));
-        var isSettled = !intake.IsSyncing && !intake.IsReplaying;
+        var isSettled = !loader.IsSyncing && !loader.IsReplaying;
         foreach (var (id, copy) in _copies)
             if (HasEnded(id, copy.SequenceId) && _copies.Remove(id)) Store!.Delete(id);
         foreach (var (id, (entry, attempt)) in _mirrors)
@@ -125,8 +125,8 @@ internal sealed partial class PostponedMessageKeeper(
             if (HasEnded(id, entry.SequenceId) && _mirrors.Remove(id)) Store!.RemoveReplica(id);
             else if (isSettled) AdmitMirror(entry, attempt);
         }
-        DueUnixMs = intake.PendingSinceUnixMs;
-        var (oldestNeeded, isAnyReleased) = (intake.AdmittedUpTo, false);
+        DueUnixMs = loader.PendingSinceUnixMs;
+        var (oldestNeeded, isAnyReleased) = (loader.AdmittedUpTo, false);
         var lacksRoom = isSettled && Store is { IsFull: true };
         foreach (var item in context.Queues.Items)
         {
@@ -166,14 +166,14 @@ internal sealed partial class PostponedMessageKeeper(
     private void Admit(in LogEntry entry, AttemptRecord attempt)
     {
         if (attempt.DelayMs > 0 && attempts.Find(entry.Id) is null) attempts.OnRecord(attempt);
-        intake.Admit(entry);
+        loader.Admit(entry);
     }
 
     private void AdmitMirror(in LogEntry entry, AttemptRecord attempt)
     {
         if (context.Finished.Match(entry.Id, entry.SequenceId) || deadLetters.Contains(entry.Id)) return;
         var isNew = context.Queues.Find(entry.Id) is null;
-        if (isNew) Admit(entry with { Position = intake.AdmittedUpTo }, attempt);
+        if (isNew) Admit(entry with { Position = loader.AdmittedUpTo }, attempt);
         var item = context.Queues.Find(entry.Id)!;
         // Keep the payload in memory, because the store does not have it until it has been copied.
         if (isNew && item.Payload is null) context.Queues.KeepPayload(item, entry);

@@ -10,7 +10,7 @@ namespace FloodActors.Together.Groups;
 /// so the members of a large group write less often, and leave each completion to the member that handled the message.
 /// </remarks>
 internal sealed class CheckpointPublisher(
-    GroupContext context, MessageOutcomeRecorder progress, GroupFailureDetector detector)
+    GroupContext context, MessageOutcomeRecorder outcomes, GroupFailureDetector detector)
 {
     /// <summary>
     /// If more checkpoints of former members than this pile up, as in a crash loop, they are removed sooner.
@@ -68,11 +68,11 @@ internal sealed class CheckpointPublisher(
         var hasUnmerged = ExpireSuperseded();
         if (!_mustWrite && !isFinal && !IsChangeDue(status, hasUnmerged, hasOwnWork))
         {
-            if (progress.UncoveredSince is null) ResumePosition = oldestNeeded;
+            if (outcomes.UncoveredSince is null) ResumePosition = oldestNeeded;
             return;
         }
         (_written, _writtenAt, _mustWrite, _pendingResumePosition) = (status, context.Now, false, oldestNeeded);
-        progress.OnCovered();
+        outcomes.OnCovered();
         foreach (var foreign in _foreign.Values) foreign.IsInPendingWrite = true;
         var finished = context.Finished.Ranges.Encode();
         _nextWriteAt += finished.Length / BytesPerMs;
@@ -96,7 +96,7 @@ internal sealed class CheckpointPublisher(
         // A singleton task has no progress, and its in-flight count changes with every handler call.
         if (elapsed < spacing || context.Definition.IsSingleton) return false;
         // Other nodes show the highest lag that any member reports, so only the members with work report a rise.
-        return progress.HasOwnProgress || context.Now - progress.UncoveredSince >= spacing + (2 * interval)
+        return outcomes.HasOwnProgress || context.Now - outcomes.UncoveredSince >= spacing + (2 * interval)
             || status.InFlight != written.InFlight || status.Lag < written.Lag || status.DueUnixMs != written.DueUnixMs
             || (status.Lag > written.Lag && hasOwnWork) || OwnFailures(status) != OwnFailures(written)
             || status.PassedOverByGuess != written.PassedOverByGuess
