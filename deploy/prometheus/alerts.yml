@@ -177,7 +177,7 @@ groups:
           description: "Only FloodActors may append to reserved topics. The node's log names the sender of the first
             invalid record."
       - alert: FloodGroupUnhealthy
-        # The alert of the whole group stays while a failing task moves between nodes, or a rollout replaces them.
+        # The alert of the whole group stays while failing work moves between nodes, or a rollout replaces them.
         expr: flood_group_problems > 0 or max by (job, flood_name, flood_group, flood_topic) (flood_group_problems) > 0
         for: 1m
         labels:

@@ -42,8 +42,9 @@ public sealed record GroupStatus(string Name, string? Topic)
     internal DateTimeOffset? OldestWaitingSince { get; init; }
 
     /// <summary>
-    /// The least number of messages that the group has passed over on a guess, although they may be meant for it. Every
-    /// member sees every message, so this is the highest count of any present or former member, and not their sum.
+    /// A lower bound on the messages that the group has skipped because it could only guess that their type is meant
+    /// for other consumers. The value is the highest count of any present or former member. Every member sees every
+    /// message, so the sum of the counts would include a message several times.
     /// </summary>
     internal long PassedOverByGuess { get; init; }
 

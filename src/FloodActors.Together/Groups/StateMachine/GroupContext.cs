@@ -9,6 +9,7 @@ internal sealed class GroupContext
         (Self, Definition, Policy, Timeouts, Driver) = (self, definition, policy, timeouts, driver);
         Records = new GroupRecordBatcher(this);
         Types = new MemberTypePolicy(this);
+        UnresolvedFailures = new UnresolvedFailureTracker(Queues);
     }
 
     public Member Self { get; }
@@ -26,6 +27,8 @@ internal sealed class GroupContext
     public MemberTypePolicy Types { get; }
 
     public PendingWorkQueues Queues { get; } = new();
+
+    public UnresolvedFailureTracker UnresolvedFailures { get; }
 
     /// <summary>
     /// The group's progress: the ids of handled or discarded messages, and of completed retry requests. The set also

@@ -158,6 +158,7 @@ internal sealed partial class GroupMemberStateMachine
         if (!_context.Definition.IsSingleton) _outcomes.OnCheckpoint(finished);
         if (IsPlausible(generation)) _coordinator.OnGeneration(generation);
         _checkpoints.OnForeign(member, version);
+        if (report.Handled > _context.Reports.GetValueOrDefault(member)?.Handled) _context.UnresolvedFailures.Resolve();
         _context.Reports[member] = report;
     }
 
@@ -196,12 +197,22 @@ internal sealed partial class GroupMemberStateMachine
     private bool IsPlausible(long viewNumber) =>
         viewNumber <= Math.Max(MaxViewNumber, (View?.Id.Number ?? 0) + MaxViewStep);
 
+    /// <summary>
+    /// Whether a completion record shows that a handler has succeeded. A discarded dead letter, and a message that is
+    /// passed over for its type, also get such a record. The count of successes in a checkpoint is exact, but members
+    /// of early releases do not write it.
+    /// </summary>
+    private bool ShowsSuccess(WorkCompleted record) => _context.Types.PassedOver == 0
+        && !record.Ids.Concat(record.ContentIds).Any(_deadLetters.Contains);
+
     private void OnForeignRecord(Member author, GroupMessage record)
     {
         var hasMessages = !_context.Definition.IsSingleton;
         switch (record)
         {
             case WorkCompleted completed when hasMessages:
+                if (_context.UnresolvedFailures.HasFailures && ShowsSuccess(completed))
+                    _context.UnresolvedFailures.Resolve();
                 _outcomes.OnCompleted(completed);
                 // A message that is passed over for its type also gets this record, although no handler has succeeded.
                 if (_context.Types.PassedOver == 0) _breaker.OnSuccessElsewhere();

@@ -305,7 +305,7 @@ internal sealed partial class GroupMemberStateMachine
         if (_breaker.Tick(_hasReplacement, areCallsStuck, _calls.FailingForMs) && _context.IsOnStandby)
             _coordinator.OnStandby();
         if (_context.Definition.IsSingleton && View is { } view)
-            _singleton.Tick(view.OwnerOf(0).Id, _calls.Oldest, _calls.FailingForMs);
+            _singleton.Tick(view.OwnerOf(0).Id, _calls.Oldest);
     }
 
     private void Advertise()

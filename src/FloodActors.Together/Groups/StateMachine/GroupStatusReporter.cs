@@ -43,6 +43,11 @@ internal sealed class GroupStatusReporter(
     private bool HasOtherRule => coordinator.View is { } view && view.Rule != context.Definition.Rule
         && detector.Reachable.Values.Any(one => one.Rule == view.Rule);
 
+    private bool HasFailedForLong => calls.FailingForMs >= context.Timeouts.StallMs;
+
+    /// <summary>Whether this member's own recent calls show a failing handler.</summary>
+    private bool IsHandlerFailing => failures.IsOpen || context.IsOnStandby || HasFailedForLong;
+
     private GroupState State =>
         IsStopped ? GroupState.Stopped
         : coordinator.HasLeft ? GroupState.Leaving
@@ -137,6 +142,7 @@ internal sealed class GroupStatusReporter(
         var isWaiting = !coordinator.HasJoined || (IsWorking && coordinator.LacksMajority)
             || (!context.DeclinesPartitions && IsRebalancing);
         _waitingSince = isWaiting ? _waitingSince ?? context.Now : null;
+        context.UnresolvedFailures.Update(IsHandlerFailing);
         foreach (var check in Checks) check.Run(context);
     }
 
@@ -155,15 +161,27 @@ internal sealed class GroupStatusReporter(
             () => $"Messages are held back until the initial sync with peer {intake.HeldForPeer} has completed."),
         new(() => failures.IsOpen, 0,
             () => $"Delivery is paused, because {context.Policy.PauseAfterFailures} messages failed with no success "
-                + $"in between. Single messages are tried until one succeeds. Last error: {failures.LastReason}"),
+                + $"in between. Single messages are tried until one succeeds. Last error: {failures.LastReason}")
+        {
+            IsAboutFailures = true,
+        },
         new(() => context.IsOnStandby, 0,
             () => "This member has handed its work to other members, because its handler "
-                + (calls.IsStuck ? "does not return." : $"keeps failing. Last error: {failures.LastReason}")),
-        new(() => !failures.IsOpen && calls.FailingForMs >= stallMs, 0,
-            () => $"Every recent handler call has failed. Last error: {failures.LastReason}"),
-        new(() => singleton.IsUnresolved && !context.IsOnStandby && !(calls.FailingForMs >= stallMs), 0,
-            () => "The task kept failing on this member, and has not succeeded on any member since. Last error: "
-                + failures.LastReason),
+                + (calls.IsStuck ? "does not return." : $"keeps failing. Last error: {failures.LastReason}"))
+        {
+            IsAboutFailures = true,
+        },
+        new(() => !failures.IsOpen && HasFailedForLong, 0,
+            () => $"Every recent handler call has failed. Last error: {failures.LastReason}")
+        {
+            IsAboutFailures = true,
+        },
+        new(() => context.UnresolvedFailures.IsProblem && !IsHandlerFailing, 0,
+            () => $"The {(context.Definition.IsSingleton ? "task" : "handler")} kept failing on this member, and has "
+                + $"not succeeded on any member since. Last error: {failures.LastReason}")
+        {
+            IsAboutFailures = true,
+        },
         new(() => !context.Definition.IsSingleton && context.Now - calls.Oldest?.StartedAt >= 2 * stallMs
                 && (calls.IsStuck || context.Policy.HandlerTimeoutMs is null), 0,
             () => $"The handler has been running for over {2 * stallMs / 1000} s with message {calls.Oldest!.Item.Id}, "
@@ -229,6 +247,12 @@ internal sealed class GroupStatusReporter(
         /// <inheritdoc cref="GroupDiagnosticEvent.RepeatsWarning"/>
         public bool RepeatsWarning { get; init; }
 
+        /// <summary>
+        /// Whether this is one of the problems by which a failing handler shows. They replace each other while the work
+        /// moves, so the end of one is reported only once the failures are resolved.
+        /// </summary>
+        public bool IsAboutFailures { get; init; }
+
         public void Run(GroupContext context)
         {
             var before = Reported;
@@ -236,6 +260,7 @@ internal sealed class GroupStatusReporter(
             Reported = context.Now - _since >= afterMs
                 ? UntrustedTextSanitizer.EscapeMessage(explain()) : null;
             if ((before is null) == (Reported is null)) return;
+            if (Reported is null && IsAboutFailures && context.UnresolvedFailures.IsProblem) return;
             var kind = before is null ? GroupDiagnosticEventKind.ProblemStarted : GroupDiagnosticEventKind.ProblemEnded;
             context.Driver.Report(new(kind, before ?? Reported!) { RepeatsWarning = RepeatsWarning });
         }

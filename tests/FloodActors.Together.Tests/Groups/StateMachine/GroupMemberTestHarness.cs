@@ -75,7 +75,7 @@ internal sealed class GroupMemberTestHarness : IGroupDriver
     public ReachableMember? Advertisement { get; private set; }
 
     /// <summary>The member's message type. If it is set, every message has a sibling type.</summary>
-    public string? TypeName { get; init; }
+    public string? TypeName { get; set; }
 
     public TypeSet Types { get; init; } = TypeSet.Empty;
 

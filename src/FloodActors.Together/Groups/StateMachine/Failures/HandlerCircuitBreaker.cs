@@ -61,6 +61,8 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
         if (startedAt >= FailingSince)
             Allow(IsOpen ? FirstAttemptsPerSuccess : _failing.Count * FirstAttemptsPerFailure);
         Successes++;
+        // A cancelled round may return normally, so SingletonFailureTracker judges the success of a task.
+        if (!context.Definition.IsSingleton) context.UnresolvedFailures.Resolve();
         OnIdle();
         ClearEvidence();
         _stays = 0;
@@ -104,6 +106,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     public void OnLocalFailure(MessageId id, AttemptHistory history, string reason)
     {
         LastReason = reason;
+        context.UnresolvedFailures.OnFailure(id);
         if (history.HasFailedElsewhere) return;
         if (_failingOnlyHere.Count < StandbyAfterMessages) _failingOnlyHere.Add(id);
         if (_failuresOnlyHere++ == 0) _firstFailureOnlyHereAt = context.Now;
@@ -125,6 +128,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     {
         OnIdle();
         ClearEvidence();
+        context.UnresolvedFailures.Resolve();
         _standbyUntil = context.Now;
     }
 

@@ -1,8 +1,8 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Remembers that a singleton task kept failing on this member, until the task works on any member. Otherwise the
-/// problem would end whenever the task moves. A member never reports a failure that it did not have itself.
+/// Tells the <see cref="UnresolvedFailureTracker"/> when a singleton task that has failed on this member works on any
+/// member. A task finishes no message that could show that.
 /// </summary>
 internal sealed class SingletonFailureTracker(GroupContext context, HandlerCircuitBreaker failures)
 {
@@ -13,9 +13,6 @@ internal sealed class SingletonFailureTracker(GroupContext context, HandlerCircu
     /// <inheritdoc cref="CheckpointDto.HasRoundFailed"/>
     public bool? HasRoundFailed { get; private set; }
 
-    /// <summary>Whether the task has failed here for long enough to be a problem, and has not worked since.</summary>
-    public bool IsUnresolved { get; private set; }
-
     /// <summary>
     /// A round may never end, so the task also counts as working once it has clearly outlasted the last failed round.
     /// </summary>
@@ -25,14 +22,13 @@ internal sealed class SingletonFailureTracker(GroupContext context, HandlerCircu
     {
         // A cancelled round proves nothing, however it ends.
         if (round.IsCancelled || outcome == HandlerCallOutcome.Postponed) return;
-        if (outcome == HandlerCallOutcome.Succeeded) (HasRoundFailed, IsUnresolved) = (false, false);
+        if (outcome == HandlerCallOutcome.Succeeded) Resolve(hasRoundFailed: false);
         else (HasRoundFailed, _failedRoundMs) = (true, context.Now - round.StartedAt);
     }
 
     /// <param name="owner">The member that owns the task.</param>
     /// <param name="round">The round that runs on this member, if any.</param>
-    /// <param name="failingForMs">How long every round on this member has failed.</param>
-    public void Tick(ulong owner, MessageHandlerInvocation? round, long? failingForMs)
+    public void Tick(ulong owner, MessageHandlerInvocation? round)
     {
         if (owner != _owner)
         {
@@ -40,13 +36,12 @@ internal sealed class SingletonFailureTracker(GroupContext context, HandlerCircu
             if (HasRoundFailed == false) HasRoundFailed = null;
         }
         if (HasRoundFailed != true) return;
-        IsUnresolved |= context.IsOnStandby || failingForMs >= context.Timeouts.StallMs;
         // During a pause, no round can show whether the failure lasts.
-        if (context.IsPaused) (HasRoundFailed, IsUnresolved) = (null, false);
+        if (context.IsPaused) HasRoundFailed = null;
         else if (owner != context.Self.Id) WatchOwner();
         else if (round is { IsCancelled: false } && context.Now - round.StartedAt >= TrialMs)
         {
-            (HasRoundFailed, IsUnresolved) = (false, false);
+            Resolve(hasRoundFailed: false);
             failures.OnSuccess(round.Item.Position, round.StartedAt);
         }
     }
@@ -56,7 +51,13 @@ internal sealed class SingletonFailureTracker(GroupContext context, HandlerCircu
         var hasFailedThere = context.Reports.GetValueOrDefault(_owner)?.HasRoundFailed;
         if (hasFailedThere == true) _ownerTrialBeganAt = context.Now;
         if (hasFailedThere != false && context.Now - _ownerTrialBeganAt < TrialMs) return;
-        (HasRoundFailed, IsUnresolved) = (null, false);
+        Resolve(hasRoundFailed: null);
         failures.OnTaskWorksElsewhere();
+    }
+
+    private void Resolve(bool? hasRoundFailed)
+    {
+        HasRoundFailed = hasRoundFailed;
+        context.UnresolvedFailures.Resolve();
     }
 }
