@@ -60,16 +60,6 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         MapRoute("/api/events", (here, context) => here._api.Events(context), HttpMethods.Get);
         MapRoute("/api/page", (here, context) => here._api.Page(context), HttpMethods.Get);
         MapRoute("/api/messages", (here, context) => here._api.Append(context), HttpMethods.Post);
-        // Earlier releases left the following paths to the application. Its routes therefore take precedence, unless
-        // the dashboard has a prefix. Only the final pattern shows that, because any enclosing group can add one.
-        routes = routes.MapGroup("");
-        ((IEndpointConventionBuilder)routes).Add(endpoint =>
-        {
-            // ASP.NET Core accepts "~/" as another spelling of the root.
-            if (endpoint is RouteEndpointBuilder { RoutePattern.RawText: { } path } route
-                && allowed.ContainsKey(path.TrimStart('~')))
-                route.Order = int.MaxValue - 1;
-        });
         // This POST changes nothing. If the application or a proxy denies it, the dashboard hides its actions.
         MapRoute(
             "/api/page/access",
@@ -91,7 +81,7 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
         void MapRoute(string path, Func<NodeHttpEndpoints, HttpContext, Task> answer, params string[] methods)
         {
             allowed.Add(path, string.Join(", ", methods));
-            routes.MapMethods(path, methods, Guarded(answer));
+            routes.MapMethods(path, methods, Guarded(answer)).Add(endpoint => RoutePrecedence.Apply(endpoint, path));
         }
 
         RequestDelegate Guarded(Func<NodeHttpEndpoints, HttpContext, Task> answer) => context => guard(context, () =>

@@ -1,0 +1,127 @@
+using FloodActors.AspNetCore;
+using Microsoft.AspNetCore.Builder;
+using Microsoft.AspNetCore.Http;
+using Microsoft.AspNetCore.Routing;
+using Microsoft.Extensions.Configuration;
+
+namespace FloodActors.Hosting.Tests;
+
+/// <summary>Tests, for every route of the dashboard, whether it or a route of the application answers.</summary>
+public sealed class AddedRouteTests
+{
+    /// <summary>The routes of 0.2.0-main.10. This list never grows.</summary>
+    private static readonly string[] Established =
+    [
+        "/", "/metrics", "/api/node", "/api/peers", "/api/data", "/api/stats", "/api/values", "/api/nodes",
+        "/api/subscribers", "/api/topics", "/api/groups", "/api/dead-letters", "/api/dead-letters/retry",
+        "/api/dead-letters/discard", "/api/events", "/api/page", "/api/messages", "/api/page/access", "/api/maps/edit",
+        "/api/history", "/api/maps", "/api/maps/values", "/api/scheduled", "/api/groups/pause", "/api/groups/resume",
+        "/api/scheduled/cancel",
+    ];
+
+    [Theory]
+    [InlineData("", "/flood", true), InlineData("", "/flood", false), InlineData("/ops", "/flood", true)]
+    [InlineData("/ops", "", true), InlineData("", "", true)]
+    public async Task Application_s_route_wins_over_each_added_route(string group, string path, bool hasMethod)
+    {
+        var prefix = group + path;
+        var added = (await RoutesAsync()).FindAll(route => !Established.Contains(route.Path));
+        Assert.Contains(("GET", "/api/recurring"), added);
+
+        await using var app = await StartAsync(group, path, app =>
+        {
+            foreach (var route in added.GroupBy(route => route.Path, route => route.Method))
+            {
+                if (hasMethod) app.MapMethods(prefix + route.Key, route, () => "application");
+                else app.Map(prefix + route.Key, () => "application");
+            }
+        });
+
+        foreach (var route in added) Assert.Equal("application", await AnswererAsync(app, prefix, route));
+    }
+
+    [Fact]
+    public async Task Application_s_route_with_a_parameter_wins_over_the_added_routes_only()
+    {
+        await using var app = await StartAsync("", "/flood", app =>
+        {
+            app.Map("/flood/api/{list}", () => "application");
+            app.Map("/flood/api/{list:minlength(1)}/{action}", () => "application");
+        });
+
+        foreach (var route in await RoutesAsync())
+        {
+            var expected = Established.Contains(route.Path) ? $"/flood{route.Path}" : "application";
+            Assert.Equal(expected, await AnswererAsync(app, "/flood", route));
+        }
+    }
+
+    [Theory]
+    [InlineData("/{**rest}", 0), InlineData("/flood/{**rest}", 0), InlineData("/flood/api/{**rest}", 0)]
+    [InlineData("/{a}/{b}/{c?}/{d?}", 0), InlineData("/flood/api/{id?}", 1), InlineData("{*a:nonfile}", int.MaxValue)]
+    public async Task Catch_all_conventional_or_fallback_route_captures_nothing(string pattern, int order)
+    {
+        await using var app = await StartAsync(
+            "", "/flood", app => app.Map(pattern, () => "application").WithOrder(order));
+
+        foreach (var route in await RoutesAsync())
+            Assert.Equal($"/flood{route.Path}", await AnswererAsync(app, "/flood", route));
+    }
+
+    [Theory]
+    [InlineData("GET", "/API/Recurring/", "/flood/api/recurring"), InlineData("PUT", "/api/recurring", "application")]
+    [InlineData("GET", "/api/recurring/a", "/flood/api/{**name}"), InlineData("GET", "/api", "/flood/api/{**name}")]
+    [InlineData("POST", "/api/retrying", "/flood/api/{**name}")]
+    public async Task Added_route_matches_like_a_literal_path(string method, string path, string expected)
+    {
+        await using var app = await StartAsync("", "/flood", app => app.MapPut("/flood/api/recurring", () => ""));
+
+        Assert.Equal(expected, await AnswererAsync(app, "/flood", (method, path)));
+    }
+
+    private static async Task<List<(string Method, string Path)>> RoutesAsync()
+    {
+        await using var app = Build();
+        app.MapFlood("/");
+        return
+        [
+            .. from endpoint in ((IEndpointRouteBuilder)app).DataSources.SelectMany(source => source.Endpoints)
+               from method in endpoint.Metadata.GetMetadata<IHttpMethodMetadata>()?.HttpMethods ?? []
+               select (method, ((RouteEndpoint)endpoint).RoutePattern.RawText!),
+        ];
+    }
+
+    private static WebApplication Build()
+    {
+        var builder = WebApplication.CreateSlimBuilder().OnLoopback();
+        builder.Services.AddFloodNode(new ConfigurationBuilder().AddCommandLine(["Isolated=true"]).Build());
+        return builder.Build();
+    }
+
+    /// <summary>Starts an application that names the matched endpoint in a header, instead of calling it.</summary>
+    private static async Task<WebApplication> StartAsync(string group, string path, Action<WebApplication> map)
+    {
+        var app = Build();
+        app.Use((HttpContext context, RequestDelegate _) =>
+        {
+            var endpoint = (RouteEndpoint)context.GetEndpoint()!;
+            context.Response.Headers["Answerer"] =
+                endpoint.Metadata.Contains("dashboard") ? endpoint.RoutePattern.RawText : "application";
+            return Task.CompletedTask;
+        });
+        map(app);
+        app.MapGroup(group).MapFlood(path).WithMetadata("dashboard");
+        await app.StartAsync();
+        return app;
+    }
+
+    private static async Task<string> AnswererAsync(
+        WebApplication app, string prefix, (string Method, string Path) route)
+    {
+        using var http = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };
+        using var request = new HttpRequestMessage(new HttpMethod(route.Method), prefix + route.Path);
+        using var response = await http.SendAsync(request);
+        Assert.True(response.IsSuccessStatusCode, $"{route} answers {response.StatusCode}.");
+        return response.Headers.GetValues("Answerer").Single();
+    }
+}
