@@ -34,7 +34,7 @@ internal sealed record DeadLetterListing(
         json.WriteNumber("unsearched", Unsearched);
         json.WriteString("next", Next);
         NodeStateJsonWriter.Rows(json, "causes", Causes.Take(MaxCauses)
-            .Select(cause => new CauseJson(DeadLetterGrouping.IdOf(cause.Label), cause.Label, cause.Count)));
+            .Select(cause => new DeadLetterCauseJson(DeadLetterGrouping.IdOf(cause.Label), cause.Label, cause.Count)));
         json.WriteNumber("otherCauses", Math.Max(0, Causes.Count - MaxCauses));
 
         DeadLetterJson RowOf(DeadLetterSummary dead, FloodMessage message)

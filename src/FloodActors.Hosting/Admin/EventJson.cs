@@ -63,7 +63,8 @@ internal sealed record DeadLetterJson(
     int Attempts, object Since, long? Position, MessageJson Message, object LastFailure, string Cause, bool Retrying,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? TraceId, string? InnerError);
 
-internal sealed record CauseJson(string Cause, string Label, int Count);
+/// <summary>The dead letters that share an error: the id that selects them, its text, and their number.</summary>
+internal sealed record DeadLetterCauseJson(string Cause, string Label, int Count);
 
 internal sealed record RetryingJson(
     string Group, string Topic, string Id, string Node, int Attempts, bool Postponed,
@@ -82,7 +83,7 @@ internal sealed record StoreJson(
 
 [JsonSerializable(typeof(EventJson)), JsonSerializable(typeof(LaggedJson)), JsonSerializable(typeof(UnreachableJson))]
 [JsonSerializable(typeof(DroppedJson)), JsonSerializable(typeof(MessageJson)), JsonSerializable(typeof(StatsJson))]
-[JsonSerializable(typeof(DeadLetterJson)), JsonSerializable(typeof(CauseJson))]
+[JsonSerializable(typeof(DeadLetterJson)), JsonSerializable(typeof(DeadLetterCauseJson))]
 [JsonSerializable(typeof(RetryingJson))]
 [JsonSerializable(typeof(DateTime)), JsonSerializable(typeof(DateTimeOffset))]
 [JsonSerializable(typeof(ScheduledJson))]
