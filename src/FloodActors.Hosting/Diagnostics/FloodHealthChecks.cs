@@ -44,6 +44,11 @@ internal static class FloodHealthChecks
             HealthStatus.Unhealthy, ["akka", "flood", "ready"]);
     }
 
+    public static string DescribeStall(NamedSubscriber subscriber) =>
+        $"the durable subscription '{subscriber.Name}' has been processing one message for "
+        + $"{subscriber.Running.TotalMinutes:F0} minutes"
+        + (subscriber.TroubleForHealthChecks is { } why ? $": {UntrustedTextSanitizer.EscapeMessage(why)}" : "");
+
     private static async Task<HealthCheckResult> IsLive(
         ActorSystem system, FloodHostingOptions options, CancellationToken cancellation)
     {
@@ -144,7 +149,7 @@ internal static class FloodHealthChecks
     {
         var problems = flood.GetLocalGroups().Where(group => !group.IsHealthy).Select(group =>
             $"the {(group.Topic is null ? "singleton task" : "consumer group")} '{group.Name}' needs attention: "
-            + string.Join(' ', group.Problems)).ToList();
+            + string.Join(' ', group.ProblemsForHealthChecks)).ToList();
         return problems.Count == 0 ? null : string.Join('\n', problems);
     }
 
@@ -164,10 +169,7 @@ internal static class FloodHealthChecks
                     + $"messages; list them with: flood dead-letters {subscriber.Name}"
                     + (subscriber.Topic is { } topic ? $" --topic {topic}" : "")
                     + $" --store \"{Path.GetFullPath(flood.Settings.StorePath)}\"";
-            if (subscriber.SinceDue().Running > StallThreshold)
-                return $"the durable subscription '{subscriber.Name}' has been processing one message for "
-                    + $"{subscriber.Running.TotalMinutes:F0} minutes"
-                    + (subscriber.Trouble is { } why ? $": {UntrustedTextSanitizer.EscapeMessage(why)}" : "");
+            if (subscriber.SinceDue().Running > StallThreshold) return DescribeStall(subscriber);
         }
         return null;
     }

@@ -60,13 +60,20 @@ internal static class DeadLetterReason
         innerError is null ? reason : $"{reason} ---> {innerError}";
 
     /// <summary>
-    /// Returns the message of the innermost exception; null if there is none, or if the reason quotes it. Of an
-    /// <see cref="AggregateException"/>, only the first exception counts.
+    /// Returns the innermost exception; null if the error has no inner one. Of an <see cref="AggregateException"/>,
+    /// only the first exception counts.
     /// </summary>
+    public static Exception? InnermostOf(Exception? error)
+    {
+        var innermost = error?.InnerException;
+        while (innermost?.InnerException is { } inner) innermost = inner;
+        return innermost;
+    }
+
+    /// <summary>Returns the innermost exception's message; null if there is none, or if the reason quotes it.</summary>
     private static string? FindInnerError(string reason, Exception? error)
     {
-        if (error?.InnerException is not { } innermost) return null;
-        while (innermost.InnerException is { } inner) innermost = inner;
+        if (InnermostOf(error) is not { } innermost) return null;
         // An exception can override its message with null.
         var message = Cut(innermost.Message ?? "", MaxMessageLength);
         return reason.Contains(message.TrimEnd('.'), StringComparison.Ordinal)

@@ -262,7 +262,7 @@ internal sealed partial class DurableSubscriptions
             if (!subscriber.ShouldReportStall(_shared.Now)) continue;
             Raise(new SubscriberStuck(subscriber.Name!, subscriber.Key.Topic)
             {
-                Message = subscriber.CurrentBatch!.Current, Reason = subscriber.CurrentBatch.LastError,
+                Message = subscriber.CurrentBatch!.Current, Reason = subscriber.CurrentBatch.LastError?.ForOperators,
             });
         }
         DeadLetters.Tick();

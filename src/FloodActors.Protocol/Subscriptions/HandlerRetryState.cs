@@ -141,12 +141,12 @@ internal sealed class HandlerRetryState(
         if (IsRetryingSuspect || (_isDeadLettered && attempts is not null)) return GiveUp(batch, reason, error);
         WaitMs = hasWaited ? 0 : retryAfterMs ?? NextWaitMs;
         _backoffs++;
-        batch.LastError = DeadLetterReason.Describe(reason, error);
+        batch.LastError = FailureText.Of(reason, error);
         return Attempts >= attempts && GiveUp(batch, reason, error);
     }
 
     /// <summary>Delays the current message at the handler's request, without spending an attempt.</summary>
-    public void Postponed(SubscriberBatchDemand batch, string reason, long delayMs) =>
+    public void Postponed(SubscriberBatchDemand batch, FailureText reason, long delayMs) =>
         (WaitMs, batch.LastError) = (Math.Max(delayMs, 1), reason);
 
     /// <summary>Dead-letters a message that cannot be deserialized, without calling the handler.</summary>

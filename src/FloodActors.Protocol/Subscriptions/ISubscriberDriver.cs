@@ -35,7 +35,7 @@ internal class SubscriberBatchDemand
     private long _handled;
     private long _dueTicks;
     private FloodMessage? _current;
-    private string? _lastError;
+    private FailureText? _lastError;
 
     public List<SubscriberDeliveryItem> Notices { get; } = [];
 
@@ -83,7 +83,7 @@ internal class SubscriberBatchDemand
     public virtual long? HandlerMs => null;
 
     /// <summary>The error from the last failed attempt at the current message, or null.</summary>
-    public string? LastError
+    public FailureText? LastError
     {
         get => Volatile.Read(ref _lastError);
         set => Volatile.Write(ref _lastError, value);

@@ -59,15 +59,18 @@ public sealed record GroupStatus(string Name, string? Topic)
 
     /// <summary>
     /// The problems of the other reachable members, if this node has a member. They are not among the
-    /// <see cref="Problems"/>, because health checks read those, and must not blame a node for another's failure.
+    /// <see cref="Problems"/>, because health checks follow those, and must not blame a node for another's failure.
     /// </summary>
     internal IReadOnlyList<string> OtherMembersProblems { get; init; } = [];
 
     /// <summary>
     /// The reasons why work is stalled or at risk, as sentences for an operator: those of this node's member, or of all
-    /// members if the node has none.
+    /// members if the node has none. A sentence can quote an inner exception, so show it only to operators.
     /// </summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
+
+    /// <summary>The <see cref="Problems"/> of this node's member, with only the type of an inner exception.</summary>
+    internal IReadOnlyList<string> ProblemsForHealthChecks { get; init; } = [];
 
     /// <summary>Whether there are no <see cref="Problems"/>.</summary>
     public bool IsHealthy => Problems.Count == 0;

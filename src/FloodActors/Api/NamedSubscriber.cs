@@ -25,8 +25,14 @@ public sealed record NamedSubscriber(string Name, string? Topic, bool IsPresent,
     /// <summary>How long the subscription has been handling its current message, including failed attempts.</summary>
     public TimeSpan Running { get; init; }
 
-    /// <summary>The last error for the current message; null if it has not failed.</summary>
+    /// <summary>
+    /// The last error for the current message; null if it has not failed. The text can quote an inner exception, so
+    /// show it only to operators.
+    /// </summary>
     public string? Trouble { get; init; }
+
+    /// <summary>The <see cref="Trouble"/>, with only the type of an inner exception.</summary>
+    internal string? TroubleForHealthChecks { get; init; }
 
     /// <summary>If messages were postponed, no unhandled message is due before this time.</summary>
     internal DateTimeOffset? DueAt { get; init; }
@@ -56,7 +62,8 @@ public sealed record NamedSubscriber(string Name, string? Topic, bool IsPresent,
                 SetAside = named.DeadLetters.CountOf((offset.Name, offset.Topic)),
                 Oldest = named.OldestUnhandledTicks(offset, position) is { } ticks ? At(ticks) : null,
                 Running = TimeSpan.FromMilliseconds(subscriber?.MsOnCurrentMessage(node.At.Now) ?? 0),
-                Trouble = subscriber?.CurrentBatch?.LastError,
+                Trouble = subscriber?.CurrentBatch?.LastError?.ForOperators,
+                TroubleForHealthChecks = subscriber?.CurrentBatch?.LastError?.ForHealthChecks,
                 DueAt = (subscriber?.CurrentBatch ?? subscriber?.Demand)?.DueTicks is > 0 and var due ? At(due) : null,
             };
         }

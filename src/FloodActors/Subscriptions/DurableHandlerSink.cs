@@ -107,7 +107,7 @@ internal sealed class DurableHandlerSink(HandlerInvoker invoker, SubscriberOptio
             }
             catch (RetryAfterException e) when (!e.CountsAsAttempt)
             {
-                _retry.Postponed(batch, DeadLetterReason.Describe(e), ToMilliseconds(e.Delay));
+                _retry.Postponed(batch, FailureText.Of(e), ToMilliseconds(e.Delay));
                 entry?.RecordFailure(_retry.Attempts, _retry.WaitMs);
                 OnDelayRequested(message, e.Delay, testTime);
                 OnPostponed?.Invoke();

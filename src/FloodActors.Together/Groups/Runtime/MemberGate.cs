@@ -1,5 +1,4 @@
 using Akka.Event;
-using FloodActors.Storage;
 
 namespace FloodActors.Together.Groups;
 
@@ -118,12 +117,7 @@ internal sealed class MemberGate : IAsyncDisposable
     {
         if (IsClosed) return;
         _log.Error(error, "This member has stopped because of an internal error; the other members take over its work");
-        var cause = UntrustedTextSanitizer.EscapeMessage(DeadLetterReason.Describe(error));
-        _finalStatus = new GroupStatus(_definition.Name, _definition.Topic)
-        {
-            IsLocal = true, State = GroupState.Stopped,
-            Problems = [$"This member has stopped because of an internal error: {cause} Restart the process."],
-        };
+        _finalStatus = GroupStatusReporter.AfterInternalError(_definition, error);
         _records.Clear();
         _stopped.TrySetResult();
     }

@@ -1,3 +1,5 @@
+using FloodActors.Storage;
+
 namespace FloodActors.Together.Groups;
 
 /// <summary>
@@ -62,6 +64,18 @@ internal sealed class GroupStatusReporter(
     public static DateTimeOffset? TimeIfPast(long unixMs, long nowUnixMs) =>
         unixMs <= nowUnixMs ? DateTimeOffset.FromUnixTimeMilliseconds(Math.Max(0, unixMs)) : null;
 
+    /// <summary>Returns the last status of a member whose driver has stopped it because of an exception.</summary>
+    public static GroupStatus AfterInternalError(GroupDefinition definition, Exception error)
+    {
+        var problem = Escape(FailureText.Of(error))
+            .Select(cause => $"This member has stopped because of an internal error: {cause} Restart the process.");
+        return new GroupStatus(definition.Name, definition.Topic)
+        {
+            IsLocal = true, State = GroupState.Stopped,
+            Problems = [problem.ForOperators], ProblemsForHealthChecks = [problem.ForHealthChecks],
+        };
+    }
+
     public void OnMessagesMissed(long count)
     {
         _missedCount = count + (context.Now < _missedUntil ? _missedCount : 0);
@@ -90,7 +104,8 @@ internal sealed class GroupStatusReporter(
             DueUnixMs = postponed.DueUnixMs,
             Members = members.ConvertAll(Describe),
             Quorum = coordinator.Quorum is null ? null : new QuorumStatus(definition.Voters, MissingVoters),
-            Problems = [.. Checks.Select(check => check.Reported).OfType<string>()],
+            Problems = [.. Checks.Select(check => check.Reported?.ForOperators).OfType<string>()],
+            ProblemsForHealthChecks = [.. Checks.Select(check => check.Reported?.ForHealthChecks).OfType<string>()],
             OtherMembersProblems =
                 [.. members.SelectMany(member => context.Reports.GetValueOrDefault(member.Id)?.Problems ?? [])],
             HasRoundFailed = singleton.HasRoundFailed,
@@ -159,29 +174,17 @@ internal sealed class GroupStatusReporter(
             () => $"This member cannot start work, because {WhyNoPartitions()}."),
         new(() => IsWorking && intake.HeldForPeer is not null, stallMs,
             () => $"Messages are held back until the initial sync with peer {intake.HeldForPeer} has completed."),
-        new(() => failures.IsOpen, 0,
-            () => $"Delivery is paused, because {context.Policy.PauseAfterFailures} messages failed with no success "
-                + $"in between. Single messages are tried until one succeeds. Last error: {failures.LastReason}")
-        {
-            IsAboutFailures = true,
-        },
-        new(() => context.IsOnStandby, 0,
-            () => "This member has handed its work to other members, because its handler "
-                + (calls.IsStuck ? "does not return." : $"keeps failing. Last error: {failures.LastReason}"))
-        {
-            IsAboutFailures = true,
-        },
-        new(() => !failures.IsOpen && HasFailedForLong, 0,
-            () => $"Every recent handler call has failed. Last error: {failures.LastReason}")
-        {
-            IsAboutFailures = true,
-        },
-        new(() => context.UnresolvedFailures.IsProblem && !IsHandlerFailing, 0,
-            () => $"The {(context.Definition.IsSingleton ? "task" : "handler")} kept failing on this member, and has "
-                + $"not succeeded on any member since. Last error: {failures.LastReason}")
-        {
-            IsAboutFailures = true,
-        },
+        FailureCheck(() => failures.IsOpen,
+            error => $"Delivery is paused, because {context.Policy.PauseAfterFailures} messages failed with no success "
+                + $"in between. Single messages are tried until one succeeds. Last error: {error}"),
+        FailureCheck(() => context.IsOnStandby,
+            error => "This member has handed its work to other members, because its handler "
+                + (calls.IsStuck ? "does not return." : $"keeps failing. Last error: {error}")),
+        FailureCheck(() => !failures.IsOpen && HasFailedForLong,
+            error => $"Every recent handler call has failed. Last error: {error}"),
+        FailureCheck(() => context.UnresolvedFailures.IsProblem && !IsHandlerFailing,
+            error => $"The {(context.Definition.IsSingleton ? "task" : "handler")} kept failing on this member, and "
+                + $"has not succeeded on any member since. Last error: {error}"),
         new(() => !context.Definition.IsSingleton && context.Now - calls.Oldest?.StartedAt >= 2 * stallMs
                 && (calls.IsStuck || context.Policy.HandlerTimeoutMs is null), 0,
             () => $"The handler has been running for over {2 * stallMs / 1000} s with message {calls.Oldest!.Item.Id}, "
@@ -223,6 +226,12 @@ internal sealed class GroupStatusReporter(
                 + "store with enough retention."),
     ];
 
+    private HealthCheck FailureCheck(Func<bool> holds, Func<string, string> explain) =>
+        new(holds, afterMs: 0, () => failures.LastReason.Select(explain)) { IsAboutFailures = true };
+
+    private static FailureText Escape(FailureText text) =>
+        text.Select(one => UntrustedTextSanitizer.EscapeMessage(one));
+
     private string WhyNoPartitions()
     {
         if (HasOtherRule) return "the working members have another OrderingKeyVersion or Quorum";
@@ -237,12 +246,18 @@ internal sealed class GroupStatusReporter(
         string.Join(", ", nodes.Distinct().Order(StringComparer.Ordinal));
 
     /// <summary>A problem that is reported once its condition has held for <c>afterMs</c>.</summary>
-    private sealed class HealthCheck(Func<bool> holds, long afterMs, Func<string> explain)
+    private sealed class HealthCheck(Func<bool> holds, long afterMs, Func<FailureText> explain)
     {
         private long? _since;
 
+        /// <summary>Creates a check whose explanation quotes no exception.</summary>
+        public HealthCheck(Func<bool> holds, long afterMs, Func<string> explain)
+            : this(holds, afterMs, () => FailureText.Of(explain(), error: null))
+        {
+        }
+
         /// <summary>The current explanation of the problem; null while there is nothing to report.</summary>
-        public string? Reported { get; private set; }
+        public FailureText? Reported { get; private set; }
 
         /// <inheritdoc cref="GroupDiagnosticEvent.RepeatsWarning"/>
         public bool RepeatsWarning { get; init; }
@@ -257,12 +272,11 @@ internal sealed class GroupStatusReporter(
         {
             var before = Reported;
             _since = holds() ? _since ?? context.Now : null;
-            Reported = context.Now - _since >= afterMs
-                ? UntrustedTextSanitizer.EscapeMessage(explain()) : null;
+            Reported = context.Now - _since >= afterMs ? Escape(explain()) : null;
             if ((before is null) == (Reported is null)) return;
             if (Reported is null && IsAboutFailures && context.UnresolvedFailures.IsProblem) return;
             var kind = before is null ? GroupDiagnosticEventKind.ProblemStarted : GroupDiagnosticEventKind.ProblemEnded;
-            context.Driver.Report(new(kind, before ?? Reported!) { RepeatsWarning = RepeatsWarning });
+            context.Driver.Report(new(kind, (before ?? Reported!).ForOperators) { RepeatsWarning = RepeatsWarning });
         }
     }
 }

@@ -124,9 +124,9 @@ internal sealed class AttemptLifecycle(
         // An undecodable message is no sign of an outage, and a type that no member knows is no fault of this member.
         var isUnreadable = result is
             { Outcome: HandlerCallOutcome.Unreadable, Error: not UnreadableMessageException { IsCodecFailure: true } };
-        if (!isRequested && !isUnreadable) breaker.OnFailure(item.Id, history, lastError);
+        if (!isRequested && !isUnreadable) breaker.OnFailure(item.Id, history, reason, result.Error);
         if (isUnreadable && (item.Route?.UnhandledType is not { } type || context.Types.IsReceivedElsewhere(type)))
-            breaker.OnLocalFailure(item.Id, history, lastError);
+            breaker.OnLocalFailure(item.Id, history, reason, result.Error);
 
         var hasSucceededSince = breaker.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
         (history.SuccessesBefore, history.LastError) = (breaker.Successes, reason);

@@ -1,3 +1,5 @@
+using FloodActors.Storage;
+
 namespace FloodActors.Together.Groups;
 
 /// <summary>
@@ -52,7 +54,7 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     /// </summary>
     public long? FailingSince { get; private set; }
 
-    public string LastReason { get; private set; } = "";
+    public FailureText LastReason { get; private set; } = new("", "");
 
     public void OnSuccess(long position, long startedAt = 0)
     {
@@ -95,17 +97,17 @@ internal sealed class HandlerCircuitBreaker(GroupContext context, DeliveryAttemp
     /// </summary>
     public bool Allows(WorkItem item) => !item.IsRetry && _allowance.Count > 0 && item.Position <= _allowance.UpTo;
 
-    public void OnFailure(MessageId id, AttemptHistory history, string reason)
+    public void OnFailure(MessageId id, AttemptHistory history, string reason, Exception? error = null)
     {
         FailingSince ??= context.Now;
         if (_failing.Count < context.Policy.PauseAfterFailures && _failing.Add(id)) _lastProbeAt = context.Now;
-        OnLocalFailure(id, history, reason);
+        OnLocalFailure(id, history, reason, error);
     }
 
     /// <summary>Notes a failure that suggests no outage, but may show that this member is broken.</summary>
-    public void OnLocalFailure(MessageId id, AttemptHistory history, string reason)
+    public void OnLocalFailure(MessageId id, AttemptHistory history, string reason, Exception? error)
     {
-        LastReason = reason;
+        LastReason = FailureText.Of(reason, error);
         context.UnresolvedFailures.OnFailure(id);
         if (history.HasFailedElsewhere) return;
         if (_failingOnlyHere.Count < StandbyAfterMessages) _failingOnlyHere.Add(id);
