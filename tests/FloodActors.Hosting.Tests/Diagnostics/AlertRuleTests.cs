@@ -1,6 +1,3 @@
-using System.Collections.Concurrent;
-using System.Diagnostics;
-using System.Text.Json;
 using System.Text.RegularExpressions;
 
 namespace FloodActors.Hosting.Tests;
@@ -18,8 +15,6 @@ public sealed class AlertRuleTests : InFolder
     private const string Relay = "flood_group='outbox-ShopContext-0123456789abcdef'";
     private const string Scheduler = "flood_group='flood-scheduler'";
     private const string Zero = "0x30", One = "1x30", Rising = "0+1x30";
-
-    private static readonly string RuleFile = Repository.PathOf("deploy/prometheus/alerts.yml");
 
     /// <summary>For each alert, the series that it watches, with samples that must and must not fire it.</summary>
     private static readonly Dictionary<string, Rule> Rules = new()
@@ -62,7 +57,8 @@ public sealed class AlertRuleTests : InFolder
 
     [Fact]
     public void Every_alert_has_samples() => Assert.Equal(
-        Regex.Matches(File.ReadAllText(RuleFile), @"- alert: (\w+)").Select(match => match.Groups[1].Value).Order(),
+        Regex.Matches(File.ReadAllText(AlertRules.FilePath), @"- alert: (\w+)")
+            .Select(match => match.Groups[1].Value).Order(),
         Rules.Keys.Order());
 
     [ToolTheory("promtool"), MemberData(nameof(Alerts))]
@@ -184,14 +180,7 @@ public sealed class AlertRuleTests : InFolder
                 expr, eval_time = "29m", exp_samples = results.Select(labels => new { labels, value = 1 }),
             }),
         };
-        var file = Path.Combine(Folder, "test.json");
-        await File.WriteAllTextAsync(
-            file, JsonSerializer.Serialize(new { rule_files = (string[])[RuleFile], tests = new[] { test } }));
-
-        ConcurrentQueue<string> output = [];
-        await using var promtool =
-            new ChildProcess(new ProcessStartInfo("promtool", ["test", "rules", file]), output.Enqueue, output.Enqueue);
-        Assert.True(await promtool.WaitForExitAsync() == 0, string.Join('\n', output));
+        await AlertRules.AssertPassAsync(Folder, test, evaluationInterval: "1m");
     }
 
     /// <summary>The samples of one alert. <paramref name="Beside"/> is a second metric, whose value is 1.</summary>

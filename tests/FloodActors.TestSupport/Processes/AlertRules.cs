@@ -1,0 +1,26 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
+using System.Text.Json;
+
+namespace FloodActors.Tests;
+
+/// <summary>Runs promtool's unit tests against deploy/prometheus/alerts.yml.</summary>
+public static class AlertRules
+{
+    public static string FilePath { get; } = Repository.PathOf("deploy/prometheus/alerts.yml");
+
+    /// <summary>Asserts that a test passes. Its properties are those of a test group in promtool's format.</summary>
+    public static async Task AssertPassAsync(string folder, object test, string evaluationInterval)
+    {
+        var file = Path.Combine(folder, "test.json");
+        await File.WriteAllTextAsync(file, JsonSerializer.Serialize(new
+        {
+            rule_files = new[] { FilePath }, evaluation_interval = evaluationInterval, tests = new[] { test },
+        }));
+
+        ConcurrentQueue<string> output = [];
+        await using var promtool =
+            new ChildProcess(new ProcessStartInfo("promtool", ["test", "rules", file]), output.Enqueue, output.Enqueue);
+        Assert.True(await promtool.WaitForExitAsync() == 0, string.Join('\n', output));
+    }
+}
