@@ -43,7 +43,10 @@ internal sealed class FaultInjector(
         return Task.CompletedTask;
     }
 
-    /// <summary>Waits until all replicas are linked, and a new transfer has passed through both services.</summary>
+    /// <summary>
+    /// Waits until all replicas are linked, and a new transfer has passed through both services. Also waits until two
+    /// new reminders are cancelled in time, so that the next fault meets cancellations however slow the machine is.
+    /// </summary>
     public async Task WaitForRecoveryAsync()
     {
         await LedgerDeployment.WaitForLinksAsync(deployment.Replicas, deployment.Replicas.Count - 1);
@@ -51,6 +54,11 @@ internal sealed class FaultInjector(
         await using var db = deployment.OpenPayments();
         await LedgerDeployment.WaitUntilAsync(
             () => db.Confirmations.AnyAsync(row => row.TransferId > lastId), $"a transfer after {lastId} is confirmed");
+        var cancelled = db.Transfers.Where(transfer => transfer.Id > lastId
+            && transfer.RemindAfter == generator.LateReminder
+            && db.Cancellations.Any(row => row.TransferId == transfer.Id));
+        await LedgerDeployment.WaitUntilAsync(
+            async () => await cancelled.CountAsync() >= 2, $"two reminders after {lastId} are cancelled in time");
     }
 
     private async Task KillAsync(HandlerPoint point, bool erasesDisk)

@@ -26,7 +26,20 @@ internal sealed class LedgerDeployment(TemporaryPostgresServer postgres, Replica
                select new Replica(service, number, folder, library, log),
         ];
         random.Shuffle(replicas);
-        return new LedgerDeployment(await TemporaryPostgresServer.Start(), replicas);
+        return new LedgerDeployment(await StartPostgresAsync(), replicas);
+    }
+
+    public static async Task<TemporaryPostgresServer> StartPostgresAsync()
+    {
+        var start = TemporaryPostgresServer.Start();
+        await AwaitFirstStartAsync(start);
+        return await start;
+    }
+
+    /// <summary>Marks a failure as one that CI may retry, because there is no history yet that it could hide.</summary>
+    public static async Task AwaitFirstStartAsync(Task start)
+    {
+        if (await Record.ExceptionAsync(() => start) is { } error) Assert.Fail($"Failed to start: {error}");
     }
 
     /// <summary>Polls more slowly than <see cref="Eventually"/>, which would take CPU time from the replicas.</summary>

@@ -26,10 +26,7 @@ public sealed class LedgerTests(ITestOutputHelper output) : InFolder
         foreach (var replica in deployment.Replicas) replica.Clock.SetOffset(2 * (long)lateReminder.TotalSeconds);
         await SettleAsync(deployment);
 
-        await using var payments = deployment.OpenPayments();
-        await using var accounts = deployment.OpenAccounts();
-        var judge = new LedgerJudge(await ReadDeadLettersAsync(deployment.Replicas[0]), lateReminder);
-        var (summary, violations) = await judge.JudgeAsync(payments, accounts);
+        var (summary, violations) = LedgerJudge.Judge(await LedgerHistory.ReadAsync(deployment), lateReminder);
         Log(summary);
         Assert.True(violations.Count == 0, $"FLOOD_LEDGER_SEED={seed}: {summary}\n{string.Join('\n', violations)}");
     }
@@ -58,19 +55,12 @@ public sealed class LedgerTests(ITestOutputHelper output) : InFolder
         }
     }
 
-    private static async Task<Dictionary<string, int[]>> ReadDeadLettersAsync(Replica replica) => new()
-    {
-        ["transfers"] = await replica.AskAsync(new Command.ListDeadLetters("transfers", AccountsService.Name)),
-        ["credits"] = await replica.AskAsync(new Command.ListDeadLetters("credits", PaymentsService.Name)),
-        ["reminders"] = await replica.AskAsync(new Command.ListDeadLetters("reminders", PaymentsService.Name)),
-    };
-
     private async Task RunFaultsAsync(
         LedgerDeployment deployment, TransferGenerator generator, Random random, TimeSpan length)
     {
         var faults = new FaultInjector(deployment, generator, random, Log);
         await faults.SkewClocksAsync();
-        await deployment.StartAsync();
+        await LedgerDeployment.AwaitFirstStartAsync(deployment.StartAsync());
         using var finish = new CancellationTokenSource();
         var clients = generator.RunAsync(random, finish.Token);
         try

@@ -9,11 +9,15 @@ namespace FloodActors.EntityFrameworkCore.Tests.Ledger;
 
 /// <summary>
 /// Runs a job every two seconds on three processes with different clocks, through kills and a rolling update.
-/// <c>FLOOD_LEDGER_MINUTES</c> repeats these faults for that long.
+/// <c>FLOOD_LEDGER_MINUTES</c> repeats these faults for that long. Afterwards, the job must run without omissions.
 /// </summary>
 [Trait("Tier", "Integration")]
 public sealed class RecurringJobProcessTests(ITestOutputHelper output) : InFolder
 {
+    private const int CalmRuns = 10;
+
+    private static readonly TimeSpan Interval = TimeSpan.FromSeconds(2);
+
     private readonly Stopwatch _elapsed = Stopwatch.StartNew();
     private readonly ConcurrentQueue<string> _log = [];
 
@@ -21,7 +25,7 @@ public sealed class RecurringJobProcessTests(ITestOutputHelper output) : InFolde
     public async Task Every_occurrence_has_one_effect_or_a_warning_that_a_later_run_stands_for_it()
     {
         var length = TimeSpan.FromMinutes(LedgerTests.Setting("FLOOD_LEDGER_MINUTES") ?? 0);
-        using var postgres = await TemporaryPostgresServer.Start();
+        using var postgres = await LedgerDeployment.StartPostgresAsync();
         var database = $"{postgres.Connection};Database={ReportsService.Name}";
         await using var db = new ReportsDb(
             (DbContextOptions<ReportsDb>)new DbContextOptionsBuilder<ReportsDb>().UseLedgerDatabase(database).Options);
@@ -32,7 +36,7 @@ public sealed class RecurringJobProcessTests(ITestOutputHelper output) : InFolde
         try
         {
             foreach (var (index, replica) in replicas.Index()) replica.Clock.SetOffset((2 * index) - 2);
-            await Task.WhenAll(replicas.Select(StartAsync));
+            await LedgerDeployment.AwaitFirstStartAsync(Task.WhenAll(replicas.Select(StartAsync)));
             do
             {
                 await KillRunningReplicaAsync(HandlerPoint.AfterCommit);
@@ -46,7 +50,11 @@ public sealed class RecurringJobProcessTests(ITestOutputHelper output) : InFolde
             }
             while (_elapsed.Elapsed < length);
             var count = await db.Reports.CountAsync();
-            await LedgerDeployment.WaitUntilAsync(async () => await db.Reports.CountAsync() > count, "the job runs on");
+            Log($"The faults have ended after {count} runs");
+            // A stall of the machine merges occurrences, so the series may start at any time after the faults.
+            await LedgerDeployment.WaitUntilAsync(
+                async () => HasCalmSeries([.. (await ReadRunsAsync()).Skip(count)]),
+                $"{CalmRuns} consecutive occurrences have run");
             await Task.WhenAll(replicas.Select(replica => replica.StopAsync()));
         }
         finally
@@ -54,7 +62,10 @@ public sealed class RecurringJobProcessTests(ITestOutputHelper output) : InFolde
             foreach (var replica in replicas) await replica.DisposeAsync();
         }
 
-        Judge(await db.Reports.OrderBy(report => report.Id).Select(report => report.DueAt).ToListAsync());
+        Judge(await ReadRunsAsync());
+
+        Task<List<DateTimeOffset>> ReadRunsAsync() =>
+            db.Reports.OrderBy(report => report.Id).Select(report => report.DueAt).ToListAsync();
 
         Task StartAsync(Replica replica) => replica.StartAsync(database, replicas.Except([replica]));
 
@@ -72,12 +83,16 @@ public sealed class RecurringJobProcessTests(ITestOutputHelper output) : InFolde
         }
     }
 
+    private static bool HasCalmSeries(List<DateTimeOffset> runs) => runs.Index().Any(first =>
+        runs.Skip(first.Index).Take(CalmRuns)
+            .SequenceEqual(Enumerable.Range(0, CalmRuns).Select(number => first.Item + (number * Interval))));
+
     private void Judge(List<DateTimeOffset> runs)
     {
         var merged = _log.Select(line => Regex.Match(line, "runs once for its occurrences from (.+Z) to (.+Z),"))
             .Where(match => match.Success).Select(match => (From: TimeOf(match, 1), To: TimeOf(match, 2))).ToList();
-        var omitted = Enumerable.Range(0, (int)(runs[^1] - runs[0]).TotalSeconds / 2)
-            .Select(number => runs[0].AddSeconds(2 * number)).Except(runs).ToList();
+        var omitted = Enumerable.Range(0, (int)((runs[^1] - runs[0]) / Interval))
+            .Select(number => runs[0] + (number * Interval)).Except(runs).ToList();
         Log($"{runs.Count} occurrences have an effect, and {omitted.Count} are merged into later ones");
         Assert.Equal(runs.Distinct().Order(), runs);
         Assert.All(omitted, time => Assert.Contains(merged, range => range.From <= time && time < range.To));

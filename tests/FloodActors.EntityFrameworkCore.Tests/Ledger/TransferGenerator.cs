@@ -13,6 +13,8 @@ internal sealed class TransferGenerator(IReadOnlyList<Replica> payments, TimeSpa
 
     public int LastId => Volatile.Read(ref _lastId);
 
+    public TimeSpan LateReminder => lateReminder;
+
     public Task RunAsync(Random random, CancellationToken finish) =>
         Task.WhenAll([.. Enumerable.Range(0, Clients).Select(_ => RunClientAsync(new Random(random.Next()), finish))]);
 
