@@ -174,11 +174,14 @@ public class ScheduleOrderTests : OutboxTest
         var shop = BuildShop();
         await SaveWithFallingVersionsAsync(shop, "a", ["replaced", "replacement"]);
         var stale = await RowsAsync();
+        var headers = stale.ConvertAll(row => Convert.ToHexString(row.Header));
         await shop.StartAsync();
         await WaitUntilEmptyAsync();
         await using var table = await OutboxTable.OpenAsync<ShopDb>(shop.Services);
         var sequencer = new ScheduleRowSequencer(shop.Flood, await table.GetIdentityAsync(default));
         Assert.Equal(0, await sequencer.SequenceAsync(table, stale, default));
+        Assert.Equal(headers, stale.Select(row => Convert.ToHexString(row.Header)));
+        await ExpectDueAsync(shop, "replacement");
     }
 
     [Fact, Trait("Tier", "Integration")]

@@ -13,7 +13,7 @@ public abstract class InboxServerTests : InboxTests
     [InlineData(true, true), InlineData(true, false), InlineData(false, true), InlineData(false, false)]
     public async Task Handler_that_leaves_a_command_running_is_retried_and_takes_effect_once(bool isQuery, bool throws)
     {
-        var ended = Signal();
+        var noticed = new TaskCompletionSource<Task>(TaskCreationOptions.RunContinuationsAsynchronously);
         await using var other = Open();
         await using var blocker = await other.Database.BeginTransactionAsync();
         var (stocks, id) = other.Database.IsNpgsql() ? ("\"Stocks\"", "\"Id\"") : ("Stocks", "Id");
@@ -26,18 +26,42 @@ public abstract class InboxServerTests : InboxTests
                 if (call.Context.Attempt > 1) return;
                 _ = isQuery ? call.Db.Database.SqlQueryRaw<int>(lockRow).ToListAsync()
                     : (Task)call.Db.Database.ExecuteSqlRawAsync(lockRow);
-                ended.SetResult();
+                // The guard is ambient, so only a task that the handler has started can ask it.
+                noticed.SetResult(Eventually.Holds(
+                    () => Record.Exception(() => UnawaitedOperationGuard.BeforeOperation(call.Db)) is not null,
+                    "the inbox has noticed the running command"));
                 if (throws) throw new FormatException("The handler fails.");
             },
             new());
         await service.AppendAsync("a");
-        await ended.Task.WaitAsync(Eventually.DefaultTimeout);
-        await Task.Delay(500);
+        await await noticed.Task.WaitAsync(Eventually.DefaultTimeout);
         await blocker.RollbackAsync();
         await service.WhenIdleAsync();
         await ExpectAsync(receipts: 1, "a");
         var failure = Assert.Single(service.Failures.Failures).Error;
         AssertContains(throws ? "The handler fails." : "Await every call", failure.Message);
+    }
+
+    [Theory]
+    [InlineData(true, -2), InlineData(false, -1)]
+    public async Task Overlapping_handlers_lose_an_update_unless_they_check_a_concurrency_token(bool checks, int count)
+    {
+        TaskCompletionSource[] hasRead = [Signal(), Signal()];
+        var service = await StartAsync(
+            async call =>
+            {
+                var stock = await call.Db.Stocks.SingleAsync(one => one.Id == 1);
+                hasRead[int.Parse(call.Value, null)].TrySetResult();
+                await Task.WhenAll(hasRead.Select(signal => signal.Task));
+                if (checks) stock.Count--;
+                else
+                    await call.Db.Stocks.Where(one => one.Id == 1)
+                        .ExecuteUpdateAsync(update => update.SetProperty(one => one.Count, stock.Count - 1));
+            },
+            new());
+        await service.RunAsync("0", "1");
+        await using var db = Open();
+        Assert.Equal(count, (await db.Stocks.FindAsync(1))!.Count);
     }
 
     [Fact]
