@@ -5,7 +5,7 @@ namespace FloodActors.Deployments;
 /// <summary>Owns the processes of one deployment, waits for its ledger, and writes the failure report.</summary>
 internal abstract class Runner(string description) : IAsyncDisposable
 {
-    private static readonly TimeSpan s_timeout = TimeSpan.FromSeconds(75);
+    private const string BrokenRule = "A rule is broken";
 
     private readonly List<(long At, string Text)> _timeline = [];
     private readonly long _startedAt = Stopwatch.GetTimestamp();
@@ -19,21 +19,27 @@ internal abstract class Runner(string description) : IAsyncDisposable
     /// <summary>The ledger accounts for every message that was published before this time.</summary>
     protected long SettledAt { get; private set; }
 
-    /// <summary>Returns a report if the deployment breaks a rule, and otherwise null.</summary>
+    protected virtual TimeSpan WaitTimeout => TimeSpan.FromSeconds(75);
+
+    /// <summary>
+    /// Returns a report if the deployment fails, and otherwise null. The report starts with its verdict, because CI
+    /// retries only a failure that starts with "Timed out" or "Failed to start".
+    /// </summary>
     public async Task<string?> RunAsync()
     {
-        List<string> problems = [];
+        DeploymentStalledException? stall = null;
         try
         {
             await RunEventsAsync();
         }
         catch (DeploymentStalledException stalled)
         {
-            problems.Add(stalled.Message);
+            stall = stalled;
         }
 
-        problems.AddRange(FindViolations());
-        return problems.Count == 0 ? null : string.Join('\n', [description, .. problems, .. DescribeTimeline()]);
+        var problems = FindViolations().Select(violation => $"{BrokenRule}: {violation}").ToList();
+        if (stall is not null) problems.Add(stall.Message);
+        return problems.Count == 0 ? null : string.Join('\n', [.. problems, description, .. DescribeTimeline()]);
     }
 
     public virtual async ValueTask DisposeAsync()
@@ -52,8 +58,8 @@ internal abstract class Runner(string description) : IAsyncDisposable
     protected async Task SettleAsync()
     {
         var running = Ledger.Runs.FindAll(run => run.ExitedAt is null);
-        await WaitAsync(() => running.Where(run => !run.IsReady).Select(run => $"{run.Name} is not ready."));
-        await WaitAsync(() => running.SelectMany(run => run.Subscribers).Where(one => one.SubscribedAt is null)
+        await WaitForStepAsync(() => running.Where(run => !run.IsReady).Select(run => $"{run.Name} is not ready."));
+        await WaitForStepAsync(() => running.SelectMany(run => run.Subscribers).Where(one => one.SubscribedAt is null)
             .Select(one => $"{one.Subscriber.Name} has not subscribed in {one.Process.Name}."));
         var readyAt = Stopwatch.GetTimestamp();
         await WaitAsync(() => running.All(run => run.HasPublishedAfter(readyAt)), "every node publishes");
@@ -72,22 +78,36 @@ internal abstract class Runner(string description) : IAsyncDisposable
         await WaitAsync(() => process.Exited.IsCompleted, $"{process.Run.Name} has stopped");
     }
 
+    /// <inheritdoc cref="WaitForStepAsync"/>
     protected Task WaitAsync(Func<bool> condition, string expectation) =>
-        WaitAsync(() => condition() ? [] : [$"Timed out waiting until {expectation}."]);
+        PollAsync(() => condition() ? [] : [$"{expectation}."], WaitTimeout, "Timed out waiting until ");
+
+    /// <summary>Waits for a step of the scenario, such as a start. A stalled machine can make this time out.</summary>
+    protected Task WaitForStepAsync(Func<IEnumerable<string>> findObstacles) =>
+        PollAsync(findObstacles, WaitTimeout, "Timed out at a step: ");
+
+    /// <summary>Waits until a rule is satisfied. An obstacle that remains, such as a loss, breaks the rule.</summary>
+    protected Task WaitAsync(Func<IEnumerable<string>> findObstacles, TimeSpan? timeout = null) =>
+        PollAsync(findObstacles, timeout ?? WaitTimeout, $"{BrokenRule}: ");
 
     protected void Note(string text) => _timeline.Add((Stopwatch.GetTimestamp(), text));
 
-    protected async Task WaitAsync(Func<IEnumerable<string>> findObstacles, TimeSpan? timeout = null)
+    /// <summary>A process has failed to start if it ends before it has been ready or has published.</summary>
+    private static string DescribeCrash(NodeProcess process) =>
+        (process.Run is { ReadyAt: null, Published.IsEmpty: true } ? "Failed to start" : BrokenRule)
+        + $": {process.Run.Name} ended with code {process.ExitCode}.";
+
+    private async Task PollAsync(Func<IEnumerable<string>> findObstacles, TimeSpan timeout, string verdict)
     {
         var waiting = Stopwatch.StartNew();
         while (true)
         {
             var isDone = !findObstacles().Any();
             if (Processes.Find(process => process.HasCrashed) is { } crashed)
-                throw new DeploymentStalledException($"{crashed.Run.Name} ended with code {crashed.ExitCode}.");
+                throw new DeploymentStalledException(DescribeCrash(crashed));
             if (isDone) return;
-            if (waiting.Elapsed > (timeout ?? s_timeout))
-                throw new DeploymentStalledException(string.Join('\n', findObstacles()));
+            if (waiting.Elapsed > timeout)
+                throw new DeploymentStalledException(verdict + string.Join('\n', findObstacles()));
             // The ledger grows while the checker waits, so the checker consults it less and less often.
             await Task.Delay(TimeSpan.FromMilliseconds(50) + (waiting.Elapsed / 20));
         }

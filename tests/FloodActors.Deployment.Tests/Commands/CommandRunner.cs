@@ -31,12 +31,12 @@ internal abstract class CommandRunner(string description) : Runner(description)
         var sent = commands.ToList();
         sent.ForEach(command => Send(process, command));
         var completed = process.Run.Observations.OfType<CommandCompleted>().Where(one => one.From > sentAt);
-        return WaitAsync(() => sent.Except(completed.Select(one => one.Command)).Take(1)
+        return WaitForStepAsync(() => sent.Except(completed.Select(one => one.Command)).Take(1)
             .Select(command => $"{process.Run.Name} has not completed {command}."));
     }
 
-    protected Task WaitUntilReadyAsync(NodeProcess process) =>
-        WaitAsync(() => process.Run.IsReady ? [] : [$"{process.Run.Name} is not ready: {process.Run.Health}"]);
+    protected Task WaitUntilReadyAsync(NodeProcess process) => WaitForStepAsync(
+        () => process.Run.IsReady ? [] : [$"{process.Run.Name} is not ready: {process.Run.Health}"]);
 
     private static void Send(NodeProcess process, NodeCommand command) =>
         process.Send(JsonSerializer.Serialize(command));

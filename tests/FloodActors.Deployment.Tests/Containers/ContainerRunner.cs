@@ -56,8 +56,8 @@ internal sealed partial class ContainerRunner(ContainerScenario scenario)
         await SettleAsync();
         Replica? owner = null;
         await WaitAsync(
-            () => (owner = Running(Production).FirstOrDefault(one => one.Run.RunsSingleton)) is not null,
-            "a replica runs the singleton");
+            () => (owner = Running(Production).FirstOrDefault(one => one.Run.RunsSingleton)) is not null
+                ? [] : ["No replica runs the singleton."]);
         return owner!;
     }
 
@@ -76,8 +76,8 @@ internal sealed partial class ContainerRunner(ContainerScenario scenario)
 
         var first = Ledger.Runs[0];
         await WaitAsync(
-            () => first.Warnings.Count(line => line.Contains("refused every connection")) == 1,
-            $"{first.Name} has warned exactly once of the old pods");
+            () => first.Warnings.Count(line => line.Contains("refused every connection")) == 1
+                ? [] : [$"{first.Name} has not warned exactly once of the old pods."]);
     }
 
     private async Task LoseMachineAsync(Period period)

@@ -51,8 +51,8 @@ internal sealed class HostNameRunner(HostNameScenario scenario) : NetworkRunner(
         await WaitAsync(() => Ledger.FindMissingActorMessages(sentBefore: SettledAt));
         await WaitAsync(
             () => Ledger.Runs.TrueForAll(run =>
-                run.ReceivedActorMessages.DistinctBy(order => order.Publisher).Count() == Ledger.Runs.Count - 1),
-            "every actor has a message from every other node");
+                run.ReceivedActorMessages.DistinctBy(order => order.Publisher).Count() == Ledger.Runs.Count - 1)
+                ? [] : ["An actor lacks the messages of another node."]);
     }
 
     private static string NameOf(int node) => $"node-{node}";

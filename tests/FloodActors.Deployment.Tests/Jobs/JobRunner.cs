@@ -80,7 +80,8 @@ internal sealed class JobRunner(JobScenario scenario) : CommandRunner($"{scenari
         isolation.To = Stopwatch.GetTimestamp();
         if (one.Pause is PauseKind.BeforeEvent or PauseKind.DuringEvent) await ResumeAsync();
         await AwaitBacklogAsync(JobApplication.PausedGroup);
-        await WaitAsync(() => Running.Count(process => process.Run.RunsSingleton) == 1, "one node runs the singleton");
+        await WaitAsync(() => Running.Count(process => process.Run.RunsSingleton) is var count and not 1
+            ? [$"{count} nodes run the singleton."] : []);
         period.To = Stopwatch.GetTimestamp();
     }
 
@@ -163,7 +164,8 @@ internal sealed class JobRunner(JobScenario scenario) : CommandRunner($"{scenari
 
     private async Task ResumeAsync()
     {
-        await WaitAsync(() => !Running.Exists(process => process.Run.RunsSingleton), "the singleton is cancelled");
+        await WaitAsync(() => Running.Where(process => process.Run.RunsSingleton)
+            .Select(process => $"{process.Run.Name} still runs the paused singleton."));
         Note("Resuming");
         await ExecuteAsync(Running[^1], s_paused.Select(name => new Resume(name)));
     }
