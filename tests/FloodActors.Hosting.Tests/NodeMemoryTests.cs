@@ -8,8 +8,9 @@ namespace FloodActors.Hosting.Tests;
 
 public sealed class NodeMemoryTests
 {
+    /// <summary>With more than 60% of this heap in use, server GC runs out of memory even without a node.</summary>
     [Theory, Trait("Tier", "Integration")]
-    [InlineData(60, true), InlineData(70, false)]
+    [InlineData(50, true), InlineData(70, false)]
     public async Task Catch_up_window_gives_way_to_an_application_that_holds_most_of_the_heap(int percent, bool server)
     {
         var start = new ProcessStartInfo("dotnet", [GetType().Assembly.Location, FullHeapProgram.Name, $"{percent}"])
@@ -20,6 +21,7 @@ public sealed class NodeMemoryTests
                 ["DOTNET_GCHeapHardLimit"] = $"{192 << 20:X}", // as in a container with 256 MiB
                 ["DOTNET_gcServer"] = server ? "1" : "0",
                 ["DOTNET_gcConcurrent"] = "1",
+                ["DOTNET_PROCESSOR_COUNT"] = "2", // With one processor, the runtime ignores gcServer.
             },
         };
         using var process = Process.Start(start)!;

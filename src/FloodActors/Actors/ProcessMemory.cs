@@ -1,3 +1,4 @@
+using System.Runtime;
 using FloodActors.Retention;
 
 namespace FloodActors.Actors;
@@ -5,10 +6,16 @@ namespace FloodActors.Actors;
 /// <summary>Connects the <see cref="MemoryBudget"/> to the garbage collector.</summary>
 internal static class ProcessMemory
 {
+    /// <summary>Catch-up windows leave this part of the heap limit free, for the collector to work in.</summary>
+    private const int ReservePercent = 30;
+
     /// <summary>
-    /// Catch-up windows may fill the heap to this part of its limit. The collector needs the rest to work in.
+    /// Server GC gets a larger reserve, up to <see cref="MaxServerReserveBytes"/>. Under limits of 96 to 288 MiB, .NET
+    /// 10 was measured to throw <see cref="OutOfMemoryException"/> for small objects with a third of the heap free.
     /// </summary>
-    private const int MaxHeapPercent = 70;
+    private const int ServerReservePercent = 45;
+
+    private const long MaxServerReserveBytes = 256L << 20;
 
     /// <summary>
     /// The budget of all floods in this process: 40% of the heap limit, or of the physical memory if there is no limit.
@@ -28,6 +35,11 @@ internal static class ProcessMemory
         var info = GC.GetGCMemoryInfo(kind);
         // After a background collection, the heap also has the garbage that was allocated while the collection ran.
         var usedBytes = kind == GCKind.Background ? info.PromotedBytes : info.HeapSizeBytes - info.FragmentedBytes;
-        return new HeapSample(info.Index, (info.TotalAvailableMemoryBytes / 100 * MaxHeapPercent) - usedBytes);
+        var limitBytes = info.TotalAvailableMemoryBytes;
+        return new HeapSample(info.Index, limitBytes - ReserveOf(limitBytes) - usedBytes);
     }
+
+    private static long ReserveOf(long limitBytes) => Math.Max(
+        limitBytes / 100 * ReservePercent,
+        GCSettings.IsServerGC ? Math.Min(limitBytes / 100 * ServerReservePercent, MaxServerReserveBytes) : 0);
 }

@@ -1,3 +1,4 @@
+using System.Runtime;
 using FloodActors;
 using FloodActors.Hosting;
 using Microsoft.Extensions.DependencyInjection;
@@ -7,7 +8,7 @@ namespace Guides;
 
 /// <summary>
 /// Holds a part of the heap limit, and publishes more than a catch-up window to a subscriber that keeps up. The exit
-/// code is 0 if the node survives and leaves a fifth of the heap free.
+/// code is 0 if the node survives and leaves a fifth of the heap free, or 38% with server GC.
 /// </summary>
 internal static class FullHeapProgram
 {
@@ -31,7 +32,9 @@ internal static class FullHeapProgram
             await Task.WhenAny(credit.WaitAsync(), topic.Flood.Completion);
             await topic.PublishAsync(text);
         }
-        Environment.ExitCode = GC.GetTotalMemory(forceFullCollection: true) < limit / 5 * 4 ? 0 : 1;
+        var usedPercent = GC.GetTotalMemory(forceFullCollection: true) * 100 / limit;
+        Console.WriteLine($"The heap is {usedPercent}% full.");
+        Environment.ExitCode = usedPercent < (GCSettings.IsServerGC ? 62 : 80) ? 0 : 1;
         GC.KeepAlive(held);
         await host.StopAsync();
     }
