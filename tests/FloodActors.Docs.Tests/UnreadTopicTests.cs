@@ -38,7 +38,7 @@ public sealed class UnreadTopicTests : InFolder
         await using var member = await ConsumeAsync(consumer);
         await PublishAsync(consumer, "orders", "last", DurabilityLevel.OnDisk);
         await Eventually.Holds(() => _handled.Contains("last"), "the group has handled the last order");
-        Assert.Equal(isEvicted ? ["first", "last"] : ["first", "waiting", "last"], _handled.Distinct());
+        Assert.Equal(isEvicted ? ["first", "last"] : ["first", "waiting", "last"], _handled);
     }
 
     [Theory]
@@ -58,7 +58,7 @@ public sealed class UnreadTopicTests : InFolder
             "the member reports the loss as a problem");
         await Eventually.Holds(() => consumer.Log.Any(line => line.Contains("may have missed")), "the node warns");
         await Eventually.Holds(() => consumer.Events.OfType<MessagesMissed>().Any(), "the node raises the notice");
-        Assert.Equal(["first", "before", "after"], _handled.Distinct());
+        Assert.Equal(["first", "before", "after"], _handled);
     }
 
     [Fact]
@@ -73,7 +73,7 @@ public sealed class UnreadTopicTests : InFolder
 
         await using var member = await ReturnAfterClicksAsync(publisher, consumer);
 
-        Assert.Equal(["first", "before", "after"], _handled.Distinct());
+        Assert.Equal(["first", "before", "after"], _handled);
     }
 
     /// <summary>A rule's deletions need their notice, because this reader has really lost messages.</summary>
