@@ -10,8 +10,8 @@ namespace FloodActors.Cluster;
 /// <para>
 /// Before dialling a member, the actor sends it <c>Identify</c> to check that it runs the flood. When the neighbours
 /// change, new links are established before old links are closed. When a member is removed, the link is closed by
-/// either end, whichever dialled. A member that leaves gracefully first gets the time to hand over its messages and
-/// close the link itself, and its successor at that address gets the time to join.
+/// either end, whichever dialled. A member that has exited gracefully first gets <c>leave-timeout</c> to hand over its
+/// messages and close the link itself. A new process at a leaving member's address gets the time to join.
 /// </para>
 /// </summary>
 internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
@@ -28,9 +28,9 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private const int DisconnectChecks = 5;
 
     /// <summary>
-    /// How long a link to the address of a departed member may outlast <c>leave-timeout</c>. A process that restarts
-    /// there is redialled, and so is ready before it has joined. Akka refuses its first attempt to join, downs the old
-    /// member, and by default tries again after 10 s.
+    /// How much longer a link stays open if it leads to a new process at a departed member's address. That process is
+    /// redialled, and so is ready before it has joined. Akka refuses its first attempt to join and downs the old
+    /// member. By default, the second attempt follows after 10 s.
     /// </summary>
     private const long RejoinTimeoutMs = 30_000;
 
@@ -47,7 +47,8 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private readonly string _self;
     private readonly string _path;
     private readonly Dictionary<string, int> _removedMembers = [];
-    private readonly Dictionary<string, long> _exitDeadlinesMs = []; // of members that have left gracefully
+    private readonly Dictionary<string, long> _exitDeadlinesMs = []; // of removed members that had begun to leave
+    private readonly Dictionary<string, ulong> _leavingProcesses = []; // linked when a member began to leave, or 0
     private bool _isPeerQueryPending;
 
     public ClusterFloodActor(Flood flood, ClusterFloodSettings settings)
@@ -145,20 +146,21 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         var address = changed.Member.Address.ToString();
         if (changed.Member.Status is MemberStatus.Leaving or MemberStatus.Exiting
             && _neighbours.Wanted.Contains(address)) _flood.Tell((node, now) => node.OnClusterNeighbourLeaving(now));
-        var isDeparture = _members.IsLeaving(address) || _exitDeadlinesMs.ContainsKey(address)
-            || changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting };
         // A new process has taken the address, so a link to it cannot belong to the removed member.
         if (changed is ClusterEvent.MemberJoined) _removedMembers.Remove(address);
         if (_members.Apply(changed.Member))
         {
-            var graceMs = (long)_flood.Settings.LeaveTimeout.TotalMilliseconds + RejoinTimeoutMs;
-            if (isDeparture) _exitDeadlinesMs.TryAdd(address, Now + graceMs);
+            if (changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting })
+                _exitDeadlinesMs[address] = Now + (long)_flood.Settings.LeaveTimeout.TotalMilliseconds;
+            // A downed member gets no time, but the next list of peers must show which process has the link.
+            else if (_leavingProcesses.ContainsKey(address)) _exitDeadlinesMs.TryAdd(address, Now);
             else OnMemberRemoved(address);
         }
         else if (_members.IsMember(address))
         {
             _removedMembers.Remove(address);
             _exitDeadlinesMs.Remove(address);
+            if (_members.Active.Contains(address)) _leavingProcesses.Remove(address);
         }
         ScheduleMembershipUpdate();
     }
@@ -189,8 +191,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     {
         _isPeerQueryPending = false;
         var linked = peers.Where(peer => peer.Connected).Select(peer => AddressOf(peer.Address)).ToHashSet();
-        foreach (var (address, deadlineMs) in _exitDeadlinesMs.ToList())
-            if (!linked.Contains(address) || Now >= deadlineMs) OnMemberRemoved(address);
+        CheckDepartures(peers);
         foreach (var peer in peers)
             if (AddressOf(peer.Address) is var address && _removedMembers.ContainsKey(address))
                 Expel(peer.Id, nonMember: address);
@@ -212,6 +213,21 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         var released = disconnect.Except(_exitDeadlinesMs.Keys)
             .Where(address => _members.Active.Contains(address) || !_members.IsMember(address)).ToList();
         if (dial.Count + released.Count > 0) _flood.Tell((node, now) => node.OnClusterNeighbours(dial, released, now));
+    }
+
+    /// <summary>Ends the wait for each departed member, or its successor, whose link or time has ended.</summary>
+    private void CheckDepartures(IReadOnlyList<PeerInfo> peers)
+    {
+        foreach (var address in _members.Leaving) _leavingProcesses.TryAdd(address, ProcessAt(address));
+        foreach (var (address, deadlineMs) in _exitDeadlinesMs.ToList())
+        {
+            var process = ProcessAt(address);
+            var isSuccessor = _leavingProcesses.GetValueOrDefault(address, process) != process;
+            if (process == 0 || Now >= deadlineMs + (isSuccessor ? RejoinTimeoutMs : 0)) OnMemberRemoved(address);
+        }
+
+        ulong ProcessAt(string address) =>
+            peers.FirstOrDefault(peer => peer.Connected && AddressOf(peer.Address) == address)?.Incarnation ?? 0;
     }
 
     private bool IsFullMesh(int others) => others < _settings.CompleteUpTo;
@@ -250,6 +266,7 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private void OnMemberRemoved(string address)
     {
         _exitDeadlinesMs.Remove(address);
+        _leavingProcesses.Remove(address);
         if (address == _self) return;
         Expel(address + _path, nonMember: address);
         _removedMembers[address] = DisconnectChecks;

@@ -23,6 +23,9 @@ internal sealed class ClusterMembershipTracker(string self, string role)
     /// <summary>The addresses of the members that take part in the flood: those that are up or weakly up.</summary>
     public IReadOnlySet<string> Active => _active;
 
+    /// <summary>The addresses of the members that are leaving or exiting.</summary>
+    public IEnumerable<string> Leaving => _present.Keys.Where(address => !_active.Contains(address));
+
     public IReadOnlyCollection<string> Unreachable => _unreachable.Keys;
 
     /// <summary>Whether this node is up or weakly up in the cluster, and so may dial peers.</summary>
@@ -32,8 +35,6 @@ internal sealed class ClusterMembershipTracker(string self, string role)
     public bool SelfIsMember => IsMember(self);
 
     public bool IsMember(string address) => _present.ContainsKey(address);
-
-    public bool IsLeaving(string address) => IsMember(address) && !_active.Contains(address);
 
     /// <summary>Applies a member's status. Returns true if the address has left the cluster.</summary>
     public bool Apply(Member member)

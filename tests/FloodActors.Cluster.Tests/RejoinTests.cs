@@ -1,5 +1,4 @@
 using Akka.Actor;
-using Akka.Cluster;
 using FloodActors.Overlays;
 
 namespace FloodActors.Cluster.Tests;
@@ -32,8 +31,7 @@ public sealed class RejoinTests
             await old.Flood.LeaveAsync();
         }
         staying.Cluster.Leave(Address.Parse(AddressAt(dialled)));
-        await Eventually.Holds(
-            () => staying.Cluster.State.Members.Any(member => member.Status == MemberStatus.Leaving), "it is leaving");
+        await WhenOtherIsLeavingAsync(staying);
 
         await using var successor = StartAt(dialled, "successor");
         await successor.Flood.WhenConnectedAsync(1).WaitAsync(Eventually.DefaultTimeout);
@@ -44,6 +42,29 @@ public sealed class RejoinTests
         await Eventually.Holds(() => successor.Texts.Contains("after the join"), "the successor has the message");
         Assert.Empty(successor.Events.OfType<PeerDisconnected>());
     }
+
+    [Fact]
+    public async Task Leaving_member_that_is_downed_loses_its_own_link_at_once()
+    {
+        var nodes = await ClusterNode.StartCluster(2, "akka.cluster.run-coordinated-shutdown-when-down = off");
+        await using ClusterNode staying = nodes[0], hung = nodes[1];
+        await Eventually.Holds(() => staying.Links == 1, "the members are linked");
+        // An unreachable member cannot complete its leave.
+        var heartbeats = await hung.System.ActorSelection("/system/cluster/heartbeatReceiver")
+            .ResolveOne(Eventually.DefaultTimeout);
+        ((IInternalActorRef)heartbeats).Stop();
+        await Eventually.Holds(() => staying.SeesUnreachable(hung), "the member is unreachable");
+        staying.Cluster.Leave(hung.Address);
+        await WhenOtherIsLeavingAsync(staying);
+
+        staying.Cluster.Down(hung.Address);
+
+        await Eventually.Holds(() => staying.Links == 0, "the link has closed before leave-timeout");
+    }
+
+    private static Task WhenOtherIsLeavingAsync(ClusterNode node) => Eventually.HoldsAsync(
+        async () => await node.Clustered.ViewAsync() is { Members.Count: 1, Neighbours.Count: 0 },
+        "the other member is no longer a neighbour");
 
     private static string AddressAt(int port) => $"akka.tcp://clustered@127.0.0.1:{port}";
 
