@@ -11,7 +11,7 @@ internal static class InboxEventObserver
     private static readonly string? Executing = RelationalEventId.CommandExecuting.Name;
     private static readonly string? Saving = CoreEventId.SaveChangesStarting.Name;
     private static readonly string? Batching = RelationalEventId.BatchReadyForExecution.Name;
-    private static readonly string? RolledBackToSavepoint = RelationalEventId.RolledBackToTransactionSavepoint.Name;
+    private static readonly string? Savepoint = RelationalEventId.CreatedTransactionSavepoint.Name;
     private static readonly HashSet<string?> Boundaries =
         [RelationalEventId.TransactionStarting.Name, RelationalEventId.TransactionCommitting.Name];
 
@@ -23,7 +23,7 @@ internal static class InboxEventObserver
     ];
 
     private static readonly Lazy<IDisposable> Subscription =
-        new(new EfCoreEventObserver([.. Starts, .. Failures, Batching, RolledBackToSavepoint], OnEvent).Subscribe);
+        new(new EfCoreEventObserver([.. Starts, .. Failures, Batching, Savepoint], OnEvent).Subscribe);
 
     public static void EnsureSubscribed() => _ = Subscription.Value;
 
@@ -35,7 +35,7 @@ internal static class InboxEventObserver
         if (TransactionGuard.Current is not { } guard) return;
         if (name == Executing && data is CommandEventData command) guard.BeforeCommand(context, command);
         else if (name == Saving) guard.Saves.OnSaveStarting(context);
-        else if (name == RolledBackToSavepoint) guard.Saves.OnRolledBackToSavepoint();
+        else if (name == Savepoint) guard.Saves.OnSavepoint(context);
         else if (Boundaries.Contains(name)) guard.BeforeBeginOrCommit(context);
         else if (Failures.Contains(name) && data is IErrorEventData failure)
             guard.OnFailure(context, failure.Exception);

@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;
@@ -8,37 +9,52 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 internal sealed class PartialSaveDetector : IDisposable
 {
-    private readonly Dictionary<DbContext, int> _statements = []; // of each context's latest save
+    /// <summary>The number of statements of each running save. Saves nest if an interceptor saves.</summary>
+    private readonly ConcurrentDictionary<DbContext, Stack<int>> _statements = [];
 
-    /// <summary>The exception of such a save, or null if there was none, or the work has rolled it back.</summary>
+    private bool _hasOwnSavepoint;
+
+    /// <summary>The exception of the first such save, or null if there was none.</summary>
     public Exception? Failure { get; private set; }
 
-    public void OnSaveStarting(DbContext source)
-    {
-        if (_statements.ContainsKey(source)) _statements[source] = 0;
-    }
+    public void OnSaveStarting(DbContext source) => _statements.GetValueOrDefault(source)?.Push(0);
 
     public void OnStatements(DbContext source, int count)
     {
-        // Only the context's own event reports a concurrency conflict that no interceptor has suppressed.
-        if (_statements.TryAdd(source, 0)) source.SaveChangesFailed += OnSaveFailed;
-        _statements[source] += count;
+        if (!_statements.TryGetValue(source, out var saves))
+        {
+            _statements[source] = saves = [];
+            source.SavedChanges += OnSaved;
+            // Only the context's own event reports a concurrency conflict that no interceptor has suppressed.
+            source.SaveChangesFailed += OnSaveFailed;
+        }
+        saves.Push(Pop(source) + count);
     }
 
-    /// <summary>An application that turns automatic savepoints off may set its own.</summary>
-    public void OnRolledBackToSavepoint() => Failure = null;
+    /// <summary>Work that sets a savepoint where EF Core sets none rolls its failed saves back itself.</summary>
+    public void OnSavepoint(DbContext source) => _hasOwnSavepoint |= LacksAutomaticSavepoints(source);
 
     public void Dispose()
     {
-        foreach (var source in _statements.Keys) source.SaveChangesFailed -= OnSaveFailed;
+        foreach (var source in _statements.Keys)
+        {
+            source.SavedChanges -= OnSaved;
+            source.SaveChangesFailed -= OnSaveFailed;
+        }
     }
+
+    private static bool LacksAutomaticSavepoints(DbContext source) => source.Database.CurrentTransaction is { } current
+        && !(source.Database.AutoSavepointsEnabled && current.SupportsSavepoints);
+
+    private int Pop(DbContext source) => _statements[source].TryPop(out var count) ? count : 0;
+
+    private void OnSaved(object? sender, SavedChangesEventArgs saved) => Pop((DbContext)sender!);
 
     private void OnSaveFailed(object? sender, SaveChangesFailedEventArgs failure)
     {
         var source = (DbContext)sender!;
-        if (failure.Exception is DbUpdateException && _statements[source] > 1
-            && source.Database.CurrentTransaction is { } transaction
-            && !(source.Database.AutoSavepointsEnabled && transaction.SupportsSavepoints))
+        if (Pop(source) > 1 && failure.Exception is DbUpdateException && !_hasOwnSavepoint
+            && LacksAutomaticSavepoints(source))
             Failure ??= failure.Exception;
     }
 }

@@ -25,7 +25,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     private const string PartialSave =
         "SaveChanges has failed without a savepoint, so the inbox's transaction may hold some of its rows. Do not "
         + "catch that failure, or enable savepoints: remove MultipleActiveResultSets from the connection string, and "
-        + "leave Database.AutoSavepointsEnabled on.";
+        + "leave Database.AutoSavepointsEnabled on, or call Database.CurrentTransaction.CreateSavepoint yourself.";
 
     private static readonly AsyncLocal<TransactionGuard?> Ambient = new();
 
@@ -76,6 +76,9 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
             RequireOpen();
             HasRunRawSql |= command.CommandSource is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery;
             if (command.CommandSource == CommandSource.SaveChanges) Saves.OnStatements(source, 1);
+            // Both SAVEPOINT and SQL Server's SAVE TRANSACTION begin with this word.
+            else if (command.Command.CommandText.StartsWith("SAVE", StringComparison.OrdinalIgnoreCase))
+                Saves.OnSavepoint(source);
         }
         else if (command.CommandSource is CommandSource.SaveChanges or CommandSource.ExecuteSqlRaw
             or CommandSource.ExecuteUpdate or CommandSource.ExecuteDelete)
@@ -85,8 +88,9 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     /// <summary>Counts a batch's further statements. <see cref="BeforeCommand"/> counts its first.</summary>
     public void BeforeBatch(BatchEventData batch)
     {
-        var source = batch.Entries.First().Context;
-        if (IsInside(source)) Saves.OnStatements(source, batch.CommandCount - 1);
+        // A batch of seed data has no entries.
+        if (batch.Entries.FirstOrDefault()?.Context is { } source && IsInside(source))
+            Saves.OnStatements(source, batch.CommandCount - 1);
     }
 
     public void BeforeBeginOrCommit(DbContext source)

@@ -1,4 +1,5 @@
 using FloodActors.EntityFrameworkCore.Tests.Inbox.Steps;
+using Microsoft.EntityFrameworkCore.Diagnostics;
 
 namespace FloodActors.EntityFrameworkCore.Tests.Inbox;
 
@@ -32,6 +33,8 @@ public sealed class WrappingCompatibilityTests : StepTest
     [InlineData("the first of two rows", true), InlineData("the second of two rows", false)]
     [InlineData("one row after another save", true), InlineData("two rows behind the handler's savepoint", true)]
     [InlineData("one row, and a hook adds another", true), InlineData("two rows, and a hook clears them", false)]
+    [InlineData("one row, and a hook saves first", true), InlineData("two rows, and a hook saves afterwards", false)]
+    [InlineData("two rows behind a savepoint in SQL", true), InlineData("two rows after an automatic one", false)]
     public async Task Caught_failure_without_a_savepoint_is_refused_only_if_rows_may_remain(string save, bool commits)
     {
         var service = await Build(
@@ -42,7 +45,7 @@ public sealed class WrappingCompatibilityTests : StepTest
                 await PrepareFailingSaveAsync(db, save);
                 await Assert.ThrowsAnyAsync<DbUpdateException>(() => db.SaveChangesAsync());
                 if (save.Contains("savepoint", StringComparison.Ordinal))
-                    await db.Database.CurrentTransaction!.RollbackToSavepointAsync("own");
+                    await db.Database.ExecuteSqlRawAsync("ROLLBACK TO SAVEPOINT own");
                 db.ChangeTracker.Clear();
             },
             services => services.AddFloodInbox<MappedDb>().AddScoped(_ => OpenMapped())
@@ -91,12 +94,33 @@ public sealed class WrappingCompatibilityTests : StepTest
                 db.AddRange(secondIsTaken);
                 break;
             case "one row after another save":
-                db.Attach(new Car { Id = 1 }).Entity.Name = "renamed";
-                await db.SaveChangesAsync();
+                Rename(db);
                 db.Add(new Invoice { Id = 2 });
                 break;
             case "two rows behind the handler's savepoint":
                 await db.Database.CurrentTransaction!.CreateSavepointAsync("own");
+                db.AddRange(secondIsTaken);
+                break;
+            case "two rows behind a savepoint in SQL":
+                await db.Database.ExecuteSqlRawAsync("SAVEPOINT own");
+                db.AddRange(secondIsTaken);
+                break;
+            case "two rows after an automatic one":
+                db.Database.AutoSavepointsEnabled = true;
+                Rename(db);
+                db.Database.AutoSavepointsEnabled = false;
+                db.AddRange(secondIsTaken);
+                break;
+            case "one row, and a hook saves first":
+                db.Hook.OnSaving = () =>
+                {
+                    db.Hook.OnSaving = null;
+                    Rename(db);
+                    db.Add(new Invoice { Id = 2 });
+                };
+                break;
+            case "two rows, and a hook saves afterwards":
+                db.SaveChangesFailed += (_, _) => Rename(db);
                 db.AddRange(secondIsTaken);
                 break;
             case "one row, and a hook adds another":
@@ -107,6 +131,27 @@ public sealed class WrappingCompatibilityTests : StepTest
                 db.SaveChangesFailed += (_, _) => db.ChangeTracker.Clear();
                 db.AddRange(secondIsTaken);
                 break;
+        }
+    }
+
+    /// <summary>Saves one row, and nothing else.</summary>
+    private static void Rename(MappedDb db)
+    {
+        db.ChangeTracker.Clear();
+        db.Attach(new Car { Id = 1 }).Entity.Name = "renamed";
+        db.SaveChanges();
+    }
+
+    private sealed class SavingHook : SaveChangesInterceptor
+    {
+        /// <summary>Runs at the start of each asynchronous save.</summary>
+        public Action? OnSaving { get; set; }
+
+        public override ValueTask<InterceptionResult<int>> SavingChangesAsync(
+            DbContextEventData eventData, InterceptionResult<int> result, CancellationToken cancellationToken = default)
+        {
+            OnSaving?.Invoke();
+            return new(result);
         }
     }
 
@@ -145,6 +190,11 @@ public sealed class WrappingCompatibilityTests : StepTest
 
     private sealed class MappedDb(DbContextOptions options) : DbContext(options)
     {
+        public SavingHook Hook { get; } = new();
+
+        protected override void OnConfiguring(DbContextOptionsBuilder optionsBuilder) =>
+            optionsBuilder.AddInterceptors(Hook);
+
         protected override void OnModelCreating(ModelBuilder modelBuilder)
         {
             modelBuilder.AddFloodInbox().Entity<Vehicle>().UseTptMappingStrategy();
