@@ -1,7 +1,5 @@
 using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
-using Microsoft.AspNetCore.Routing.Patterns;
 
 namespace FloodActors.AspNetCore;
 
@@ -11,8 +9,6 @@ namespace FloodActors.AspNetCore;
 /// </summary>
 internal static class RoutePrecedence
 {
-    private const string Api = "/api/";
-
     /// <summary>These routes have always been the dashboard's.</summary>
     private static readonly string[] NeverYield =
     [
@@ -36,33 +32,7 @@ internal static class RoutePrecedence
         // Without a prefix, the path belongs to the application, so only a fallback route ranks lower. ASP.NET Core
         // accepts "~/" as another spelling of the root.
         if (route.RoutePattern.RawText?.TrimStart('~') == path) route.Order = int.MaxValue - 1;
-        else if (!YieldOnlyAtRoot.Contains(path)) route.RoutePattern = WithLowPrecedence(route.RoutePattern, path);
-    }
-
-    /// <summary>
-    /// Turns <c>/flood/api/a/b</c> into <c>/flood/api/{**name}</c>, with a constraint that accepts only <c>a/b</c>.
-    /// ASP.NET Core ranks such a pattern below a literal or a parameter after <c>/flood/api</c>, but above a plain
-    /// catch-all. A higher <c>Order</c> would also rank the route below a proxy's catch-all. The pattern keeps its
-    /// text, which metrics and traces show as the route.
-    /// </summary>
-    private static RoutePattern WithLowPrecedence(RoutePattern pattern, string path)
-    {
-        var name = path[(path.StartsWith(Api, StringComparison.Ordinal) ? Api.Length : 1)..];
-        var catchAll = RoutePatternFactory.ParameterPart(
-            "name", @default: null, RoutePatternParameterKind.CatchAll,
-            RoutePatternFactory.ParameterPolicy(new LiteralConstraint(name)));
-        return RoutePatternFactory.Pattern(
-            pattern.RawText,
-            pattern.PathSegments.SkipLast(name.Count('/') + 1).Append(RoutePatternFactory.Segment(catchAll)));
-    }
-
-    /// <summary>Matches as a literal path does: in any case, and with or without a trailing slash.</summary>
-    private sealed class LiteralConstraint(string literal) : IRouteConstraint
-    {
-        public bool Match(
-            HttpContext? httpContext, IRouter? route, string routeKey, RouteValueDictionary values,
-            RouteDirection routeDirection) =>
-            values[routeKey] is string value
-            && literal.Equals(value.EndsWith('/') ? value[..^1] : value, StringComparison.OrdinalIgnoreCase);
+        else if (!YieldOnlyAtRoot.Contains(path))
+            route.RoutePattern = NoApplicationRouteConstraint.AddTo(route.RoutePattern, path.Split('/')[1]);
     }
 }

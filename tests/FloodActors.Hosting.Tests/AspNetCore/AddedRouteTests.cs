@@ -59,7 +59,8 @@ public sealed class AddedRouteTests
     [Theory]
     [InlineData("/{**rest}", 0), InlineData("/flood/{**rest}", 0), InlineData("/flood/api/{**rest}", 0)]
     [InlineData("/{a}/{b}/{c?}/{d?}", 0), InlineData("/flood/api/{id?}", 1), InlineData("{*a:nonfile}", int.MaxValue)]
-    public async Task Catch_all_conventional_or_fallback_route_captures_nothing(string pattern, int order)
+    [InlineData("/flood/api/{**rest:nonfile}", 0), InlineData("/flood/api/{id:int}", 0)]
+    public async Task General_or_unmatched_route_captures_nothing(string pattern, int order)
     {
         await using var app = await StartAsync(
             "", "/flood", app => app.Map(pattern, () => "application").WithOrder(order));
@@ -77,6 +78,26 @@ public sealed class AddedRouteTests
         await using var app = await StartAsync("", "/flood", app => app.MapPut("/flood/api/recurring", () => ""));
 
         Assert.Equal(expected, await AnswererAsync(app, "/flood", (method, path)));
+    }
+
+    [Theory]
+    [InlineData("/flood/api/orders"), InlineData("/flood/api/recurring")]
+    public async Task Preflight_reaches_the_application_s_route_although_the_dashboard_accepts_preflights(string path)
+    {
+        await using var app = await StartAsync("", "/flood", allowsCors: true, map: app =>
+        {
+            app.Map("/flood/api/orders", () => "").RequireCors();
+            app.MapGet("/flood/api/recurring", () => "").RequireCors();
+        });
+        using var http = new HttpClient { BaseAddress = new Uri(app.Urls.Single()) };
+        using var preflight = new HttpRequestMessage(HttpMethod.Options, path)
+        {
+            Headers = { { "Origin", "http://shop" }, { "Access-Control-Request-Method", "GET" } },
+        };
+
+        using var response = await http.SendAsync(preflight);
+
+        Assert.Equal(["application"], response.Headers.GetValues("Answerer"));
     }
 
     private static async Task<List<(string Method, string Path)>> RoutesAsync()
@@ -99,7 +120,8 @@ public sealed class AddedRouteTests
     }
 
     /// <summary>Starts an application that names the matched endpoint in a header, instead of calling it.</summary>
-    private static async Task<WebApplication> StartAsync(string group, string path, Action<WebApplication> map)
+    private static async Task<WebApplication> StartAsync(
+        string group, string path, Action<WebApplication> map, bool allowsCors = false)
     {
         var app = Build();
         app.Use((HttpContext context, RequestDelegate _) =>
@@ -110,7 +132,8 @@ public sealed class AddedRouteTests
             return Task.CompletedTask;
         });
         map(app);
-        app.MapGroup(group).MapFlood(path).WithMetadata("dashboard");
+        var dashboard = app.MapGroup(group).MapFlood(path).WithMetadata("dashboard");
+        if (allowsCors) dashboard.RequireCors();
         await app.StartAsync();
         return app;
     }
