@@ -103,6 +103,24 @@ public sealed class FailingGroupTests
         Assert.True(node.Run(2 * Second).Member.Status is { IsHealthy: true, Lag: 1 });
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public void Problem_ends_on_every_member_when_the_handler_postpones_the_job(bool countsAsAttempt)
+    {
+        FailOnSeveralMembers();
+        var isPostponed = false;
+
+        _result = (_, _) =>
+        {
+            isPostponed = true;
+            var delay = new RetryAfterException(TimeSpan.FromHours(1)) { CountsAsAttempt = countsAsAttempt };
+            return new HandlerCallResult(HandlerCallOutcome.Postponed, delay, 60 * Minute);
+        };
+        while (!isPostponed) _group.Run(Second);
+        _group.Run(10 * Minute);
+
+        Assert.Empty(Statuses.SelectMany(ProblemsOf));
+    }
+
     [Fact]
     public void Pause_ends_the_problem()
     {

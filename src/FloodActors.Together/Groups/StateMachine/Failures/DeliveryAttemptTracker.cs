@@ -138,6 +138,7 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
     private void NotePostponement(AttemptHistory history, AttemptRecord record)
     {
         if (record is not { State: AttemptState.Ended, DelayMs: > 0 }) return;
+        context.UnresolvedFailures.OnPostponed(record.Id);
         (history.Postponement, HasPostponed) = (record, true);
         history.PostponedMs += record.DelayMs;
     }

@@ -2,8 +2,8 @@ namespace FloodActors.Together.Groups;
 
 /// <summary>
 /// Remembers that the handler kept failing on this member, until a call succeeds on any member or the failed messages
-/// are gone. Otherwise the problem would end whenever the work moves to another member. A member never reports a
-/// failure that it did not have itself.
+/// are gone or postponed. Otherwise the problem would end whenever the work moves to another member. A member never
+/// reports a failure that it did not have itself.
 /// </summary>
 /// <remarks>
 /// A singleton task is one message that is never finished, so <see cref="SingletonFailureTracker"/> decides when its
@@ -19,6 +19,9 @@ internal sealed class UnresolvedFailureTracker(PendingWorkQueues queues)
     public bool HasFailures => _failed.Count > 0;
 
     public void OnFailure(MessageId id) => _failed.Add(id);
+
+    /// <summary>A handler that postpones a message, on any member, no longer fails at it.</summary>
+    public void OnPostponed(MessageId id) => _failed.Remove(id);
 
     public void Resolve()
     {
