@@ -10,15 +10,25 @@ namespace FloodActors.AspNetCore;
 /// Keeps a dashboard's route from matching a request that a specific route of the application also matches. A higher
 /// <c>Order</c> cannot do that, because it would also rank the route below a proxy's catch-all.
 /// </summary>
-/// <param name="segment">The literal segment that makes the application's route specific, such as <c>api</c>.</param>
-internal sealed class NoApplicationRouteConstraint(string segment) : IRouteConstraint
+/// <param name="prefix">The segments that a specific route must spell out, such as <c>/flood/api</c>.</param>
+internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] prefix) : IRouteConstraint
 {
     /// <summary>A constraint needs a key, which need not name a parameter of the route.</summary>
     private const string Key = nameof(NoApplicationRouteConstraint);
 
-    public static RoutePattern AddTo(RoutePattern pattern, string segment) => RoutePatternFactory.Pattern(
-        pattern.RawText, defaults: null, new RouteValueDictionary { [Key] = new NoApplicationRouteConstraint(segment) },
-        pattern.PathSegments);
+    /// <param name="pattern">The route's pattern, with the prefixes and constraints of all enclosing groups.</param>
+    /// <param name="path">The route's literal path within the dashboard.</param>
+    public static RoutePattern AddTo(RoutePattern pattern, string path)
+    {
+        var policies = new RouteValueDictionary
+        {
+            [Key] = new NoApplicationRouteConstraint([.. pattern.PathSegments.SkipLast(path.Count('/') - 1)]),
+        };
+        // The segments already contain the policies of their parameters.
+        foreach (var (key, references) in pattern.ParameterPolicies.Where(one => pattern.GetParameter(one.Key) is null))
+            policies[key] = references.Select(reference => reference.ParameterPolicy).ToArray();
+        return RoutePatternFactory.Pattern(pattern.RawText, new(pattern.Defaults), policies, pattern.PathSegments);
+    }
 
     public bool Match(
         HttpContext? httpContext, IRouter? route, string routeKey, RouteValueDictionary values,
@@ -26,6 +36,8 @@ internal sealed class NoApplicationRouteConstraint(string segment) : IRouteConst
         httpContext is null || !httpContext.RequestServices.GetRequiredService<EndpointDataSource>().Endpoints
             .OfType<RouteEndpoint>().Any(other => IsSpecific(other) && AcceptsMethod(other, httpContext.Request)
                 && AcceptsPath(other.RoutePattern, httpContext));
+
+    private static bool IsLiteral(RoutePatternPathSegment segment) => segment.Parts is [RoutePatternLiteralPart];
 
     private static bool AcceptsMethod(Endpoint other, HttpRequest request) =>
         other.Metadata.GetMetadata<IHttpMethodMetadata>() is not { HttpMethods: [_, ..] methods } metadata
@@ -49,6 +61,6 @@ internal sealed class NoApplicationRouteConstraint(string segment) : IRouteConst
     private bool IsSpecific(RouteEndpoint other) => other is { Order: <= 0, RoutePattern: var pattern }
         && !pattern.ParameterPolicies.ContainsKey(Key) && !pattern.Parameters.Any(parameter => parameter.IsCatchAll)
         && other.Metadata.GetMetadata<IHostMetadata>() is null
-        && pattern.PathSegments.Any(one => one.Parts is [RoutePatternLiteralPart { Content: var literal }]
-            && literal.Equals(segment, StringComparison.OrdinalIgnoreCase));
+        && other.Metadata.GetMetadata<ISuppressMatchingMetadata>() is not { SuppressMatching: true }
+        && prefix.Zip(pattern.PathSegments).All(pair => !IsLiteral(pair.First) || IsLiteral(pair.Second));
 }

@@ -33,6 +33,6 @@ internal static class RoutePrecedence
         // accepts "~/" as another spelling of the root.
         if (route.RoutePattern.RawText?.TrimStart('~') == path) route.Order = int.MaxValue - 1;
         else if (!YieldOnlyAtRoot.Contains(path))
-            route.RoutePattern = NoApplicationRouteConstraint.AddTo(route.RoutePattern, path.Split('/')[1]);
+            route.RoutePattern = NoApplicationRouteConstraint.AddTo(route.RoutePattern, path);
     }
 }

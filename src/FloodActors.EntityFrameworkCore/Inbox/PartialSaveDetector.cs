@@ -31,7 +31,7 @@ internal sealed class PartialSaveDetector : IDisposable
         saves.Push(Pop(source) + count);
     }
 
-    /// <summary>Work that sets a savepoint where EF Core sets none rolls its failed saves back itself.</summary>
+    /// <summary>A handler that sets its own savepoint must roll back its failed saves itself.</summary>
     public void OnSavepoint(DbContext source) => _hasOwnSavepoint |= LacksAutomaticSavepoints(source);
 
     public void Dispose()

@@ -2,6 +2,8 @@ using FloodActors.AspNetCore;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Routing;
+using Microsoft.AspNetCore.Routing.Constraints;
+using Microsoft.AspNetCore.Routing.Patterns;
 using Microsoft.Extensions.Configuration;
 
 namespace FloodActors.Hosting.Tests;
@@ -60,6 +62,7 @@ public sealed class AddedRouteTests
     [InlineData("/{**rest}", 0), InlineData("/flood/{**rest}", 0), InlineData("/flood/api/{**rest}", 0)]
     [InlineData("/{a}/{b}/{c?}/{d?}", 0), InlineData("/flood/api/{id?}", 1), InlineData("{*a:nonfile}", int.MaxValue)]
     [InlineData("/flood/api/{**rest:nonfile}", 0), InlineData("/flood/api/{id:int}", 0)]
+    [InlineData("/{tenant}/api/{entity}", 0)]
     public async Task General_or_unmatched_route_captures_nothing(string pattern, int order)
     {
         await using var app = await StartAsync(
@@ -98,6 +101,23 @@ public sealed class AddedRouteTests
         using var response = await http.SendAsync(preflight);
 
         Assert.Equal(["application"], response.Headers.GetValues("Answerer"));
+    }
+
+    [Fact]
+    public async Task Every_route_keeps_the_constraints_and_defaults_of_an_enclosing_group()
+    {
+        await using var app = Build();
+        var gate = new BoolRouteConstraint();
+
+        app.MapGroup(RoutePatternFactory.Parse("/{tenant:int}", new { area = "ops" }, new { gate })).MapFlood();
+
+        var endpoints = ((IEndpointRouteBuilder)app).DataSources.SelectMany(source => source.Endpoints);
+        Assert.All(endpoints.Select(endpoint => ((RouteEndpoint)endpoint).RoutePattern), pattern =>
+        {
+            Assert.Same(gate, Assert.Single(pattern.ParameterPolicies["gate"]).ParameterPolicy);
+            Assert.Equal("int", Assert.Single(pattern.ParameterPolicies["tenant"]).Content);
+            Assert.Equal("ops", pattern.Defaults["area"]);
+        });
     }
 
     private static async Task<List<(string Method, string Path)>> RoutesAsync()

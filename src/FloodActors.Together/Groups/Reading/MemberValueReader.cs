@@ -31,7 +31,7 @@ internal sealed class MemberValueReader(
         while (await _unread!.WaitAsync(gate.Ended).ConfigureAwait(false)) PassValues();
     }
 
-    /// <summary>Passes the unread values. The lock makes a caller wait for those that another has taken.</summary>
+    /// <summary>Passes the unread values to the member, after any concurrent call has passed its own.</summary>
     public void PassValues()
     {
         lock (_passing)

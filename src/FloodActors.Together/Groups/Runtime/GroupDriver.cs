@@ -111,7 +111,7 @@ internal sealed class GroupDriver(
         else log.Error(report.Error, "{Text}", report.Text);
     }
 
-    /// <summary>Appends the record that tells the running members of this one, before it joins.</summary>
+    /// <summary>Announces this member to the running members before it joins.</summary>
     public async Task AnnounceStartAsync()
     {
         var starting = GroupMessageCodec.Encode(Envelope(), new MemberStarting());
