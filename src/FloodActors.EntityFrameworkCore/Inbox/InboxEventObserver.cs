@@ -34,8 +34,8 @@ internal static class InboxEventObserver
         if (Starts.Contains(name)) UnawaitedOperationGuard.BeforeOperation(context);
         if (TransactionGuard.Current is not { } guard) return;
         if (name == Executing && data is CommandEventData command) guard.BeforeCommand(context, command);
-        else if (name == Saving) guard.Saves.OnSaveStarting(context);
-        else if (name == Savepoint) guard.Saves.OnSavepoint(context);
+        else if (name == Saving) guard.BeforeSave(context);
+        else if (name == Savepoint) guard.OnSavepoint(context);
         else if (Boundaries.Contains(name)) guard.BeforeBeginOrCommit(context);
         else if (Failures.Contains(name) && data is IErrorEventData failure)
             guard.OnFailure(context, failure.Exception);

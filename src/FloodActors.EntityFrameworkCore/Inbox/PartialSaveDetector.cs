@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;
@@ -10,29 +9,23 @@ namespace FloodActors.EntityFrameworkCore;
 internal sealed class PartialSaveDetector : IDisposable
 {
     /// <summary>The number of statements of each running save. Saves nest if an interceptor saves.</summary>
-    private readonly ConcurrentDictionary<DbContext, Stack<int>> _statements = [];
+    private readonly Dictionary<DbContext, Stack<int>> _statements = [];
 
     private bool _hasOwnSavepoint;
 
     /// <summary>The exception of the first such save, or null if there was none.</summary>
     public Exception? Failure { get; private set; }
 
-    public void OnSaveStarting(DbContext source) => _statements.GetValueOrDefault(source)?.Push(0);
+    public void OnSaveStarting(DbContext source) => SavesOf(source).Push(0);
 
-    public void OnStatements(DbContext source, int count)
-    {
-        if (!_statements.TryGetValue(source, out var saves))
-        {
-            _statements[source] = saves = [];
-            source.SavedChanges += OnSaved;
-            // Only the context's own event reports a concurrency conflict that no interceptor has suppressed.
-            source.SaveChangesFailed += OnSaveFailed;
-        }
-        saves.Push(Pop(source) + count);
-    }
+    public void OnStatements(DbContext source, int count) => SavesOf(source).Push(Pop(source) + count);
 
-    /// <summary>A handler that sets its own savepoint must roll back its failed saves itself.</summary>
-    public void OnSavepoint(DbContext source) => _hasOwnSavepoint |= LacksAutomaticSavepoints(source);
+    /// <summary>
+    /// A handler that sets its own savepoint must roll back its failed saves itself. EF Core sets its automatic
+    /// savepoints only during a save.
+    /// </summary>
+    public void OnSavepoint(DbContext source) =>
+        _hasOwnSavepoint |= SavesOf(source).Count == 0 || LacksAutomaticSavepoints(source);
 
     public void Dispose()
     {
@@ -46,7 +39,16 @@ internal sealed class PartialSaveDetector : IDisposable
     private static bool LacksAutomaticSavepoints(DbContext source) => source.Database.CurrentTransaction is { } current
         && !(source.Database.AutoSavepointsEnabled && current.SupportsSavepoints);
 
-    private int Pop(DbContext source) => _statements[source].TryPop(out var count) ? count : 0;
+    private Stack<int> SavesOf(DbContext source)
+    {
+        if (_statements.TryGetValue(source, out var saves)) return saves;
+        source.SavedChanges += OnSaved;
+        // Only the context's own event reports a concurrency conflict that no interceptor has suppressed.
+        source.SaveChangesFailed += OnSaveFailed;
+        return _statements[source] = [];
+    }
+
+    private int Pop(DbContext source) => SavesOf(source).TryPop(out var count) ? count : 0;
 
     private void OnSaved(object? sender, SavedChangesEventArgs saved) => Pop((DbContext)sender!);
 

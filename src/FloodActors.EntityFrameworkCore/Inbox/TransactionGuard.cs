@@ -31,6 +31,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
 
     private readonly IDbContextTransaction _transaction = context.Database.CurrentTransaction!;
     private readonly DbTransaction _shared = context.Database.CurrentTransaction!.GetDbTransaction();
+    private readonly PartialSaveDetector _saves = new();
     private volatile bool _hasReturned;
     private Exception? _fatalError;
     private InvalidOperationException? _refusal;
@@ -40,8 +41,6 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
 
     /// <summary>True if the work has passed its own SQL to EF Core. Such SQL can commit the transaction.</summary>
     public bool HasRunRawSql { get; private set; }
-
-    public PartialSaveDetector Saves { get; } = new();
 
     /// <summary>Runs the work, and throws unless it has stayed in the transaction and left it open.</summary>
     public async Task RunAsync(Func<Task> work)
@@ -63,7 +62,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
         finally
         {
             _hasReturned = true;
-            Saves.Dispose();
+            _saves.Dispose();
         }
         if (_refusal is not null) throw new InvalidOperationException(_refusal.Message, _refusal);
         RequireOpen();
@@ -75,14 +74,23 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
         {
             RequireOpen();
             HasRunRawSql |= command.CommandSource is CommandSource.ExecuteSqlRaw or CommandSource.FromSqlQuery;
-            if (command.CommandSource == CommandSource.SaveChanges) Saves.OnStatements(source, 1);
-            // Both SAVEPOINT and SQL Server's SAVE TRANSACTION begin with this word.
-            else if (command.Command.CommandText.StartsWith("SAVE", StringComparison.OrdinalIgnoreCase))
-                Saves.OnSavepoint(source);
+            if (command.CommandSource == CommandSource.SaveChanges) _saves.OnStatements(source, 1);
+            else if (command.CommandSource == CommandSource.ExecuteSqlRaw && HasSavepoint(command.Command.CommandText))
+                _saves.OnSavepoint(source);
         }
         else if (command.CommandSource is CommandSource.SaveChanges or CommandSource.ExecuteSqlRaw
             or CommandSource.ExecuteUpdate or CommandSource.ExecuteDelete)
             throw RefuseOther(source);
+    }
+
+    public void BeforeSave(DbContext source)
+    {
+        if (source.Database.IsRelational() && IsInside(source)) _saves.OnSaveStarting(source);
+    }
+
+    public void OnSavepoint(DbContext source)
+    {
+        if (IsInside(source)) _saves.OnSavepoint(source);
     }
 
     /// <summary>Counts a batch's further statements. <see cref="BeforeCommand"/> counts its first.</summary>
@@ -90,7 +98,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
     {
         // A batch of seed data has no entries.
         if (batch.Entries.FirstOrDefault()?.Context is { } source && IsInside(source))
-            Saves.OnStatements(source, batch.CommandCount - 1);
+            _saves.OnStatements(source, batch.CommandCount - 1);
     }
 
     public void BeforeBeginOrCommit(DbContext source)
@@ -107,13 +115,16 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
             if (cause is DbException failure && dialect.MayHaveRolledBack(failure)) _fatalError ??= cause;
     }
 
+    private static bool HasSavepoint(string sql) => sql.Contains("SAVEPOINT", StringComparison.OrdinalIgnoreCase)
+        || sql.Contains("SAVE TRAN", StringComparison.OrdinalIgnoreCase);
+
     private bool IsInside(DbContext source) =>
         source == context || source.Database.CurrentTransaction?.GetDbTransaction() == _shared;
 
     /// <summary>EF Core drops the transaction of a broken connection, and continues on a new connection.</summary>
     private void RequireOpen()
     {
-        if (_fatalError is null && Saves.Failure is not null) throw Refuse(PartialSave);
+        if (_fatalError is null && _saves.Failure is not null) throw Refuse(PartialSave);
         if (_fatalError is not null || context.Database.CurrentTransaction != _transaction
             || _shared.Connection is null) throw Refuse(EndedTransaction);
     }
@@ -126,7 +137,7 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
 
     private InvalidOperationException Refuse(string message)
     {
-        var refusal = new InvalidOperationException(message, _fatalError ?? Saves.Failure);
+        var refusal = new InvalidOperationException(message, _fatalError ?? _saves.Failure);
         _refusal ??= refusal;
         return refusal;
     }

@@ -98,11 +98,13 @@ public sealed class WrappingCompatibilityTests : StepTest
                 db.Add(new Invoice { Id = 2 });
                 break;
             case "two rows behind the handler's savepoint":
+                db.Database.AutoSavepointsEnabled = true;
                 await db.Database.CurrentTransaction!.CreateSavepointAsync("own");
+                db.Database.AutoSavepointsEnabled = false;
                 db.AddRange(secondIsTaken);
                 break;
             case "two rows behind a savepoint in SQL":
-                await db.Database.ExecuteSqlRawAsync("SAVEPOINT own");
+                await db.Database.ExecuteSqlRawAsync("SELECT 1; SAVEPOINT own");
                 db.AddRange(secondIsTaken);
                 break;
             case "two rows after an automatic one":
