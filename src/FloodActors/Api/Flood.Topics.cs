@@ -25,6 +25,8 @@ public sealed partial class Flood
 
     internal OpenMapWarning OpenMaps { get; } = new();
 
+    internal PublishedClassesWarning PublishedClasses { get; } = new();
+
     /// <summary>
     /// Subscribes a handler to a topic, or to all topics that match a pattern such as <c>prices.*</c>. Values are
     /// decoded with the default codec; for another codec, call <c>Topic(pattern, codec).SubscribeAsync</c>.

@@ -7,6 +7,8 @@ namespace FloodActors;
 /// <content>Publishes messages.</content>
 public sealed partial class FloodTopic<T>
 {
+    private Type? _checkedClass; // saves a lookup for each message; a race only repeats the check
+
     /// <summary>
     /// Publishes a value to the topic's subscribers on every node, including this one. Every call creates a new
     /// message, even if an equal value was published before. The task completes when this node has accepted the
@@ -80,7 +82,19 @@ public sealed partial class FloodTopic<T>
             return new(subject, default, RejectUnencodable(e));
         }
         if (written.Unlisted is { } family) Flood.WarnOfUnlistedType(family);
+        if (written.Type is null && !subject.HasKey) CheckClass(value);
         return Flood.Prepare(
             encoded, subject.WithType(written.Type), options, mustCopy: Codec is not HyperionMarkerCodec<T>);
+    }
+
+    /// <summary>Reports the class of a value that is sent without a type. A map's values are not reported.</summary>
+    private void CheckClass(T value)
+    {
+        // A value is written with its declared type's members, unless that type is object.
+        var type = typeof(T) == typeof(object) ? value!.GetType() : typeof(T);
+        if (type == _checkedClass) return;
+        _checkedClass = type;
+        if (Codec is JsonCodec<T> json && (json.IsObject || typeof(T) == typeof(object)))
+            Flood.PublishedClasses.Check(Flood, Name, type);
     }
 }

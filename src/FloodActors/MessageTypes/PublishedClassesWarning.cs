@@ -1,0 +1,54 @@
+using System.Collections;
+using System.Collections.Concurrent;
+using System.Runtime.CompilerServices;
+using Akka.Event;
+
+namespace FloodActors.Topics;
+
+/// <summary>
+/// Warns once for each topic to which two unrelated classes without a family are published. Thread-safe, and lock-free
+/// once a topic's class is known, because some applications create a topic object for every message.
+/// </summary>
+internal sealed class PublishedClassesWarning
+{
+    /// <summary>Only the first topics are checked, because an application may create topics without end.</summary>
+    internal const int MaxTopics = 1024;
+
+    // The most derived class that has been published to each topic; null after the warning.
+    private readonly ConcurrentDictionary<string, Type?> _topics = new();
+    private readonly ConcurrentDictionary<Type, bool> _isEventClass = new();
+    private readonly Lock _gate = new();
+    private int _topicCount;
+
+    public void Check(Flood flood, string topic, Type type)
+    {
+        var isSettled = _topics.TryGetValue(topic, out var known)
+            ? known is null || known == type || type.IsAssignableFrom(known) : _topicCount == MaxTopics;
+        if (isSettled || !_isEventClass.GetOrAdd(type, IsEventClass) || Add(topic, type) is not { } other) return;
+        flood.Log.Warning(
+            "The unrelated classes {Type} and {OtherType} are published to the topic '{Topic}'. Their messages record "
+                + "no type, so each handler reads both as its own class. Unless that is intended, give each class its "
+                + "own topic, register them with AddFloodJob, or list both on a base type with [JsonDerivedType] and "
+                + "discriminators. Further classes of this topic are not logged",
+            other, type, topic);
+    }
+
+    /// <summary>False for a type that can hold any event, such as a dictionary, text or an anonymous type.</summary>
+    private static bool IsEventClass(Type type) =>
+        !JsonRoundTripValidator.IsOfSystem(type) && !type.IsAssignableTo(typeof(IEnumerable)) && !type.IsEnum
+        && !type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
+
+    /// <summary>Records a class. Returns the topic's earlier class if the warning is due.</summary>
+    private Type? Add(string topic, Type type)
+    {
+        if (topic.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal)) return null;
+        lock (_gate)
+        {
+            if (_topicCount < MaxTopics && _topics.TryAdd(topic, type)) _topicCount++;
+            if (_topics.GetValueOrDefault(topic) is not { } known || type.IsAssignableFrom(known)) return null;
+            var isDerived = type.IsAssignableTo(known);
+            _topics[topic] = isDerived ? type : null;
+            return isDerived ? null : known;
+        }
+    }
+}
