@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using FloodActors.Hosting;
+using FloodActors.Hosting.Jobs;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -10,8 +11,8 @@ namespace FloodActors.EntityFrameworkCore;
 public static class FloodOutboxExtensions
 {
     /// <summary>
-    /// Registers the scoped <see cref="IFloodOutbox"/>, and a relay that runs on one instance at a time. The context's
-    /// <c>OnModelCreating</c> must call <see cref="AddFloodOutbox(ModelBuilder)"/>.
+    /// Registers the scoped <see cref="IFloodOutbox"/> and <see cref="IFloodJobOutbox"/>, and a relay that runs on one
+    /// instance at a time. The context's <c>OnModelCreating</c> must call <see cref="AddFloodOutbox(ModelBuilder)"/>.
     /// </summary>
     /// <param name="services">The services. They must include the context, and a flood with a store.</param>
     /// <param name="flood">The name of the flood.</param>
@@ -28,19 +29,26 @@ public static class FloodOutboxExtensions
         if (services.Any(service => service.ServiceType == typeof(OutboxService<TContext>)))
             throw new InvalidOperationException($"{name} already has an outbox. Call AddFloodOutbox only once for it.");
         services.TryAddSingleton<PublishFilterRunner>();
+        services.TryAddSingleton<JobCatalog>();
         services.AddSingleton(root => new OutboxService<TContext>(root, flood));
         services.AddSingleton<IOutboxStatus>(root => root.GetRequiredService<OutboxService<TContext>>());
         services.TryAddScoped<IFloodOutbox<TContext>, ScopedOutbox<TContext>>();
-        services.TryAddScoped<IFloodOutbox>(scope => scope.GetServices<IOutboxStatus>().Count() == 1
-            ? scope.GetRequiredService<IFloodOutbox<TContext>>()
-            : throw new InvalidOperationException(
-                $"The application has several outboxes. Inject one by its context, as in IFloodOutbox<{name}>."));
+        services.TryAddScoped<IFloodJobOutbox<TContext>, ScopedOutbox<TContext>>();
+        services.TryAddScoped<IFloodOutbox>(scope => OnlyOutbox<IFloodOutbox<TContext>>(scope, nameof(IFloodOutbox)));
+        services.TryAddScoped<IFloodJobOutbox>(
+            scope => OnlyOutbox<IFloodJobOutbox<TContext>>(scope, nameof(IFloodJobOutbox)));
         return services.AddRegistration(new(
             typeof(OutboxService<TContext>), Topic: "", flood, $"outbox-{typeof(TContext)}",
             (root, _, _) => root.GetRequiredService<OutboxService<TContext>>().StartAsync())
         {
             Kind = HandlerKind.Service, Description = OutboxService<TContext>.Description,
         });
+
+        TOutbox OnlyOutbox<TOutbox>(IServiceProvider scope, string service)
+            where TOutbox : notnull => scope.GetServices<IOutboxStatus>().Count() == 1
+            ? scope.GetRequiredService<TOutbox>()
+            : throw new InvalidOperationException(
+                $"The application has several outboxes. Inject one by its context, as in {service}<{name}>.");
     }
 
     /// <summary>

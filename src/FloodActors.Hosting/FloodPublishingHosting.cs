@@ -28,15 +28,15 @@ public static class FloodPublishingHosting
     }
 
     /// <summary>
-    /// Registers the publisher of the flood with this service key, which is null for the default. Without scoped
-    /// filters the publisher is a singleton, because a decorator inherits that lifetime and may rely on it.
+    /// Registers the publisher and the jobs of the flood with this service key, which is null for the default. Without
+    /// scoped filters the publisher is a singleton, because a decorator inherits that lifetime and may rely on it.
     /// </summary>
     internal static IServiceCollection AddPublisher(this IServiceCollection services, string? key)
     {
         services.TryAddSingleton<PublishFilterRunner>();
         services.TryAdd(
             new PublisherDescriptor(key, NeedsScope(services) ? ServiceLifetime.Transient : ServiceLifetime.Singleton));
-        return services;
+        return services.AddJobService(key);
     }
 
     /// <summary>Fails the start if a filter would silently run in another scope than its caller's.</summary>

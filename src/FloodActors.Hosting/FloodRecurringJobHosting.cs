@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using FloodActors.Hosting.Jobs;
 using FloodActors.Hosting.Recurring;
 using FloodActors.Together.Recurring;
 using Microsoft.Extensions.DependencyInjection;
@@ -13,8 +14,6 @@ namespace FloodActors.Hosting;
 /// </code></example>
 public static class FloodRecurringJobHosting
 {
-    private const int MaxNameLength = 80;
-
     /// <summary>
     /// Adds a job that one instance runs at each occurrence of a cron expression. Each occurrence is a message of the
     /// consumer group with the job's name, so it has retries, dead letters, the pause and filters.
@@ -78,12 +77,7 @@ public static class FloodRecurringJobHosting
 
     private static void ThrowIfInvalid(IServiceCollection services, string name, string flood)
     {
-        ArgumentNullException.ThrowIfNull(name);
-        if (name.Length > MaxNameLength || name.Split('.').Contains("")
-            || !name.All(c => char.IsAsciiLetterOrDigit(c) || c is '-' or '_' or '.'))
-            throw new ArgumentException(
-                $"'{name}' is no valid name for a recurring job. Use 1 to {MaxNameLength} ASCII letters, digits, "
-                + "hyphens and underscores, with single dots between them.", nameof(name));
+        JobName.ThrowIfInvalid(name, "recurring job");
         if (services.Any(service => !service.IsKeyedService
             && service.ImplementationInstance is OccurrencePublisher job && (job.Name, job.FloodName) == (name, flood)))
             throw new ArgumentException(

@@ -1,11 +1,14 @@
 using System.Diagnostics.CodeAnalysis;
+using FloodActors.Hosting.Jobs;
 using FloodActors.Keys;
 using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Turns publishes, scheduled messages and cancellations into rows of one context.</summary>
-internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxService<TContext> service) : IFloodOutbox
+/// <summary>Turns publishes, jobs, scheduled messages and cancellations into rows of one context.</summary>
+internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxService<TContext> service)
+    : IFloodOutbox, IFloodJobOutbox
     where TContext : DbContext
 {
     protected IServiceProvider Scope => scope;
@@ -18,10 +21,7 @@ internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxSer
         string topic, T value, PublishOptions? options = null, CancellationToken cancellation = default)
     {
         var (rows, append) = await PrepareAsync(topic, value, options, cancellation).ConfigureAwait(false);
-        var message = service.Flood.Defer(topic, append);
-        var row = CreateRow(topic, message.Kind, [.. message.Header!], message.Body.ToArray());
-        rows.Add(new OutboxCall(row, nameof(PublishAsync), ScheduleId: null, message with { Body = row.Body }));
-        return message.ContentId;
+        return AddMessage(rows, topic, append);
     }
 
     [RequiresUnreferencedCode(FloodCodec.Reflects)]
@@ -47,12 +47,36 @@ internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxSer
         rows.Add(new OutboxCall(CreateRow(topic, change), nameof(CancelScheduledAsync), id, default));
     }
 
+    public async Task<MessageId> EnqueueAsync<TJob>(TJob job, CancellationToken cancellation = default)
+    {
+        var (rows, topic, append) = await PrepareJobAsync(job, cancellation).ConfigureAwait(false);
+        return AddMessage(rows, topic, append);
+    }
+
+    public async Task<MessageId> ScheduleAsync<TJob>(
+        TJob job, DateTimeOffset dueAt, CancellationToken cancellation = default)
+    {
+        var (rows, topic, append) = await PrepareJobAsync(job, cancellation).ConfigureAwait(false);
+        var (id, change) = await service.Flood.IssueJobScheduleAsync(topic, append, dueAt)
+            .WaitAsync(cancellation).ConfigureAwait(false);
+        rows.Add(new OutboxCall(CreateRow(topic, change), nameof(ScheduleAsync), ScheduleId: null, append.Request));
+        return id;
+    }
+
     protected abstract UnsavedRowTracker GetRows();
 
     protected UnsavedRowTracker TrackerOf(TContext context)
     {
         service.Usage.CheckBeforePublish(context);
         return UnsavedRowTracker.Of(context, service.Waker, service.Usage);
+    }
+
+    private MessageId AddMessage(UnsavedRowTracker rows, string topic, in PreparedAppend append)
+    {
+        var message = service.Flood.Defer(topic, append);
+        var row = CreateRow(topic, message.Kind, [.. message.Header!], message.Body.ToArray());
+        rows.Add(new OutboxCall(row, nameof(PublishAsync), ScheduleId: null, message with { Body = row.Body }));
+        return message.ContentId;
     }
 
     private FloodOutboxMessage CreateRow(string topic, ScheduleChange change) =>
@@ -75,5 +99,14 @@ internal abstract class OutboxWriter<TContext>(IServiceProvider scope, OutboxSer
         var rows = GetRows();
         options = await service.Filters.RunAsync(scope, topic, value, options, cancellation).ConfigureAwait(false);
         return (rows, service.Flood.Topic<T>(topic).PreparePublish(value, options, cancellation));
+    }
+
+    private async ValueTask<(UnsavedRowTracker Rows, string Topic, PreparedAppend Append)> PrepareJobAsync<TJob>(
+        TJob job, CancellationToken cancellation)
+    {
+        var registration = scope.GetRequiredService<JobCatalog>().Find(job, service.Flood);
+        var rows = GetRows();
+        var append = await registration.EncodeAsync(scope, service.Flood, job!, cancellation).ConfigureAwait(false);
+        return (rows, registration.Topic, append);
     }
 }

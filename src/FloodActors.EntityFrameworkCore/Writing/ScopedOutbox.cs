@@ -9,7 +9,7 @@ namespace FloodActors.EntityFrameworkCore;
 /// its interceptor can take the outbox in its constructor, also in design-time tools.
 /// </summary>
 internal sealed class ScopedOutbox<TContext>(IServiceProvider scope, OutboxService<TContext> service)
-    : OutboxWriter<TContext>(scope, service), IFloodOutbox<TContext>, IDisposable
+    : OutboxWriter<TContext>(scope, service), IFloodOutbox<TContext>, IFloodJobOutbox<TContext>, IDisposable
     where TContext : DbContext
 {
     private UnsavedRowTracker? _scopeRows;
@@ -17,11 +17,9 @@ internal sealed class ScopedOutbox<TContext>(IServiceProvider scope, OutboxServi
     // The trackers of the contexts passed to For. The references are weak, because a scope can outlive many contexts.
     private ConditionalWeakTable<UnsavedRowTracker, object?>? _otherRows;
 
-    public IFloodOutbox For(TContext context)
-    {
-        ArgumentNullException.ThrowIfNull(context);
-        return new ContextOutbox(this, context);
-    }
+    public IFloodOutbox For(TContext context) => OutboxOf(context);
+
+    IFloodJobOutbox IFloodJobOutbox<TContext>.For(TContext context) => OutboxOf(context);
 
     public void Dispose()
     {
@@ -32,6 +30,9 @@ internal sealed class ScopedOutbox<TContext>(IServiceProvider scope, OutboxServi
     }
 
     protected override UnsavedRowTracker GetRows() => _scopeRows ??= TrackerOf(ResolveContext());
+
+    private ContextOutbox OutboxOf(TContext context) =>
+        new(this, context ?? throw new ArgumentNullException(nameof(context)));
 
     private TContext ResolveContext()
     {

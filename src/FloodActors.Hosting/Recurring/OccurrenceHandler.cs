@@ -1,4 +1,5 @@
 using Akka.Event;
+using FloodActors.Hosting.Jobs;
 using FloodActors.Storage;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Presence;
@@ -14,13 +15,9 @@ internal sealed class OccurrenceHandler(
     Flood flood, string job, JobSchedule schedule, Type handlerClass, Func<MessageContext<JobOccurrence>, Task> handler)
     : DecodingGroupHandler<JobOccurrence>(JobOccurrence.TopicOf(flood, job), _ => "", startFrom: default)
 {
-    /// <summary>With <see cref="Backoff"/>, these attempts span 63 minutes.</summary>
-    private const int MaxAttempts = 21;
-
     private const int MaxErrorLength = 500;
 
-    private static readonly RetryBackoff Backoff =
-        new() { Initial = TimeSpan.FromSeconds(1), Max = TimeSpan.FromMinutes(5) };
+    private static readonly RetryBackoff Backoff = JobDefaults.Backoff;
 
     private readonly RecurringJobStore _store = new(flood, job);
 
@@ -33,7 +30,7 @@ internal sealed class OccurrenceHandler(
             JobOccurrence.TopicOf(flood, job), job, this,
             new ConsumerOptions<JobOccurrence>
             {
-                MaxAttempts = MaxAttempts, Backoff = Backoff, HandlerTimeout = options.HandlerTimeout,
+                MaxAttempts = JobDefaults.MaxAttempts, Backoff = Backoff, HandlerTimeout = options.HandlerTimeout,
                 Quorum = options.Quorum,
             },
             cancellation);

@@ -1,3 +1,5 @@
+using FloodActors.Hosting.Jobs;
+
 namespace FloodActors.Hosting;
 
 /// <summary>The options of a recurring job.</summary>
@@ -14,7 +16,7 @@ public sealed record RecurringJobOptions
 
     /// <summary>An attempt that takes longer is cancelled, and counts as failed. The default is one hour.</summary>
     public TimeSpan HandlerTimeout { get; init => field = OptionCheck.Positive(value, nameof(HandlerTimeout)); } =
-        TimeSpan.FromHours(1);
+        JobDefaults.HandlerTimeout;
 
     /// <inheritdoc cref="ConsumerOptions{T}.Quorum"/>
     public IReadOnlyCollection<string> Quorum

@@ -30,6 +30,7 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     private static readonly TimeSpan OverdueThreshold = TimeSpan.FromMinutes(1);
 
     private readonly Dictionary<KeyEntry, ScheduledMessage> _messages = [];
+    private readonly Dictionary<MessageId, ScheduledMessage> _jobs = []; // those of _messages that have a JobId
     private readonly SortedSet<ScheduledMessage> _waiting = new(OrderBy(message => message.DueTicks));
     private readonly SortedSet<ScheduledMessage> _retries = new(OrderBy(message => message.RetryAt!.Value));
     private readonly HashSet<KeyEntry> _unreadable = [];
@@ -59,16 +60,20 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
     /// <summary>All messages, in no order.</summary>
     public IReadOnlyCollection<ScheduledMessage> Messages => _messages.Values;
 
+    public ScheduledMessage? FindJob(MessageId id) => _jobs.GetValueOrDefault(id);
+
     public void OnChanged(KeyEntry entry)
     {
         if (_messages.Remove(entry, out var replaced)) QueueOf(replaced).Remove(replaced);
         replaced?.IsSuperseded = true;
+        if (replaced?.JobId is { } replacedJob) _jobs.Remove(replacedJob);
         _unreadable.Remove(entry);
         var message = entry.IsRemoved ? null : ScheduledMessage.TryRead(entry.Message);
         var mustNotify = !IsUsed || message?.DueTicks < NextDueTicks;
         IsUsed = true;
         if (message is not null) _waiting.Add(_messages[entry] = message);
         else if (!entry.IsRemoved) _unreadable.Add(entry);
+        if (message?.JobId is { } job) _jobs[job] = message;
         if (mustNotify) Changed?.Invoke();
     }
 

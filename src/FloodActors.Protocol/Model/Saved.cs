@@ -35,6 +35,9 @@ public readonly record struct Saved
     /// </summary>
     internal bool EndsWhenRefused { get; init; }
 
+    /// <summary>True if the level becomes <see cref="OnDisk"/> when no peer with a store is linked.</summary>
+    internal bool NeedsLinkedStore { get; init; }
+
     /// <summary>True if a topic that this node does not store is accepted, so that only peers can store it.</summary>
     internal bool AllowsUnstoredTopic { get; init; }
 

@@ -12,6 +12,10 @@ internal sealed partial class Node
     public Saved ScheduleDurability => Saved.OnPeers(Expected.PeerStores.IsScheduleCopied ? 1 : 0)
         with { Within = ScheduleCopyTimeout, EndsWhenRefused = true };
 
+    /// <summary>The counterpart of <see cref="ScheduleDurability"/> for a job that is due at once.</summary>
+    public static Saved JobDurability =>
+        Saved.OnPeers(1) with { Within = ScheduleCopyTimeout, EndsWhenRefused = true, NeedsLinkedStore = true };
+
     /// <summary>
     /// What a due message waits for. If this node does not store its topic, it is published as long as a link may
     /// lead to a node that does.

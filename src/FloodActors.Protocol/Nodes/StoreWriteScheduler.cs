@@ -86,6 +86,7 @@ internal sealed class StoreWriteScheduler(NodeServices node, Func<bool> hasOther
     public void CompleteWhenDurable(in AppendRequest request, Appended appended)
     {
         var until = request.Until!.Value;
+        if (until.NeedsLinkedStore && !PeerStoreTracker.IsAnyLinked(node)) until = Saved.OnDisk;
         var (log, keys) = (node.State.Log, node.State.Keys);
         var (now, timeoutMs) = (node.At.Now, (long)until.Within.TotalMilliseconds);
         _nextTimeoutAt = Math.Min(_nextTimeoutAt, now + timeoutMs);

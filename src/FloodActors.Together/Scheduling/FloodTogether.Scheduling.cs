@@ -28,7 +28,8 @@ public static partial class FloodTogether
         var append = topic.PreparePublish(value, new PublishOptions { Headers = options?.Headers }, cancellation);
         var (id, change) = await topic.Flood.IssueScheduleAsync(topic.Name, append, dueAt, options?.Id)
             .WaitAsync(cancellation).ConfigureAwait(false);
-        await ApplyAsync(topic.Flood, topic.Name, change, options?.Durability, cancellation).ConfigureAwait(false);
+        await ApplyScheduleChangeAsync(topic.Flood, topic.Name, change, options?.Durability, cancellation)
+            .ConfigureAwait(false);
         return id;
     }
 
@@ -49,7 +50,7 @@ public static partial class FloodTogether
         cancellation.ThrowIfCancellationRequested();
         var (change, wasWaiting) =
             await flood.IssueCancellationAsync(topic, id).WaitAsync(cancellation).ConfigureAwait(false);
-        await ApplyAsync(flood, topic, change, null, cancellation).ConfigureAwait(false);
+        await ApplyScheduleChangeAsync(flood, topic, change, null, cancellation).ConfigureAwait(false);
         return wasWaiting;
     }
 
@@ -65,7 +66,8 @@ public static partial class FloodTogether
             .ThenBy(message => message.Id, StringComparer.Ordinal)];
     }
 
-    private static async Task ApplyAsync(
+    /// <summary>Applies a change, and throws unless it reaches the required level, or else the disk.</summary>
+    internal static async Task ApplyScheduleChangeAsync(
         Flood flood, string topic, ScheduleChange change, Saved? required, CancellationToken cancellation)
     {
         var result = await AttemptAsync(required).ConfigureAwait(false);

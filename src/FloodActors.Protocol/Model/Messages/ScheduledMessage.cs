@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Buffers.Binary;
 using System.Text;
 
@@ -34,6 +35,18 @@ internal sealed class ScheduledMessage
     public DateTimeOffset DueAt => new(DueTicks, TimeSpan.Zero);
 
     public string Id => Encoding.UTF8.GetString(Record.Encoded.Span[IdOffset..HeaderOffset]);
+
+    /// <summary>The message id of a job, whose <see cref="Id"/> is that id's text; null for other messages.</summary>
+    public MessageId? JobId
+    {
+        get
+        {
+            var text = Record.Encoded.Span[IdOffset..HeaderOffset];
+            Span<byte> id = stackalloc byte[MessageId.Size];
+            return text.Length == 2 * MessageId.Size && JobTopics.Has(Header.Span)
+                && Convert.FromHexString(text, id, out _, out _) == OperationStatus.Done ? MessageId.Read(id) : null;
+        }
+    }
 
     public string Topic => Encoding.UTF8.GetString(MessageHeader.TopicOf(Header.Span));
 

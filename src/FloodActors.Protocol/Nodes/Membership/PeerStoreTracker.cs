@@ -31,13 +31,17 @@ internal sealed class PeerStoreTracker(NodeServices node, Func<bool> mayHaveEarl
     private bool _hasMetStore;
 
     public PeerStoreState State =>
-        node.Links.All.Exists(static link => link.Peer is { LogId: not 0 }) ? PeerStoreState.Linked
+        IsAnyLinked(node) ? PeerStoreState.Linked
         : _lostAt.Values.Any(IsRecent) || ExpectsEarlierStores ? PeerStoreState.Unreachable
         : PeerStoreState.None;
 
     /// <summary>True if a linked store keeps the schedule, which an earlier release does not.</summary>
     public bool IsScheduleCopied =>
         node.Links.All.Exists(static link => link.Peer is { LogId: not 0, KeepsSchedule: true });
+
+    /// <summary>True if a peer with a store is linked to a node.</summary>
+    public static bool IsAnyLinked(NodeServices services) =>
+        services.Links.All.Exists(static link => link.Peer is { LogId: not 0 });
 
     /// <summary>
     /// When a link to a store that keeps the schedule last ended, and the key change up to which such stores had

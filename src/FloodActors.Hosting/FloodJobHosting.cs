@@ -1,0 +1,129 @@
+using System.Diagnostics.CodeAnalysis;
+using FloodActors.Hosting.Jobs;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.DependencyInjection.Extensions;
+
+namespace FloodActors.Hosting;
+
+/// <summary>Registers jobs, which <see cref="IFloodJobs"/> or an outbox enqueues.</summary>
+/// <remarks>
+/// A job is encoded with the <see cref="IFloodCodec{T}"/> that is registered as a service, or else with the default
+/// codec.
+/// </remarks>
+/// <example><code>
+/// builder.Services.AddFloodJob&lt;Export, ExportHandler&gt;("export", options => options with { MaxConcurrency = 2 });
+/// </code></example>
+public static class FloodJobHosting
+{
+    /// <summary>
+    /// Adds a job and its handler. The job is a consumer group with the job's name on the topic <c>flood-job.NAME</c>,
+    /// so the handler receives no other class.
+    /// </summary>
+    /// <param name="services">The services. They must include a flood with a store and with content ids.</param>
+    /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
+    /// <param name="configure">
+    /// Changes the options, as in <c>options => options with { MaxConcurrency = 2 }</c>. The function receives the
+    /// defaults of a job: 21 attempts, a backoff from 1 second to 5 minutes, and a timeout of one hour.
+    /// </param>
+    /// <param name="flood">The name of the flood.</param>
+    /// <typeparam name="TJob">The job's class.</typeparam>
+    /// <typeparam name="THandler">The handler class.</typeparam>
+    /// <exception cref="ArgumentException">
+    /// The name is invalid or belongs to another class, the class has another name, or the job has a handler already.
+    /// </exception>
+    [RequiresUnreferencedCode(FloodHandlerHosting.Reflects)]
+    [RequiresDynamicCode(FloodHandlerHosting.Reflects)]
+    public static IServiceCollection AddFloodJob<
+        TJob, [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] THandler>(
+        this IServiceCollection services, string name,
+        Func<ConsumerOptions<TJob>, ConsumerOptions<TJob>>? configure = null, string flood = Flood.DefaultName)
+        where THandler : class, IFloodHandler<TJob>
+    {
+        var options = JobDefaults.Options<TJob>();
+        if (configure is not null)
+            options = configure(options) ?? throw new ArgumentException("Return the options.", nameof(configure));
+        services.AddFloodJob<TJob>(name, flood);
+        var topic = JobTopics.Of(name);
+        if (InstancesOf<HandlerRegistration>(services).FirstOrDefault(one =>
+                (one.Kind, one.FloodName, one.Topic, one.DurableName) == (HandlerKind.Consumer, flood, topic, name))
+            is { } other)
+            throw new ArgumentException(
+                $"The job '{name}' already has the handler {other.Handler.Name}. Add its handler only once.",
+                nameof(name));
+        return services.AddFloodConsumer<THandler, TJob>(topic, name, options, flood);
+    }
+
+    /// <summary>
+    /// Adds a job without a handler, for a service that only enqueues it. The service with the handler must use the
+    /// same name. The call may be repeated, and may be combined with the one that adds the handler.
+    /// </summary>
+    /// <param name="services">The services. They must include a flood with a store and with content ids.</param>
+    /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
+    /// <param name="flood">The name of the flood.</param>
+    /// <typeparam name="TJob">The job's class.</typeparam>
+    /// <exception cref="ArgumentException">
+    /// The name is invalid or belongs to another class, or the class has another name.
+    /// </exception>
+    [RequiresUnreferencedCode(FloodHandlerHosting.Reflects)]
+    [RequiresDynamicCode(FloodHandlerHosting.Reflects)]
+    public static IServiceCollection AddFloodJob<TJob>(
+        this IServiceCollection services, string name, string flood = Flood.DefaultName)
+    {
+        ArgumentNullException.ThrowIfNull(services);
+        JobName.ThrowIfInvalid(name, "job");
+        ArgumentException.ThrowIfNullOrEmpty(flood);
+        if (IsRegistered(services, name, typeof(TJob), flood)) return services;
+        var topic = JobTopics.Of(name);
+        var job = new JobRegistration(name, typeof(TJob), flood, EncodeAsync);
+        services.AddJobService(flood == Flood.DefaultName ? null : flood);
+        // This registration only checks the flood, so that a service without the handler also fails at its start.
+        return services.AddSingleton(job).AddRegistration(new(typeof(JobCatalog), Topic: "", flood, topic, CheckAsync)
+        {
+            Kind = HandlerKind.Service, Description = job.Description,
+        });
+
+        Task<StopHandler> CheckAsync(IServiceProvider provider, Flood node, CancellationToken cancellation)
+        {
+            job.ThrowIfUnsupported(node);
+            return Task.FromResult<StopHandler>(_ => Task.CompletedTask);
+        }
+
+        async ValueTask<PreparedAppend> EncodeAsync(
+            IServiceProvider scope, Flood node, object value, CancellationToken cancellation)
+        {
+            var options = await scope.GetRequiredService<PublishFilterRunner>()
+                .RunAsync(scope, topic, (TJob)value, options: null, cancellation).ConfigureAwait(false);
+            return node.Topic<TJob>(topic).PreparePublish((TJob)value, options, cancellation);
+        }
+    }
+
+    /// <summary>
+    /// Registers the <see cref="IFloodJobs"/> of the flood with this service key, which is null for the default. The
+    /// service is transient, so that it knows its caller's scope and can still be injected into a singleton.
+    /// </summary>
+    internal static IServiceCollection AddJobService(this IServiceCollection services, string? key)
+    {
+        services.TryAddSingleton<PublishFilterRunner>();
+        services.TryAddSingleton<JobCatalog>();
+        services.TryAddKeyedTransient<IFloodJobs>(key, (scope, _) => new FloodJobs(scope, key ?? Flood.DefaultName));
+        return services;
+    }
+
+    /// <summary>Returns true if the class already has this name, and throws if either is paired differently.</summary>
+    private static bool IsRegistered(IServiceCollection services, string name, Type type, string flood)
+    {
+        var other = InstancesOf<JobRegistration>(services)
+            .FirstOrDefault(job => job.FloodName == flood && (job.Name == name || job.Class == type));
+        if (other is null) return false;
+        if (other.Name != name)
+            throw new ArgumentException(
+                $"{type} is already the job '{other.Name}', so it cannot also be the job '{name}'. The class selects "
+                + "the job, so give each job its own class.", nameof(name));
+        return other.Class == type ? true : throw new ArgumentException(
+            $"The job '{name}' already has the class {other.Class}, so it cannot also have {type}. Give each class "
+            + "its own name.", nameof(name));
+    }
+
+    private static IEnumerable<T> InstancesOf<T>(IServiceCollection services) =>
+        services.Where(service => !service.IsKeyedService).Select(one => one.ImplementationInstance).OfType<T>();
+}

@@ -1,0 +1,32 @@
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FloodActors.Hosting.Jobs;
+
+/// <summary>The jobs of one flood, as one scope uses them. The flood is resolved at the first call.</summary>
+/// <param name="scope">The provider that has created the service, and from which the publish filters come.</param>
+/// <param name="floodName">The name of the flood.</param>
+internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFloodJobs
+{
+    private readonly JobCatalog _catalog = scope.GetRequiredService<JobCatalog>();
+
+    private Flood Flood => field ??= _catalog.FloodOf(floodName);
+
+    public async Task<MessageId> EnqueueAsync<TJob>(TJob job, CancellationToken cancellation = default)
+    {
+        var registration = _catalog.Find(job, Flood);
+        var append = await registration.EncodeAsync(scope, Flood, job!, cancellation).ConfigureAwait(false);
+        return await Flood.AppendJobAsync(registration.Topic, append, cancellation).ConfigureAwait(false);
+    }
+
+    public async Task<MessageId> ScheduleAsync<TJob>(
+        TJob job, DateTimeOffset dueAt, CancellationToken cancellation = default)
+    {
+        var registration = _catalog.Find(job, Flood);
+        var append = await registration.EncodeAsync(scope, Flood, job!, cancellation).ConfigureAwait(false);
+        var (id, change) = await Flood.IssueJobScheduleAsync(registration.Topic, append, dueAt)
+            .WaitAsync(cancellation).ConfigureAwait(false);
+        await FloodTogether.ApplyScheduleChangeAsync(Flood, registration.Topic, change, required: null, cancellation)
+            .ConfigureAwait(false);
+        return id;
+    }
+}

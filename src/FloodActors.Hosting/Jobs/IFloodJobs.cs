@@ -1,0 +1,28 @@
+namespace FloodActors.Hosting;
+
+/// <summary>
+/// Enqueues the jobs that <c>AddFloodJob</c> has registered. Like <see cref="IFloodPublisher"/>, the service runs the
+/// <see cref="IFloodPublishFilter"/> services, and resolving it starts no node. A named flood has a keyed service.
+/// </summary>
+public interface IFloodJobs
+{
+    /// <summary>
+    /// Enqueues a job, which one instance with its handler runs. Every call creates a new job. The call needs this
+    /// node's store, and waits up to two seconds for that of a linked peer.
+    /// </summary>
+    /// <param name="job">The job, which is encoded now. Its class selects the topic.</param>
+    /// <param name="cancellation">Cancels the wait. The job may still run.</param>
+    /// <typeparam name="TJob">The declared type, which selects the topic if the job's own class has none.</typeparam>
+    /// <returns>The job's id, which its handler sees as the message's id.</returns>
+    /// <exception cref="InvalidOperationException">The class is not registered in this flood.</exception>
+    /// <exception cref="FloodRejectedException">The job was rejected, for example because it is too large.</exception>
+    /// <exception cref="FloodDurabilityException">This node's store has not confirmed the job.</exception>
+    Task<MessageId> EnqueueAsync<TJob>(TJob job, CancellationToken cancellation = default);
+
+    /// <summary>Like <see cref="EnqueueAsync"/>, but the job waits in the schedule until its due time.</summary>
+    /// <inheritdoc cref="EnqueueAsync"/>
+    /// <param name="job">The job, which is encoded now. Its class selects the topic.</param>
+    /// <param name="dueAt">The earliest time to run the job. A past time means at once.</param>
+    /// <param name="cancellation">Cancels the wait. The job may still run.</param>
+    Task<MessageId> ScheduleAsync<TJob>(TJob job, DateTimeOffset dueAt, CancellationToken cancellation = default);
+}

@@ -1,0 +1,41 @@
+using FloodActors.Topics;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FloodActors.Hosting.Jobs;
+
+/// <summary>Finds the registration of a job by the job's class.</summary>
+internal sealed class JobCatalog(IServiceProvider root, IEnumerable<JobRegistration> registrations)
+{
+    private readonly ILookup<Type, JobRegistration> _byClass = registrations.ToLookup(job => job.Class);
+
+    /// <summary>
+    /// Returns the registration of the job's own class, or else that of the type as which the caller has declared it.
+    /// </summary>
+    /// <exception cref="InvalidOperationException">Neither is registered, or the flood cannot have jobs.</exception>
+    public JobRegistration Find<TJob>(TJob job, Flood flood)
+    {
+        var type = job?.GetType() ?? throw new ArgumentNullException(nameof(job));
+        var registration = _byClass[type].Concat(_byClass[typeof(TJob)]).FirstOrDefault(IsInFlood)
+            ?? throw new InvalidOperationException(DescribeMissing(type, flood));
+        registration.ThrowIfUnsupported(flood);
+        return registration;
+
+        // A flood of the configuration can also be registered under the spelling of its section.
+        bool IsInFlood(JobRegistration one) => one.FloodName == flood.Name || FloodOf(one.FloodName).Name == flood.Name;
+    }
+
+    /// <summary>Returns a flood, which starts if it is not running yet.</summary>
+    public Flood FloodOf(string name) => root.GetRequiredService<RunningHandlers>().FloodOf(name, "A job");
+
+    private string DescribeMissing(Type type, Flood flood)
+    {
+        var name = TypeFamily.SimpleNameOf(type);
+        var arguments = flood.Name == Flood.DefaultName ? "\"NAME\"" : $"\"NAME\", flood: \"{flood.Name}\"";
+        var elsewhere = _byClass[type].FirstOrDefault() is { } other
+            ? $", but in the flood '{other.FloodName}'. Enqueue it with the service of that flood, or register it here"
+            : ". Register it";
+        return $"{type} is not registered as a job in the flood '{flood.Name}'{elsewhere} with "
+            + $"services.AddFloodJob<{name}, THandler>({arguments}). If another service handles it, use "
+            + $"services.AddFloodJob<{name}>({arguments}).";
+    }
+}

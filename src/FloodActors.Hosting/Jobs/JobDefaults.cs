@@ -1,0 +1,16 @@
+namespace FloodActors.Hosting.Jobs;
+
+/// <summary>The retries and the timeout that jobs and recurring jobs have by default.</summary>
+internal static class JobDefaults
+{
+    /// <summary>With <see cref="Backoff"/>, these attempts span 63 minutes.</summary>
+    public const int MaxAttempts = 21;
+
+    public static readonly TimeSpan HandlerTimeout = TimeSpan.FromHours(1);
+
+    /// <summary>Creates a new instance, because the configuration binder writes into an existing one.</summary>
+    public static RetryBackoff Backoff => new() { Initial = TimeSpan.FromSeconds(1), Max = TimeSpan.FromMinutes(5) };
+
+    public static ConsumerOptions<T> Options<T>() =>
+        new() { MaxAttempts = MaxAttempts, Backoff = Backoff, HandlerTimeout = HandlerTimeout };
+}

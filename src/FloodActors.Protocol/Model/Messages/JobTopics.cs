@@ -1,0 +1,11 @@
+namespace FloodActors;
+
+/// <summary>Names the topics of the jobs that <c>AddFloodJob</c> registers. Each job has its own topic.</summary>
+internal static class JobTopics
+{
+    public const string Prefix = "flood-job.";
+
+    public static string Of(string job) => Prefix + job;
+
+    public static bool Has(ReadOnlySpan<byte> header) => MessageHeader.TopicOf(header).StartsWith("flood-job."u8);
+}

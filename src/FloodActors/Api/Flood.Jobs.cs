@@ -1,0 +1,43 @@
+using FloodActors.Keys;
+using FloodActors.Nodes;
+
+namespace FloodActors;
+
+/// <content>Appends and schedules the messages of jobs, whose callers know them only by their message ids.</content>
+public sealed partial class Flood
+{
+    /// <summary>Appends a job, and waits for <see cref="Node.JobDurability"/>. The ids must be content ids.</summary>
+    /// <exception cref="FloodRejectedException">The message was rejected.</exception>
+    /// <exception cref="FloodDurabilityException">This node's store has not confirmed the message.</exception>
+    internal async Task<MessageId> AppendJobAsync(string topic, PreparedAppend append, CancellationToken cancellation)
+    {
+        var appended = await AppendAsync(Until(Node.JobDurability), cancellation).OrThrow().ConfigureAwait(false);
+        // The short wait is meant for a peer. A slow local disk gets the usual timeout, by way of a duplicate append.
+        if (!appended.IsOnDisk)
+            appended = await EnqueueAsync(Traced(Until(Saved.OnDisk))).WaitAsync(cancellation).OrThrow()
+                .ConfigureAwait(false);
+        FloodDurabilityException.ThrowIfNotReached(appended, Saved.OnDisk, topic);
+        return appended.Id;
+
+        PreparedAppend Until(Saved level) => append with { Request = append.Request with { Until = level } };
+    }
+
+    /// <summary>
+    /// Traces a publish, and returns the change that schedules a job. The schedule's id is the text of the message id,
+    /// so the message keeps the nonce of its publish instead of one that is derived from that id.
+    /// </summary>
+    internal async Task<(MessageId Id, ScheduleChange Change)> IssueJobScheduleAsync(
+        string topic, PreparedAppend append, DateTimeOffset dueAt)
+    {
+        ThrowIfCannotSchedule(topic);
+        var message = Defer(topic, append);
+        var id = TopicCodecAndKey.Checked("id", message.ContentId.ToString(), TopicCodecAndKey.MaxKey);
+        var (change, _) =
+            await IssueChangeAsync(topic, id, ScheduledMessage.Encode(id, dueAt, message)).ConfigureAwait(false);
+        return (message.ContentId, change);
+    }
+
+    /// <summary>Returns the job that waits in this node's copy of the schedule, or null, in constant time.</summary>
+    internal Task<ScheduledMessage?> FindScheduledJobAsync(MessageId id) =>
+        Invoke(node => node.State.Keys.Schedule.FindJob(id));
+}
