@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using FloodActors.Hosting.Jobs;
+using FloodActors.Together.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
@@ -76,7 +77,7 @@ public static class FloodJobHosting
         var topic = JobTopics.Of(name);
         var job = new JobRegistration(name, typeof(TJob), flood, EncodeAsync);
         services.AddJobService(flood == Flood.DefaultName ? null : flood);
-        // This registration only checks the flood, so that a service without the handler also fails at its start.
+        // This registration starts no handler. A service without one must still check the flood and know the job.
         return services.AddSingleton(job).AddRegistration(new(typeof(JobCatalog), Topic: "", flood, topic, CheckAsync)
         {
             Kind = HandlerKind.Service, Description = job.Description,
@@ -85,6 +86,8 @@ public static class FloodJobHosting
         Task<StopHandler> CheckAsync(IServiceProvider provider, Flood node, CancellationToken cancellation)
         {
             job.ThrowIfUnsupported(node);
+            GroupCatalog.Of(node).DeclareJob(name);
+            JobResponders.Start(node);
             return Task.FromResult<StopHandler>(_ => Task.CompletedTask);
         }
 

@@ -19,28 +19,27 @@ internal sealed class SqliteStore : IMessageStore
     private const int WouldBlock = 11;
     private const int WouldBlockOnMac = 35;
 
-    private const string Empty = "is empty: no node has written to it yet";
+    internal const string Empty = "is empty: no node has written to it yet";
     internal const string InUse =
         "is in use already: use a separate file for each node and each flood (set flood.store.path, or start a .NET "
             + "host with --Flood:Store:Path=data/second.db), and restart a node only after its previous process has "
             + "exited";
 
-    private readonly Lock _reading = new();
     private readonly Lock _writing = new();
     private readonly StoreOpenOptions _setup;
     private readonly string _path;
     private readonly BallastFile _ballast;
+    private readonly StoreReader _reader;
+    private readonly StoreReader _searcher; // opens its connection at the first search
     private FileStream? _lock;
     private StoreWriter? _writer;
-    private ReadOnlyConnection? _reader;
-    private (SqliteStoreConnection Connection, MessageReader Reader)? _messages;
-    private bool _isDisposed;
     private bool _isClosed; // the writer was closed after its WAL was deleted
 
     private SqliteStore(StoreOpenOptions setup)
     {
         (_setup, _path) = (setup, Target(Path.GetFullPath(setup.Path)));
         _ballast = new BallastFile(_path);
+        (_reader, _searcher) = (new StoreReader(_path, setup.Decoder), new StoreReader(_path, setup.Decoder));
     }
 
     /// <summary>Opens or creates the file.</summary>
@@ -70,7 +69,7 @@ internal sealed class SqliteStore : IMessageStore
         return _setup.ReadOnly || _setup.IdMode == 0 ? stored : LogSummary.Load(stored, _setup.Origins, Read);
     }
 
-    private RecoveredState LoadTables() => WithReader((connection, messages) =>
+    private RecoveredState LoadTables() => _reader.Read((connection, messages) =>
     {
         if (_setup.ReadOnly && connection.HasMoved())
             throw new StoreIOException($"{_path} was deleted or replaced while it was read: open it again.");
@@ -91,7 +90,8 @@ internal sealed class SqliteStore : IMessageStore
         return _setup.ReadOnly ? node : NodeStateTables.Load(connection, node, _setup.Decoder);
     });
 
-    public LogRangePage Read(LogRangeQuery query) => WithReader((_, messages) => messages.Read(query));
+    public LogRangePage Read(LogRangeQuery query) =>
+        (query.IsSearch ? _searcher : _reader).Read((_, messages) => messages.Read(query));
 
     // Backups and checks use their own connections, so that they do not block reads.
     public void CopyTo(string path)
@@ -153,34 +153,14 @@ internal sealed class SqliteStore : IMessageStore
 
     public void Dispose()
     {
-        lock (_reading)
-        {
-            _isDisposed = true;
-            CloseReader();
-        }
+        _searcher.Dispose();
+        _reader.Dispose();
         lock (_writing)
         {
             if (!_isClosed) _writer?.Dispose();
             _writer = null;
             _lock?.Dispose();
             _lock = null;
-        }
-    }
-
-    private T WithReader<T>(Func<SqliteStoreConnection, MessageReader, T> read)
-    {
-        lock (_reading)
-        {
-            ObjectDisposedException.ThrowIf(_isDisposed, this);
-            try
-            {
-                return ReadOnlyConnection.Read(
-                    _path, ref _reader, connection => read(connection, MessageReaderOf(connection)));
-            }
-            catch (Exception e) when (StoreErrorMessages.Of(_path, e) is { } failure)
-            {
-                throw failure;
-            }
         }
     }
 
@@ -196,15 +176,14 @@ internal sealed class SqliteStore : IMessageStore
     private void Reopen()
     {
         var next = _writer!.Next;
-        lock (_reading)
+        _searcher.WhileClosed(() => _reader.WhileClosed(() =>
         {
-            CloseReader();
             if (!_isClosed) _writer.Dispose();
             _isClosed = true;
             _writer = new StoreWriter(_path, _setup, _ballast, next);
             _isClosed = false;
-            OpenReader();
-        }
+            _reader.Open();
+        }));
     }
 
     private StoreIOException Refused(string defect) => new($"{_path} {defect}.");
@@ -214,7 +193,7 @@ internal sealed class SqliteStore : IMessageStore
         if (Directory.Exists(_path)) throw Refused("is a folder: specify a file in it");
         if (!File.Exists(_path)) throw Refused("does not exist: check the path");
         if (IsEmpty()) throw Refused(Empty);
-        OpenReader();
+        _reader.Open();
     }
 
     private void OpenToWrite()
@@ -251,7 +230,7 @@ internal sealed class SqliteStore : IMessageStore
             if (!FreeSpace()) throw;
         }
         _ballast.TryAllocate(_writer.CheckpointBytes);
-        OpenReader();
+        _reader.Open();
     }
 
     /// <summary>
@@ -366,25 +345,6 @@ internal sealed class SqliteStore : IMessageStore
             1 => "content",
             _ => "content and content-hash = sha256",
         };
-    }
-
-    /// <summary>Opens the reading connection now, so that an unusable file is refused at once.</summary>
-    private void OpenReader() => ReadOnlyConnection.Read(_path, ref _reader, MessageReaderOf);
-
-    private void CloseReader()
-    {
-        _reader?.Dispose();
-        (_reader, _messages) = (null, null);
-    }
-
-    /// <summary>Returns the reader for a connection. The first call for a connection validates the schema.</summary>
-    private MessageReader MessageReaderOf(SqliteStoreConnection connection)
-    {
-        if (_messages is { } known && known.Connection == connection) return known.Reader;
-        if (StoreSchema.DefectOf(connection) is { } defect) throw Refused(defect);
-        if (StoreSchema.IsEmpty(connection)) throw Refused(Empty);
-        _messages = (connection, new MessageReader(connection, _setup.Decoder));
-        return _messages.Value.Reader;
     }
 
     /// <summary>For tests: simulates a disk that is full when the file reaches this many pages.</summary>

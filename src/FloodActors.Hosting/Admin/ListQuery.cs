@@ -42,11 +42,7 @@ internal sealed class ListQuery(string queryString)
     public static string CursorOf(string key) => Base64Url.EncodeToString(Encoding.UTF8.GetBytes(key));
 
     public static MessageId ParseId(string text) =>
-        TryParseId(text) ?? throw new ArgumentException("\"id\" must have 32 hexadecimal digits.");
-
-    public static MessageId? TryParseId(string text) =>
-        text.Length == 32 && UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, null, out var id)
-            ? new MessageId((ulong)(id >> 64), (ulong)(id & ulong.MaxValue)) : null;
+        FloodActors.MessageId.FromText(text) ?? throw new ArgumentException("\"id\" must have 32 hexadecimal digits.");
 
     public long? Number(string name) => this[name] is not { } text ? null
         : long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out var number) ? number

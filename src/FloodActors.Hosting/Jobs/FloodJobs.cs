@@ -1,3 +1,4 @@
+using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting.Jobs;
@@ -29,4 +30,15 @@ internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFlo
             .ConfigureAwait(false);
         return id;
     }
+
+    public Task<JobStatus> GetStatusAsync(MessageId id, CancellationToken cancellation = default) =>
+        Flood.GetJobStatusAsync(id, cancellation);
+
+    public Task<JobCommandResult> CancelAsync(
+        MessageId id, string? group = null, CancellationToken cancellation = default) =>
+        Flood.CancelJobAsync(id, group, cancellation);
+
+    public Task<JobCommandResult> RetryNowAsync(
+        MessageId id, string? group = null, CancellationToken cancellation = default) =>
+        Flood.RetryJobNowAsync(id, group, cancellation);
 }

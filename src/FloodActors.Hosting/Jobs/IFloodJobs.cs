@@ -1,8 +1,11 @@
+using FloodActors.Jobs;
+
 namespace FloodActors.Hosting;
 
 /// <summary>
-/// Enqueues the jobs that <c>AddFloodJob</c> has registered. Like <see cref="IFloodPublisher"/>, the service runs the
-/// <see cref="IFloodPublishFilter"/> services, and resolving it starts no node. A named flood has a keyed service.
+/// Enqueues the jobs that <c>AddFloodJob</c> has registered, and shows and controls the jobs of any group. Like
+/// <see cref="IFloodPublisher"/>, the service runs the <see cref="IFloodPublishFilter"/> services, and resolving it
+/// starts no node. A named flood has a keyed service.
 /// </summary>
 public interface IFloodJobs
 {
@@ -25,4 +28,13 @@ public interface IFloodJobs
     /// <param name="dueAt">The earliest time to run the job. A past time means at once.</param>
     /// <param name="cancellation">Cancels the wait. The job may still run.</param>
     Task<MessageId> ScheduleAsync<TJob>(TJob job, DateTimeOffset dueAt, CancellationToken cancellation = default);
+
+    /// <inheritdoc cref="FloodJobExtensions.GetJobStatusAsync"/>
+    Task<JobStatus> GetStatusAsync(MessageId id, CancellationToken cancellation = default);
+
+    /// <inheritdoc cref="FloodJobExtensions.CancelJobAsync"/>
+    Task<JobCommandResult> CancelAsync(MessageId id, string? group = null, CancellationToken cancellation = default);
+
+    /// <inheritdoc cref="FloodJobExtensions.RetryJobNowAsync"/>
+    Task<JobCommandResult> RetryNowAsync(MessageId id, string? group = null, CancellationToken cancellation = default);
 }

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.Json.Serialization;
 using FloodActors.Together.Recurring;
 
@@ -18,6 +19,20 @@ public sealed record JobOccurrence(
     /// </summary>
     internal static FloodTopic<JobOccurrence> TopicOf(Flood flood, string job) =>
         flood.Topic(RecurringJobStore.TopicOf(job), JobOccurrenceJson.Default.JobOccurrence);
+
+    /// <summary>Decodes a message of a job's topic. Returns null if the message is no occurrence.</summary>
+    internal static JobOccurrence? TryRead(FloodMessage message)
+    {
+        try
+        {
+            return JsonSerializer.Deserialize(message.Body.Span, JobOccurrenceJson.Default.JobOccurrence);
+        }
+        catch (JsonException)
+        {
+            // The job's group reports such a message as undecodable.
+            return null;
+        }
+    }
 
     /// <summary>Publishes the occurrence, unless the node has it. Waits for a disk, and briefly for a copy.</summary>
     /// <exception cref="FloodRejectedException">The node has rejected the message.</exception>

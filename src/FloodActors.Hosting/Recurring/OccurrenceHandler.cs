@@ -20,6 +20,7 @@ internal sealed class OccurrenceHandler(
     private static readonly RetryBackoff Backoff = JobDefaults.Backoff;
 
     private readonly RecurringJobStore _store = new(flood, job);
+    private volatile Task _recordingCancellation = Task.CompletedTask;
 
     public override string Name => handlerClass.Name;
 
@@ -40,6 +41,7 @@ internal sealed class OccurrenceHandler(
     {
         var context = ContextOf(message!, call, cancellation);
         var (dueAt, startedAt) = (context.Value.DueAt, flood.ScheduleTime);
+        await _recordingCancellation.ConfigureAwait(false);
         var (_, previous) = await _store.ReadAsync().ConfigureAwait(false);
         var run = new JobRunDto(dueAt, PresenceService.NameOf(flood), startedAt, JobRunDto.Running)
         {
@@ -61,7 +63,8 @@ internal sealed class OccurrenceHandler(
         }
         catch (Exception) when (call is { IsCancelled: true, TimedOutAt: null })
         {
-            // A handover or a shutdown is no failure, and another member repeats the attempt.
+            // A handover or a shutdown is no failure, and another member repeats the attempt. If somebody has cancelled
+            // the run, OnJobCancelled replaces this result.
             await RecordAsync(run with { Result = JobRunDto.Interruption }).ConfigureAwait(false);
             throw;
         }
@@ -78,6 +81,36 @@ internal sealed class OccurrenceHandler(
         await RecordAsync(run with
         {
             Result = JobRunDto.Success, Error = null, Succeeded = run.Succeeded > dueAt ? run.Succeeded : dueAt,
+        }).ConfigureAwait(false);
+    }
+
+    public override void OnJobCancelled(MessageId id, FloodMessage? message)
+    {
+        var earlier = _recordingCancellation;
+        _recordingCancellation = BackgroundWork.RunAsync(flood, "record a cancelled run", async () =>
+        {
+            await earlier.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+            await RecordCancellationAsync(id, message).ConfigureAwait(false);
+        });
+    }
+
+    /// <summary>A cancelled occurrence is no longer owed, so that it causes no alert.</summary>
+    private async Task RecordCancellationAsync(MessageId id, FloodMessage? message)
+    {
+        var (_, run) = await _store.ReadAsync().ConfigureAwait(false);
+        if (run?.Message is not [var high, var low] || new MessageId(high, low) != id)
+        {
+            // The occurrence has never started. If it is not in memory, it is the dead letter of an earlier run.
+            if (message is null || JobOccurrence.TryRead(message) is not { } occurrence) return;
+            run = new JobRunDto(occurrence.DueAt, PresenceService.NameOf(flood), flood.ScheduleTime, "")
+            {
+                Message = [id.High, id.Low], Succeeded = run?.Succeeded,
+            };
+        }
+        await RecordAsync(run with
+        {
+            Result = JobRunDto.Cancellation, Error = null,
+            Succeeded = run.Succeeded > run.DueAt ? run.Succeeded : run.DueAt,
         }).ConfigureAwait(false);
     }
 

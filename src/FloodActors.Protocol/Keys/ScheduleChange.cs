@@ -39,6 +39,10 @@ internal sealed record ScheduleChange(Origin Author, byte[] Header, ReadOnlyMemo
         MessageHeader.CreateTombstone(message.Record.Header, MessageHeader.VersionOf(message.Record.Header, out _) + 1),
         default);
 
+    /// <summary>Whether a value is the tombstone of a cancellation, and not a <see cref="RemovalOf"/>.</summary>
+    public static bool IsCancellation(FloodMessage value) =>
+        value.IsRemoval && !ExpiryTombstones.IsShortened(value.Author);
+
     /// <summary>Reverses <see cref="EncodeAuthorAndBody"/>. Returns null for damaged or other rows.</summary>
     public static ScheduleChange? TryDecode(byte[] header, byte[] bytes)
     {

@@ -31,6 +31,12 @@ internal record LogRangeQuery(long From, long Before)
     /// <summary>Restricts the result to these ids; null for all.</summary>
     public IReadOnlySet<MessageId>? Wanted { get; init; }
 
+    /// <summary>
+    /// Whether the query is part of a search, which may scan the whole log. A store keeps searches from delaying the
+    /// reads of peers and subscribers.
+    /// </summary>
+    public bool IsSearch { get; init; }
+
     /// <summary>If set, the query reads these dead letters instead of a range of the log.</summary>
     public DeadLetterQuery? DeadLetters { get; init; }
 

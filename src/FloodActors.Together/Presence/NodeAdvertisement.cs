@@ -46,6 +46,14 @@ internal sealed record NodeAdvertisement(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool ListsRetrying { get; init; }
 
+    /// <summary>
+    /// True if the node answers the queries of <see cref="Jobs.JobResponders"/>. Its members then also list running
+    /// jobs, cancel jobs and end delays.
+    /// </summary>
+    [JsonPropertyName("controlsJobs")]
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool ControlsJobs { get; init; }
+
     /// <summary>True if the node has withdrawn its responders because it is leaving.</summary>
     [JsonPropertyName("leaving")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]

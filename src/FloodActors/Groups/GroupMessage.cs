@@ -1,3 +1,4 @@
+using System.Collections.ObjectModel;
 using System.Text.Json.Serialization;
 
 namespace FloodActors.Together.Groups;
@@ -92,13 +93,28 @@ internal sealed record ViewAck(ViewId View, string Rule, PartitionSet InFlight, 
 }
 
 /// <summary>
-/// Reports that messages have been handled or discarded, or that retry requests have been carried out.
+/// Reports that messages are finished, or that retry requests have been carried out.
 /// </summary>
 internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessage
 {
     /// <summary>The messages' content ids, which checkpoints omit. See <c>FinishedMessageSet</c>.</summary>
     public IReadOnlyList<MessageId> ContentIds { get; init; } = [];
+
+    /// <summary>
+    /// How each message ended, by its id. Earlier releases record no outcomes, and neither does a repeated report.
+    /// </summary>
+    public IReadOnlyDictionary<MessageId, MessageOutcome> Outcomes { get; init; } =
+        ReadOnlyDictionary<MessageId, MessageOutcome>.Empty;
 }
+
+/// <summary>
+/// Asks that a message never starts again, and that a running call stops. The member that runs or owns the message
+/// finishes it. Any node may write the request.
+/// </summary>
+internal sealed record CancellationRequested(MessageId Id) : GroupMessage;
+
+/// <summary>Ends the current delay of a message that waits for its next attempt. Any node may write it.</summary>
+internal sealed record DelayEnded(MessageId Id) : GroupMessage;
 
 /// <summary>Moves a message to the dead-letter queue.</summary>
 /// <param name="Id">The message.</param>
@@ -108,7 +124,11 @@ internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessag
 /// <param name="IsSuspected">Whether an outage may be the cause, so that the message is retried automatically.</param>
 internal sealed record WorkDeadLettered(
     MessageId Id, string Reason, int Attempts, IReadOnlyList<MessageId> Requests, bool IsSuspected = false)
-    : GroupMessage;
+    : GroupMessage
+{
+    /// <summary>The duration of the last attempt; null if there was none, and in earlier releases.</summary>
+    public long? DurationMs { get; init; }
+}
 
 /// <summary>Asks for dead-lettered messages to be delivered again.</summary>
 internal sealed record RetryRequested(IReadOnlyList<RetryRequest> Requests) : GroupMessage;

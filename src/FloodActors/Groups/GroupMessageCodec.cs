@@ -70,17 +70,15 @@ internal static class GroupMessageCodec
                 Keys = ack.Keys ?? [],
             });
         }
-        if (record.Completed is { } completed)
-        {
-            var contentIds = ConsumerGroupKeyFormat.UnpackIds(record.CompletedContentIds ?? []);
-            Set(new WorkCompleted(Decode(completed)) { ContentIds = contentIds });
-        }
+        if (record.Completed is { } completed) Set(DecodeCompletion(Decode(completed), record));
+        if (record.Cancellation is { } cancel) Set(new CancellationRequested(new(cancel.Origin, cancel.Number)));
+        if (record.DelayEnd is { } delayed) Set(new DelayEnded(new(delayed.Origin, delayed.Number)));
         if (record.DeadLettered is { } dead)
         {
             Require(dead.Attempts is >= 0 and <= MaxAttempts, "the attempt count is out of range");
             Set(new WorkDeadLettered(
                 new MessageId(dead.Origin, dead.Number), dead.Reason, dead.Attempts, Decode(dead.Requests),
-                dead.IsSuspected));
+                dead.IsSuspected) { DurationMs = dead.DurationMs });
         }
         if (record.Retries is { } retries) Set(new RetryRequested([.. retries.Select(one => Decode(one, record))]));
         if (record.Attempts is { } attempts) Set(new AttemptsRecorded([.. attempts.Select(Validate)]));
@@ -117,17 +115,15 @@ internal static class GroupMessageCodec
                 Keys = ack.Keys.Count > 0 ? ack.Keys : null,
             },
         },
-        WorkCompleted done => envelope with
-        {
-            Completed = Encode(done.Ids),
-            CompletedContentIds = done.ContentIds.Count > 0 ? ConsumerGroupKeyFormat.PackIds(done.ContentIds) : null,
-        },
+        WorkCompleted done => EncodeCompletion(envelope, done),
+        CancellationRequested { Id: var id } => envelope with { Cancellation = new(id.High, id.Low) },
+        DelayEnded { Id: var id } => envelope with { DelayEnd = new(id.High, id.Low) },
         WorkDeadLettered dead => envelope with
         {
             DeadLettered = new WorkDeadLetteredDto(
                 dead.Id.High, dead.Id.Low, dead.Reason, dead.Attempts, Encode(dead.Requests))
             {
-                IsSuspected = dead.IsSuspected,
+                IsSuspected = dead.IsSuspected, DurationMs = dead.DurationMs,
             },
         },
         RetryRequested retry => envelope with
@@ -157,7 +153,7 @@ internal static class GroupMessageCodec
             WorkCompleted { Ids.Count: 0 } done => Halve(done.ContentIds, half => done with { ContentIds = half }),
             WorkCompleted { ContentIds.Count: > 0 } done =>
                 [Encode(record, done with { Ids = [] }), Encode(record, done with { ContentIds = [] })],
-            WorkCompleted completed => Halve(completed.Ids, half => new WorkCompleted(half)),
+            WorkCompleted completed => Halve(completed.Ids, half => completed with { Ids = half }),
             RetryRequested retry => Halve(retry.Requests, half => new RetryRequested(half)),
             // The errors are only for display, and must not multiply the records.
             AttemptsRecorded { Attempts: var attempts } when attempts.Any(one => one.Error is not null) =>
@@ -183,6 +179,32 @@ internal static class GroupMessageCodec
     public static void Require([DoesNotReturnIf(false)] bool condition, string otherwise)
     {
         if (!condition) throw new InvalidDataException(otherwise);
+    }
+
+    private static GroupMessageDto EncodeCompletion(GroupMessageDto envelope, WorkCompleted done)
+    {
+        var ids = Encode(done.Ids);
+        return envelope with
+        {
+            Completed = ids,
+            CompletedContentIds = done.ContentIds.Count > 0 ? ConsumerGroupKeyFormat.PackIds(done.ContentIds) : null,
+            // Encoding groups the ids by their origin, and the outcomes must follow that order.
+            Outcomes = done.Outcomes.Count == 0 ? null
+                : [.. Decode(ids).Concat(done.ContentIds).Select(id => done.Outcomes.GetValueOrDefault(id).Pack())],
+        };
+    }
+
+    private static WorkCompleted DecodeCompletion(MessageId[] ids, GroupMessageDto record)
+    {
+        var contentIds = ConsumerGroupKeyFormat.UnpackIds(record.CompletedContentIds ?? []);
+        var done = new WorkCompleted(ids) { ContentIds = contentIds };
+        // Outcomes are only for display, so a list that does not fit must not void the completions.
+        if (record.Outcomes is not { } packed || packed.Length != ids.Length + contentIds.Length) return done;
+        var outcomes = new Dictionary<MessageId, MessageOutcome>(ids.Length);
+        for (var i = 0; i < packed.Length; i++)
+            if (MessageOutcome.Unpack(packed[i]) is { } outcome)
+                outcomes[i < ids.Length ? ids[i] : contentIds[i - ids.Length]] = outcome;
+        return done with { Outcomes = outcomes };
     }
 
     private static View Decode(ViewDto view, ulong author)

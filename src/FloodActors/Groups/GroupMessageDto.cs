@@ -56,6 +56,19 @@ internal sealed record GroupMessageDto(
     [JsonPropertyName("doneIds")]
     public byte[]? CompletedContentIds { get; init; }
 
+    /// <summary>
+    /// A packed <see cref="MessageOutcome"/>, or 0, for each id of <see cref="Completed"/> and then for each of
+    /// <see cref="CompletedContentIds"/>.
+    /// </summary>
+    [JsonPropertyName("outcomes")]
+    public long[]? Outcomes { get; init; }
+
+    [JsonPropertyName("cancel")]
+    public MessageIdDto? Cancellation { get; init; }
+
+    [JsonPropertyName("endDelay")]
+    public MessageIdDto? DelayEnd { get; init; }
+
     [JsonPropertyName("aside")]
     public WorkDeadLetteredDto? DeadLettered { get; init; }
 
@@ -102,6 +115,10 @@ internal sealed record ViewAckDto(
     public IReadOnlyList<ulong>? Keys { get; init; }
 }
 
+/// <summary>The two halves of a <see cref="MessageId"/>.</summary>
+internal sealed record MessageIdDto(
+    [property: JsonPropertyName("origin")] ulong Origin, [property: JsonPropertyName("number")] ulong Number);
+
 /// <summary>The ids of messages or retry requests that share a <see cref="MessageId.High"/>.</summary>
 [method: JsonConstructor]
 internal readonly record struct MessageIdsDto(
@@ -119,6 +136,10 @@ internal sealed record WorkDeadLetteredDto(
     /// <inheritdoc cref="WorkDeadLettered.IsSuspected"/>
     [JsonPropertyName("isSuspected"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsSuspected { get; init; }
+
+    /// <inheritdoc cref="WorkDeadLettered.DurationMs"/>
+    [JsonPropertyName("duration")]
+    public long? DurationMs { get; init; }
 }
 
 /// <inheritdoc cref="RetryRequest"/>

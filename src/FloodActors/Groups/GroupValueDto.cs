@@ -240,6 +240,10 @@ internal sealed record PostponedDto(
     [JsonPropertyName("rank"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Rank { get; init; }
 
+    /// <summary>Repeats a <see cref="CancellationRequested"/> in a mirror, because a mirror outlives the log.</summary>
+    [JsonPropertyName("cancel"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsCancellationRequested { get; init; }
+
     [JsonIgnore]
     public byte[]? Exported => Message ?? RankedMessage;
 

@@ -35,7 +35,7 @@ internal sealed record JobRunDto(
     [property: JsonPropertyName("result")] string Result)
 {
     public const string Running = "running", Success = "succeeded", Failure = "failed", Postponement = "postponed";
-    public const string Interruption = "interrupted";
+    public const string Interruption = "interrupted", Cancellation = "cancelled";
 
     /// <summary>The two halves of the message's id, so that deleting the job can finish that message.</summary>
     [JsonPropertyName("message")]
@@ -45,7 +45,10 @@ internal sealed record JobRunDto(
     [JsonPropertyName("error")]
     public string? Error { get; init; }
 
-    /// <summary>The latest occurrence that has succeeded. A retried dead letter can be an earlier one.</summary>
+    /// <summary>
+    /// The latest occurrence that has succeeded or was cancelled, and is therefore not owed. A retried dead letter can
+    /// be an earlier one.
+    /// </summary>
     [JsonPropertyName("succeeded")]
     public DateTimeOffset? Succeeded { get; init; }
 }

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using FloodActors.Forwarding;
+using FloodActors.Together.Groups;
 
 namespace FloodActors;
 
@@ -54,10 +55,17 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
     public long FencingToken { get; init; }
 
     /// <summary>
-    /// Signals that the handler should stop: it has timed out, this consumer no longer owns the message, or the
-    /// shutdown deadline has passed. The token is valid only until the handler's task completes.
+    /// Signals that the handler should stop: it has timed out, this consumer no longer owns the message, the job has
+    /// been cancelled, or the shutdown deadline has passed. The token is valid only until the handler's task completes.
     /// </summary>
     public CancellationToken Cancellation { get; init; }
+
+    /// <summary>
+    /// Returns whether somebody has cancelled this job, so that it will never start again. The result is false if
+    /// <see cref="Cancellation"/> has fired only for a timeout, a handover or a shutdown, and after the handler's task
+    /// has completed.
+    /// </summary>
+    public bool IsJobCancelled() => CancelledJobTokens.Contains(Cancellation);
 
     IDeliverySurrogate IDelivery.ToSurrogate() =>
         new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, FencingToken);

@@ -29,6 +29,7 @@ internal sealed class RunningNodeLogReader(Flood flood, IMessageStore? store, bo
 
     private static bool IsWanted(FloodMessage message, LogRangeQuery query) =>
         message.ReceivedTicks >= query.SinceTicks && message.ReceivedTicks < query.UntilTicks
+            && query.Wanted?.Contains(message.Id) != false
             && (!query.FiltersTopics
                 || (message.Header is { } header && query.Includes(MessageHeader.TopicOf(header))));
 

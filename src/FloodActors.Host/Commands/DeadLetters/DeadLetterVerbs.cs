@@ -92,7 +92,7 @@ internal static class DeadLetterVerbs
         message.Arity = messageArity;
         message.CustomParser = result => [.. result.Tokens.Select(token => token.Value)];
         Require(
-            message, text => ListQuery.TryParseId(text) is not null,
+            message, text => MessageId.FromText(text) is not null,
             "an id of 32 hexadecimal digits, as listed by flood dead-letters");
         var find = command.AddText(
             "--find", "TEXT",

@@ -25,6 +25,14 @@ public readonly record struct MessageId(ulong High, ulong Low)
     internal static MessageId Read(ReadOnlySpan<byte> source) =>
         new(BinaryPrimitives.ReadUInt64BigEndian(source), BinaryPrimitives.ReadUInt64BigEndian(source[8..]));
 
+    // A method named TryParse would change how ASP.NET Core binds the applications' existing parameters of this type.
+
+    /// <summary>Reverses <see cref="ToString"/>. Returns null unless the text has 32 hexadecimal digits.</summary>
+    /// <param name="text">The text.</param>
+    public static MessageId? FromText(string? text) =>
+        text?.Length == 2 * Size && UInt128.TryParse(text, NumberStyles.AllowHexSpecifier, null, out var id)
+            ? new MessageId((ulong)(id >> 64), (ulong)(id & ulong.MaxValue)) : null;
+
     /// <summary>Formats the id as 32 lower-case hexadecimal digits.</summary>
     public override string ToString() => string.Create(CultureInfo.InvariantCulture, $"{High:x16}{Low:x16}");
 

@@ -141,7 +141,10 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         NonMemberGroupSnapshot state, IReadOnlyCollection<MessageId> ids, IEnumerable<CheckpointDto> replaced,
         Func<byte[], (string Key, GroupValueDto Value)> describe)
     {
-        await AppendRecordsAsync(ids, (_, batch) => new WorkCompleted(batch)).ConfigureAwait(false);
+        await AppendRecordsAsync(ids, (_, batch) => new WorkCompleted(batch)
+        {
+            Outcomes = batch.Distinct().ToDictionary(id => id, _ => new MessageOutcome(MessageOutcomeKind.Discarded)),
+        }).ConfigureAwait(false);
         foreach (var id in ids.Concat(ids.Select(state.SequenceIdOf))) state.Finished.Add(id);
         var (key, value) = describe(state.Finished.Encode());
         var options = new AppendOptions { Key = key, Lifetime = CheckpointLifetime(flood.Settings) };

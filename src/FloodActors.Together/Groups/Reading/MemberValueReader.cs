@@ -82,7 +82,11 @@ internal sealed class MemberValueReader(
         else if (value.Postponed is { Exported: { } exported } mirror && !definition.IsSingleton)
         {
             var entry = MessageCopyStore.EntryOf(mirror, MessageCopyStore.Import(flood, mirror.Attempt.Id, exported));
-            gate.Enter(member => member.Postponed.OnReplica(entry, mirror.Attempt));
+            gate.Enter(member =>
+            {
+                if (mirror.IsCancellationRequested) member.OnMirrorCancelled(entry.Id);
+                member.Postponed.OnReplica(entry, mirror.Attempt);
+            });
         }
         else if (value.DeadLetter is { } dead && !definition.IsSingleton)
         {

@@ -1,7 +1,5 @@
-using System.Text.Json;
+using FloodActors.Together.Jobs;
 using FloodActors.Together.Presence;
-using FloodActors.Together.ScatterGather;
-using FloodActors.Wire;
 
 namespace FloodActors.Together.Groups;
 
@@ -14,14 +12,11 @@ internal sealed record RetryingJobs(
     IReadOnlyList<RetryingJob> Jobs, long Total, string? EndKey, IReadOnlyList<string> Omissions);
 
 /// <summary>
-/// Collects the jobs that are between two attempts, by asking every node that has a group member. Nothing is replicated
-/// for this list, so it costs nothing while nobody reads it, and its length has no limit.
+/// Collects the jobs that run or are between two attempts, by asking every node that has a group member. Nothing is
+/// replicated for this list, so it costs nothing while nobody reads it, and its length has no limit.
 /// </summary>
 internal static class RetryingJobCollector
 {
-    /// <summary>The part of an answer that is reserved for its envelope and its partitions.</summary>
-    private const int EnvelopeBytes = 2 << 10;
-
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
 
     public static async Task<RetryingJobs> CollectAsync(
@@ -42,16 +37,22 @@ internal static class RetryingJobCollector
             .Where(job => endKey is null || string.CompareOrdinal(job.Key, endKey) <= 0);
         return new RetryingJobs(
             [.. jobs], answers.Sum(answer => (long)answer.Total), endKey,
-            [.. groups.Select(group => OmissionOf(group.Key, group.Value, replies)).OfType<string>()]);
+            [.. groups.Select(group => OmissionOf(group.Key, group.Value, replies, question)).OfType<string>()]);
     }
 
     /// <summary>Says why a group's jobs may be missing. Returns null if the answers cover all partitions.</summary>
-    private static string? OmissionOf(string id, GroupStatus group, Reply[] replies)
+    private static string? OmissionOf(string id, GroupStatus group, Reply[] replies, RetryingQuestion question)
     {
         var hash = ConsumerGroupKeyFormat.Hash(group.Topic, group.Name);
         var members = Array.FindAll(replies, reply => reply.Node.Shares.Any(member => member.Name == id));
         if (members.Sum(reply => (long)(reply.Answer?.Partitions.GetValueOrDefault(hash) ?? 0)) >= PartitionSet.Capacity
-            || (members.Length == 0 && group.Lag == 0)) return null;
+            || (members.Length == 0 && group.Lag == 0))
+        {
+            var earlier = members.Where(reply => !reply.Node.ControlsJobs).Select(reply => reply.Node.Name).ToList();
+            return !question.IncludesRunning || earlier.Count == 0 ? null
+                : $"Running jobs of the group {group.Name} in {group.Topic} may be missing: "
+                    + $"{string.Join("; ", earlier.Select(node => $"{node} runs an earlier release"))}.";
+        }
         var failures = members.Where(reply => reply.Answer is null)
             .Select(reply => $"{reply.Node.Name} {reply.Failure}")
             .DefaultIfEmpty(members.Length == 0
@@ -64,36 +65,13 @@ internal static class RetryingJobCollector
         CancellationToken cancellation)
     {
         if (!node.ListsRetrying) return new(node, null, "runs an earlier release");
-        var hasPath = node.Address == presence.Address || presence.PathTo(node.Address, out _) is not null;
-        var maxBytes = hasPath ? AddressedRecord.MaxBodyBytes : FallbackMessageSender.MaxRelayedBytes;
-        var body = JsonSerializer.SerializeToUtf8Bytes(
-            question with { MaxBytes = maxBytes - EnvelopeBytes }, RetryingJsonContext.Default.RetryingQuestion);
-        var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
-        try
-        {
-            var (_, responses) = await service.QueryAsync(
-                RetryingJobResponder.Query, only: null, new(body, Type: null), Timeout, cancellation,
-                [new FloodNode(node.Address, node.Name)]).ConfigureAwait(false);
-            return responses[0] switch
-            {
-                null => new(node, null, $"did not answer within {Timeout.TotalSeconds} s"),
-                { Failure: { } failure } => new(node, null, $"failed to answer ({failure})"),
-                var response => new(node, Parse(response.Body)),
-            };
-        }
-        catch (Exception e)
-            when (e is InvalidDataException or (InvalidOperationException and not ObjectDisposedException))
-        {
-            return new(node, null, $"failed to answer ({e.Message})");
-        }
-    }
-
-    /// <exception cref="InvalidDataException">The answer is malformed.</exception>
-    private static RetryingAnswer Parse(byte[]? body)
-    {
-        var answer = GroupMessageCodec.Parse(body, RetryingJsonContext.Default.RetryingAnswer);
-        GroupMessageCodec.Require(answer.Jobs.All(job => job is not null), "a job is null");
-        return answer;
+        var maxBytes = JobResponders.MaxAnswerBytes(presence, node);
+        var (answer, failure) = await JobResponders.AskAsync(
+            flood, node, RetryingJobResponder.Query, question with { MaxBytes = maxBytes },
+            RetryingJsonContext.Default.RetryingQuestion, RetryingJsonContext.Default.RetryingAnswer, Timeout,
+            cancellation).ConfigureAwait(false);
+        return answer?.Jobs.Any(job => job is null) == true
+            ? new(node, null, "failed to answer (a job is null)") : new(node, answer, failure);
     }
 
     private sealed record Reply(NodeAdvertisement Node, RetryingAnswer? Answer, string? Failure = null);

@@ -22,6 +22,10 @@ internal sealed record RetryingQuestion(
     [property: JsonPropertyName("id")] string? Id = null,
     [property: JsonPropertyName("maxBytes")] int MaxBytes = 0)
 {
+    /// <summary>Whether to list the running jobs too. A node without <c>controlsJobs</c> ignores this.</summary>
+    [JsonPropertyName("running"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IncludesRunning { get; init; }
+
     /// <summary>A singleton task has no topic and no jobs, and is never selected.</summary>
     public bool Selects(string? topic, string group) =>
         topic is not null && (Topic ?? topic) == topic && (Group ?? group) == group;
@@ -51,9 +55,14 @@ internal sealed record RetryingJob(
     [property: JsonPropertyName("error")] string? Error = null,
     [property: JsonPropertyName("message")] MessageExcerpt? Message = null)
 {
-    /// <summary>Returns a key that sorts by the next try, the message and the group.</summary>
+    /// <summary>Whether the job is running. <see cref="NextTry"/> is then the start of its attempt.</summary>
+    [JsonPropertyName("running"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool IsRunning { get; init; }
+
+    /// <summary>Returns a key that sorts running jobs first, and then by the time, message and group.</summary>
     public static string KeyOf(RetryingItem job, GroupDefinition group) => string.Create(
-        CultureInfo.InvariantCulture, $"{Math.Max(0, job.NextTryUnixMs):x16}{job.Item.Id}{group.KeyHash}");
+        CultureInfo.InvariantCulture,
+        $"{(job.IsRunning ? "-" : "")}{Math.Max(0, job.NextTryUnixMs):x16}{job.Item.Id}{group.KeyHash}");
 }
 
 /// <summary>A message with only the start of its body, which has <paramref name="Size"/> bytes.</summary>

@@ -1,7 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json;
 using FloodActors.Together.Presence;
-using FloodActors.Together.ScatterGather;
 
 namespace FloodActors.Together.Groups;
 
@@ -18,23 +17,11 @@ internal static class RetryingJobResponder
 
     private static readonly long MaxUnixMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
-    /// <summary>Makes the node answer. A member's start does not wait for that.</summary>
-    public static void Start(Flood flood) => BackgroundWork.Start(flood, "list the retrying jobs", async () =>
-    {
-        var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
-        service.Responders.RegisterBuiltIn(Query, async request =>
-        {
-            var question = GroupMessageCodec.Parse(request.Body, RetryingJsonContext.Default.RetryingQuestion);
-            var answer = await AnswerAsync(flood, question).ConfigureAwait(false);
-            return new(JsonSerializer.SerializeToUtf8Bytes(answer, RetryingJsonContext.Default.RetryingAnswer), null);
-        });
-    });
-
-    private static async Task<RetryingAnswer> AnswerAsync(Flood flood, RetryingQuestion question)
+    public static async Task<RetryingAnswer> AnswerAsync(Flood flood, RetryingQuestion question)
     {
         var members = GroupRegistry.Of(flood)
             .Where(one => question.Selects(one.Definition.Topic, one.Definition.Name))
-            .Select(one => (Runner: one, Found: one.FindRetrying())).ToList();
+            .Select(one => (Runner: one, Found: one.FindRetrying(question.IncludesRunning))).ToList();
         var all = members.SelectMany(member => member.Found.Items, (member, job) => (member.Runner, Job: job))
             .Where(one => question.Id is null || one.Job.Item.Id.ToString() == question.Id)
             .Select(one => (one.Runner, one.Job, Key: RetryingJob.KeyOf(one.Job, one.Runner.Definition))).ToList();
@@ -73,6 +60,9 @@ internal static class RetryingJobResponder
             job.Error,
             message is not { Body: var body } ? null : new MessageExcerpt(
                 message.Kind, body[..Math.Min(body.Length, maxBytes)].ToArray(), body.Length,
-                message.Headers is { Count: > 0 } headers ? headers : null, message.Trace?.TraceId.ToString()));
+                message.Headers is { Count: > 0 } headers ? headers : null, message.Trace?.TraceId.ToString()))
+        {
+            IsRunning = job.IsRunning,
+        };
     }
 }

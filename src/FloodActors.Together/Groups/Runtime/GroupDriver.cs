@@ -52,7 +52,7 @@ internal sealed class GroupDriver(
 
     public void Advertise(string? rule, bool isActive) => presence.Describe(own => rule is null
         ? WithoutSelf(own)
-        : own with { ListsRetrying = true, Shares = [.. own.Shares.Where(membership => membership.Id != self.Id),
+        : own with { ListsRetrying = true, ControlsJobs = true, Shares = [.. WithoutSelf(own).Shares,
             new GroupMembershipDto(definition.Id, self.Id, rule, isActive)
             {
                 PausedSince = gate.Member.Pause?.Since.ToUnixTimeMilliseconds() ?? 0,
@@ -98,15 +98,18 @@ internal sealed class GroupDriver(
 
     public void Cancel(MessageHandlerInvocation call) => calls.Cancel(call);
 
+    public void OnJobCancelled(MessageId id, object? payload) => handler.OnJobCancelled(id, (FloodMessage?)payload);
+
     public void Report(GroupDiagnosticEvent report)
     {
         if (report.Kind == GroupDiagnosticEventKind.DeadLettered) telemetry.OnDeadLettered();
         if (report.RepeatsWarning) return;
         if (report.Kind is GroupDiagnosticEventKind.ProblemStarted or GroupDiagnosticEventKind.RelocationRefused
-            or GroupDiagnosticEventKind.TypesDiffer)
+            or GroupDiagnosticEventKind.TypesDiffer or GroupDiagnosticEventKind.Interrupted)
             log.Warning("{Text}", report.Text);
         else if (report.Kind == GroupDiagnosticEventKind.ProblemEnded) log.Info("Resolved: {Text}", report.Text);
-        else if (report.Kind is GroupDiagnosticEventKind.Yielded or GroupDiagnosticEventKind.PauseChanged)
+        else if (report.Kind is GroupDiagnosticEventKind.Yielded or GroupDiagnosticEventKind.PauseChanged
+            or GroupDiagnosticEventKind.JobCancelled)
             log.Info("{Text}", report.Text);
         else log.Error(report.Error, "{Text}", report.Text);
     }

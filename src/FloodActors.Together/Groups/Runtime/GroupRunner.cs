@@ -1,5 +1,6 @@
 using Akka.Actor;
 using FloodActors.Subscriptions;
+using FloodActors.Together.Jobs;
 using FloodActors.Together.Presence;
 using FloodActors.Together.Recurring;
 
@@ -159,9 +160,21 @@ internal sealed class GroupRunner
     public void PassValues() => _values.PassValues();
 
     /// <inheritdoc cref="GroupMemberStateMachine.FindRetrying"/>
-    public (List<RetryingItem> Items, int Partitions) FindRetrying()
+    public (List<RetryingItem> Items, int Partitions) FindRetrying(bool includesRunning)
     {
-        lock (_gate.Lock) return _gate.IsClosed ? ([], 0) : _gate.Member.FindRetrying();
+        lock (_gate.Lock)
+        {
+            if (_gate.IsClosed) return ([], 0);
+            var found = _gate.Member.FindRetrying();
+            if (includesRunning) found.Items.AddRange(_gate.Member.FindRunning());
+            return found;
+        }
+    }
+
+    /// <summary>Returns what the member knows about a message; null if the member has ended.</summary>
+    public MemberJobReport? DescribeJob(MessageId id)
+    {
+        lock (_gate.Lock) return _gate.IsClosed ? null : _gate.Member.DescribeJob(id);
     }
 
     /// <summary>Returns a queued message without prefetching others; null if the store has lost it.</summary>
@@ -235,7 +248,7 @@ internal sealed class GroupRunner
             throw;
         }
         runner.Lifetime = runner.LiveAsync();
-        if (!definition.IsSingleton) RetryingJobResponder.Start(flood);
+        if (!definition.IsSingleton) JobResponders.Start(flood);
         return runner;
     }
 

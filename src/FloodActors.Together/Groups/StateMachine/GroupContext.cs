@@ -40,6 +40,9 @@ internal sealed class GroupContext
     /// </summary>
     public FinishedMessageSet Finished { get; } = new();
 
+    /// <summary>The open cancellation requests by message. <see cref="JobCanceller"/> serves them.</summary>
+    public Dictionary<MessageId, OpenCancellation> Cancellations { get; } = [];
+
     /// <summary>The ids of earlier members that used this node's store, for example before a restart.</summary>
     public HashSet<ulong> Predecessors { get; } = [];
 
@@ -65,6 +68,9 @@ internal sealed class GroupContext
 
     /// <summary>Whether this member leaves its partitions to the others, for any reason.</summary>
     public bool DeclinesPartitions => IsOnStandby || Types.IsYielding;
+
+    /// <summary>The log position of the oldest open cancellation request, which a restarted member must read.</summary>
+    public long OldestCancellation() => Cancellations.Values.Select(one => one.Position).Append(long.MaxValue).Min();
 
     public void Report(GroupDiagnosticEventKind kind, string text, Exception? error = null) =>
         Driver.Report(new GroupDiagnosticEvent(kind, text, error));

@@ -80,7 +80,8 @@ internal sealed partial class GroupMemberStateMachine
         var isOwn = author.Id == _context.Self.Id;
         if (!isOwn && isFromThisStore)
         {
-            if (record is not (RetryRequested or WorkCompleted)) _context.Predecessors.Add(author.Id);
+            if (record is not (RetryRequested or WorkCompleted or CancellationRequested or DelayEnded))
+                _context.Predecessors.Add(author.Id);
             _hasOwnHistory |= record is MemberJoined or Groups.View or ViewAck;
         }
         else if (!isOwn && HasJoined && !_loader.IsReplaying)
@@ -97,8 +98,11 @@ internal sealed partial class GroupMemberStateMachine
         }
         if (record is RetryRequested retry && !_context.Definition.IsSingleton)
             foreach (var request in retry.Requests) _deadLetters.OnRetryRequested(request, position);
-        if (!isOwn) OnForeignRecord(author, record);
+        if (!isOwn) OnForeignRecord(author, record, position);
     }
+
+    /// <summary>Receives the cancellation request in a mirror, which the log may no longer have.</summary>
+    public void OnMirrorCancelled(MessageId id) => _canceller.OnRequested(id, long.MaxValue);
 
     /// <summary>
     /// Called when the driver has read the log to its end. Joins the group once the node has caught up.
@@ -205,11 +209,16 @@ internal sealed partial class GroupMemberStateMachine
     private bool ShowsSuccess(WorkCompleted record) => _context.Types.PassedOver == 0
         && !record.Ids.Concat(record.ContentIds).Any(_deadLetters.Contains);
 
-    private void OnForeignRecord(Member author, GroupMessage record)
+    private void OnForeignRecord(Member author, GroupMessage record, long position)
     {
         var hasMessages = !_context.Definition.IsSingleton;
         switch (record)
         {
+            case WorkCompleted { Outcomes: { Count: > 0 } outcomes } completed
+                when hasMessages && outcomes.Values.All(one => one.Kind == MessageOutcomeKind.Cancelled):
+                // Cancellations say nothing about the handler.
+                _outcomes.OnCompleted(completed);
+                break;
             case WorkCompleted completed when hasMessages:
                 if (_context.UnresolvedFailures.HasFailures && ShowsSuccess(completed))
                     _context.UnresolvedFailures.Resolve();
@@ -223,6 +232,12 @@ internal sealed partial class GroupMemberStateMachine
             case AttemptsRecorded recorded when hasMessages:
                 foreach (var attempt in recorded.Attempts) _attempts.OnRecord(attempt);
                 if (recorded.Attempts.Any(one => one.State == AttemptState.Failed)) _breaker.OnFailureElsewhere();
+                break;
+            case CancellationRequested request when hasMessages:
+                _canceller.OnRequested(request.Id, position);
+                break;
+            case DelayEnded ended when hasMessages:
+                _attempts.EndDelay(ended.Id);
                 break;
             case MemberStarting:
                 _coordinator.OnStarting(author);
@@ -271,7 +286,8 @@ internal sealed partial class GroupMemberStateMachine
     {
         var siblings = _context.Queues.Items.Where(item => item is { Route.IsSibling: true, IsHeld: false }).ToList();
         foreach (var item in siblings)
-            if (_context.Types.TryPassOver(item.Route)) _outcomes.Complete(item.Id, item.SequenceId);
+            if (_context.Types.TryPassOver(item.Route))
+                _outcomes.Complete(item.Id, item.SequenceId, new(MessageOutcomeKind.PassedOver));
     }
 
     /// <summary>
@@ -285,7 +301,7 @@ internal sealed partial class GroupMemberStateMachine
             return false;
         // The owner writes a completion record, because another node's copy of the message may have another number.
         if (_coordinator.Owned.Contains(PartitionSet.PartitionOf(PartitionSet.KeyHashOf(entry.Id))))
-            _outcomes.Complete(entry.Id, entry.SequenceId);
+            _outcomes.Complete(entry.Id, entry.SequenceId, new(MessageOutcomeKind.PassedOver));
         else _outcomes.Adopt(entry.SequenceId);
         return true;
     }

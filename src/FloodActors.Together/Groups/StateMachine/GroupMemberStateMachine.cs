@@ -35,6 +35,7 @@ internal sealed partial class GroupMemberStateMachine
     private readonly HandlerCircuitBreaker _breaker;
     private readonly SingletonFailureTracker _singleton;
     private readonly HandlerCallScheduler _calls;
+    private readonly JobCanceller _canceller;
     private readonly WorkSharer _sharer;
     private readonly CheckpointPublisher _checkpoints;
     private readonly GroupStatusReporter _status;
@@ -69,6 +70,7 @@ internal sealed partial class GroupMemberStateMachine
         _singleton = new SingletonFailureTracker(_context, _breaker);
         var lifecycle = new AttemptLifecycle(_context, _outcomes, _deadLetters, _attempts, _breaker);
         _calls = new HandlerCallScheduler(_context, _coordinator, _attempts, _breaker, lifecycle);
+        _canceller = new JobCanceller(_context, _coordinator, _loader, _calls, lifecycle, _deadLetters);
         _checkpoints = new CheckpointPublisher(_context, _outcomes, _detector);
         Postponed = new PostponedMessageKeeper(_context, _attempts, _deadLetters, _loader, lifecycle);
         _sharer = new WorkSharer(_context, _detector, _coordinator, _loader, _calls, _breaker, _attempts, Postponed);
@@ -210,6 +212,7 @@ internal sealed partial class GroupMemberStateMachine
             if (!_coordinator.HasLeft) TickFailures();
             if (!_coordinator.HasLeft && _context.Types.Tick(_mayOwnPartitions)) _coordinator.OnStandby();
             Postponed.PlaceOrderedMirrors();
+            _canceller.Tick();
             _calls.Tick();
             _sharer.Tick();
             Postponed.Tick(View);
@@ -264,7 +267,8 @@ internal sealed partial class GroupMemberStateMachine
 
     public void DiscardDeadLetters(IEnumerable<MessageId> ids)
     {
-        foreach (var id in ids.Where(_deadLetters.HasCopyOf).ToList()) _outcomes.Complete(id, id);
+        foreach (var id in ids.Where(_deadLetters.HasCopyOf).ToList())
+            _outcomes.Complete(id, id, new(MessageOutcomeKind.Discarded));
         _context.Records.SendPending();
     }
 
@@ -357,6 +361,6 @@ internal sealed partial class GroupMemberStateMachine
     {
         var oldest = Math.Min(_loader.AdmittedUpTo, _deadLetters.OldestNeededPosition());
         foreach (var item in _context.Queues.Items) oldest = Math.Min(oldest, item.Position);
-        return oldest;
+        return Math.Min(oldest, _context.OldestCancellation());
     }
 }

@@ -86,7 +86,13 @@ internal interface IGroupDriver
     /// <summary>Calls the handler, and then <see cref="GroupMemberStateMachine.OnCallEnded"/>.</summary>
     void Start(MessageHandlerInvocation call);
 
+    /// <summary>Fires a call's token. The member repeats this if the call's job is cancelled afterwards.</summary>
     void Cancel(MessageHandlerInvocation call);
+
+    /// <summary>Called before this member finishes a cancelled message. The payload is null unless in memory.</summary>
+    void OnJobCancelled(MessageId id, object? payload)
+    {
+    }
 
     void Report(GroupDiagnosticEvent report);
 }
@@ -128,4 +134,6 @@ internal enum GroupDiagnosticEventKind
     RelocationRefused,
     TypesDiffer,
     Yielded,
+    Interrupted,
+    JobCancelled,
 }

@@ -49,6 +49,7 @@ internal sealed class HandlerCallExecutor(
     /// <summary>Cancels a call. The caller holds the member's lock.</summary>
     public void Cancel(MessageHandlerInvocation call)
     {
+        if (call.JobCancelledAt is not null) CancelledJobTokens.Add(SourceOf(call).Token);
         PostCancellation(call);
         // The member confirms a pause next, so the round's token must have fired by then. The handle is set before the
         // token's callbacks run, so this never waits for the application's code.
@@ -60,7 +61,14 @@ internal sealed class HandlerCallExecutor(
     /// <summary>Cancels the calls that outlive their member. The caller holds the member's lock.</summary>
     public void CancelAll()
     {
-        foreach (var call in _running) PostCancellation(call);
+        foreach (var call in _running)
+        {
+            if (!call.IsCancelled && !definition.IsSingleton)
+                log.Warning(
+                    "Attempt {Attempt} of message {MessageId} is interrupted, because this member has ended. The "
+                    + "message runs again", call.Attempt, call.Item.Id);
+            PostCancellation(call);
+        }
     }
 
     private static CancellationTokenSource SourceOf(MessageHandlerInvocation call) =>
@@ -70,6 +78,7 @@ internal sealed class HandlerCallExecutor(
     private void Run(MessageHandlerInvocation call)
     {
         if (!gate.IsClosed) _ = gate.Guard(RunAsync(call));
+        else CancelledJobTokens.Remove(SourceOf(call).Token);
     }
 
     private async Task RunAsync(MessageHandlerInvocation call)
@@ -99,6 +108,7 @@ internal sealed class HandlerCallExecutor(
             if (testTime is { } start && result.Error is RetryAfterException retry)
                 gate.TestDelays!.Add(call.Item, PostponedCopies.DueAt(start, retry.Delay));
         });
+        if (call.JobCancelledAt is not null) CancelledJobTokens.Remove(cancellation);
         // A timeout also cancels the token, but is a failure of the handler.
         var isCancelled = cancellation.IsCancellationRequested && call.TimedOutAt is null;
         telemetry.OnCallEnded(result.Outcome, isCancelled, Stopwatch.GetElapsedTime(started));

@@ -14,7 +14,7 @@ namespace FloodActors.Together.Groups;
 /// <c>HandlerCallExecutor</c>, and a hosted handler class runs inside a <c>HandlerPipeline</c>.
 /// </item>
 /// <item><see cref="ResultOf"/> says what an exception of the handler means.</item>
-/// <item><see cref="End"/> finishes, postpones, retries or dead-letters the message.</item>
+/// <item><see cref="End"/> finishes, cancels, postpones, retries or dead-letters the message.</item>
 /// </list>
 /// </remarks>
 internal sealed class AttemptLifecycle(
@@ -33,7 +33,7 @@ internal sealed class AttemptLifecycle(
 
     private const long StoreRetryMs = 1_000;
 
-    /// <summary>The interval at which a held message checks whether its successor is still expected.</summary>
+    /// <summary>The interval at which a message checks whether it still awaits a successor or a call.</summary>
     private const long HoldMs = 5_000;
 
     private readonly Queue<WorkItem> _suspects = new();
@@ -100,6 +100,8 @@ internal sealed class AttemptLifecycle(
         var item = call.Item;
         if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
         if (item.IsClosed) return null;
+        if (context.Cancellations.ContainsKey(item.Id))
+            return call.IsAbandoned ? AwaitAbandonedCall(item) : OnCancelled(item, call);
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
         item.Route ??= call.Route;
         if (context.Types.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
@@ -136,12 +138,13 @@ internal sealed class AttemptLifecycle(
             // With unlimited attempts, the count does not matter. Only a requested or long delay is worth a record.
             if (call.IsRecorded || isFirstFailureHere || Policy.MaxAttempts is not null || isRequested
                 || delay > context.Timeouts.StallMs)
-                attempts.Publish(item.Id, history, delay);
+                attempts.Publish(item.Id, history, delay, lastError);
             var mayBeOutage = result.Outcome is HandlerCallOutcome.Failed or HandlerCallOutcome.Postponed;
             // An automatic retry of a dead letter has a single attempt.
             var isOnlyAttempt = deadLetters.AutomaticRetryOf(item.Id) is not null;
             if ((isOnlyAttempt || MustDeadLetter(history, result, hasSucceededSince))
-                && TryDeadLetter(item, reason, history.Count, result.Error, mayBeOutage)) return null;
+                && TryDeadLetter(item, reason, history.Count, result.Error, mayBeOutage, context.Now - call.StartedAt))
+                return null;
             if (Policy.DeadLettersOnlyAfterSuccess && history.Count >= Policy.MaxAttempts)
                 Suspect(item, DeadLetterReason.Encode(reason, result.Error), history.Count);
         }
@@ -159,9 +162,33 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Completes the message of a call that succeeded after it had timed out, so that the message does not run again.
+    /// Completes the message of a call that succeeded after it was abandoned, so that the message does not run again.
     /// </summary>
     public void OnLateSuccess(MessageHandlerInvocation call) => OnSuccess(call);
+
+    /// <summary>Finishes a cancelled message. That is neither a success nor a failure of the handler.</summary>
+    /// <param name="item">The message.</param>
+    /// <param name="call">The call that the cancellation has ended; null if the message was waiting.</param>
+    public long? OnCancelled(WorkItem item, MessageHandlerInvocation? call = null)
+    {
+        context.Driver.OnJobCancelled(item.Id, item.Payload);
+        outcomes.Complete(item.Id, item.SequenceId, new(MessageOutcomeKind.Cancelled, context.Now - call?.StartedAt));
+        context.Report(GroupDiagnosticEventKind.JobCancelled, $"Message {item.Id} is cancelled");
+        return null;
+    }
+
+    /// <summary>Finishes a cancelled dead letter, which has no place in the queues.</summary>
+    public void FinishCancelled(MessageId id) => OnCancelled(new WorkItem(id, position: 0, keyHash: 0));
+
+    /// <summary>
+    /// Lets the ordering key of a cancelled message move on, while an abandoned call can still succeed. The message
+    /// stays unfinished, because its outcome is not known yet. Returns the time at which to look at it again.
+    /// </summary>
+    public long AwaitAbandonedCall(WorkItem item)
+    {
+        context.Queues.Unblock(item);
+        return context.Now + HoldMs;
+    }
 
     private long? OnSuccess(MessageHandlerInvocation call)
     {
@@ -174,7 +201,7 @@ internal sealed class AttemptLifecycle(
             attempts.Remove(item.Id);
             return context.Now + SingletonRoundGapMs;
         }
-        outcomes.Complete(item.Id, item.SequenceId);
+        outcomes.Complete(item.Id, item.SequenceId, new(MessageOutcomeKind.Succeeded, context.Now - call.StartedAt));
         // A success shows that there is no outage. Retry some messages that have used up their attempts, so that they
         // are dead-lettered if they fail again.
         _deadLetteredSinceSuccess = 0;
@@ -196,7 +223,8 @@ internal sealed class AttemptLifecycle(
     private long? OnSibling(WorkItem item)
     {
         var reason = item.IsHeld ? MemberTypePolicy.SuccessorStopped : context.Types.Conflict;
-        if (!item.IsHeld && context.Types.TryPassOver(item.Route)) outcomes.Complete(item.Id, item.SequenceId);
+        if (!item.IsHeld && context.Types.TryPassOver(item.Route))
+            outcomes.Complete(item.Id, item.SequenceId, new(MessageOutcomeKind.PassedOver));
         else if (!TryDeadLetter(item, reason!, count: 1, error: null, mayBeOutage: false))
             return context.Now + StoreRetryMs;
         return null;
@@ -243,7 +271,8 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>Dead-letters a message. Returns false if the dead-letter queue is full.</summary>
-    public bool TryDeadLetter(WorkItem item, string reason, int count, Exception? error, bool mayBeOutage)
+    public bool TryDeadLetter(
+        WorkItem item, string reason, int count, Exception? error, bool mayBeOutage, long? durationMs = null)
     {
         if (deadLetters.IsFull && !item.IsDeadLetterRetry) return false;
         _deadLetteredSinceSuccess++;
@@ -255,7 +284,7 @@ internal sealed class AttemptLifecycle(
         {
             RepeatsWarning = item.Route?.UnhandledType is not null && error is UnreadableMessageException,
         });
-        outcomes.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected);
+        outcomes.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected, durationMs);
         return true;
     }
 

@@ -15,10 +15,10 @@ internal sealed class HandlerCallScheduler(
 
     private readonly List<MessageHandlerInvocation> _calls = []; // in the order in which they started
     private readonly List<MessageHandlerInvocation> _scratch = [];
+    private readonly List<MessageHandlerInvocation> _abandoned = [];
     private long _sequence;
     private long _newestSuccess; // the sequence numbers of calls
     private long _newestUnsuccessful;
-    private int _abandoned;
     private long _lastEndedAt;
     private long _supervisedAt = long.MinValue;
 
@@ -38,8 +38,8 @@ internal sealed class HandlerCallScheduler(
     /// </summary>
     public bool IsTurningWorkAway => _newestUnsuccessful > _newestSuccess;
 
-    /// <summary>Calls that ignored their time-out and still run.</summary>
-    public int AbandonedCount => context.Policy.CallsQueueInMailbox ? 0 : _abandoned;
+    /// <summary>Calls that ignored their time-out or their job's cancellation, and still run.</summary>
+    public int AbandonedCount => context.Policy.CallsQueueInMailbox ? 0 : _abandoned.Count;
 
     public MessageHandlerInvocation? Oldest => _calls.Count > 0 ? _calls[0] : null;
 
@@ -73,6 +73,10 @@ internal sealed class HandlerCallScheduler(
 
     private PendingWorkQueues Queues => context.Queues;
 
+    /// <summary>The calls that make their messages count as running, including those of cancelled jobs.</summary>
+    public IEnumerable<MessageHandlerInvocation> Running =>
+        _calls.Concat(_abandoned.Where(call => call.JobCancelledAt is not null)).Where(call => !call.Item.IsClosed);
+
     public bool IsRunning(MessageId id) => _calls.Exists(call => call.Item.Id == id);
 
     public void Tick()
@@ -82,6 +86,11 @@ internal sealed class HandlerCallScheduler(
         var needsFlush = false;
         while (HasRoom && !context.Types.IsYielding && NextReady() is { } item)
         {
+            if (context.Cancellations.ContainsKey(item.Id))
+            {
+                CancelWaiting(item);
+                continue;
+            }
             var history = attempts.Find(item.Id);
             if (history?.WasInterrupted == true && _calls.Count > 0) break;
             Queues.MarkInFlight(item);
@@ -133,14 +142,33 @@ internal sealed class HandlerCallScheduler(
             End(call, result);
             return;
         }
-        _abandoned--;
+        _abandoned.Remove(call);
         if (result.Outcome == HandlerCallOutcome.Succeeded) lifecycle.OnLateSuccess(call);
     }
 
     /// <summary>Cancels all running calls, when the shutdown deadline has passed.</summary>
     public void CancelAll()
     {
-        foreach (var call in _calls) Cancel(call);
+        foreach (var call in _calls) Interrupt(call, "this member is stopping");
+    }
+
+    /// <summary>Tells the calls of a message that somebody has cancelled it.</summary>
+    public void CancelJob(MessageId id)
+    {
+        foreach (var call in _calls.Concat(_abandoned).Where(call => call.Item.Id == id))
+        {
+            (call.JobCancelledAt, call.IsCancelled) = (context.Now, true);
+            // The driver must pass on the new reason, even if it has fired the token before.
+            if (call.AwaitedFlush is null) context.Driver.Cancel(call);
+        }
+    }
+
+    /// <summary>Finishes a cancelled message that is not in flight, unless an abandoned call may yet succeed.</summary>
+    public void CancelWaiting(WorkItem item)
+    {
+        if (!_abandoned.Exists(call => call.Item.Id == item.Id)) lifecycle.OnCancelled(item);
+        else if (item.State == WorkItemState.Delayed) lifecycle.AwaitAbandonedCall(item);
+        else Queues.Delay(item, lifecycle.AwaitAbandonedCall(item));
     }
 
     /// <summary>Extends the timeouts of running calls by the time for which the process was frozen.</summary>
@@ -166,18 +194,21 @@ internal sealed class HandlerCallScheduler(
             var mustYield = context.Definition.IsSingleton
                 && (context.IsPaused || !coordinator.Owned.Contains(partition)
                     || coordinator.IsSuperseded(partition));
-            if (hasLostOwnership || mustYield || call.Item.IsClosed) Cancel(call);
+            if (mustYield || call.Item.IsClosed) Cancel(call);
+            else if (hasLostOwnership) Interrupt(call, "this member has lost its partitions");
             if (call.AwaitedFlush is not null) continue;
-            if (call.TimedOutAt is null && now - call.ClockStartedAt >= context.Policy.HandlerTimeoutMs)
+            if (call is { TimedOutAt: null, JobCancelledAt: null }
+                && now - call.ClockStartedAt >= context.Policy.HandlerTimeoutMs)
             {
                 call.TimedOutAt = now;
                 Cancel(call);
                 RestartLaterClocks(call);
             }
             var grace = context.Policy.CallsQueueInMailbox ? 0 : context.Timeouts.CancellationGraceMs;
-            if (!(now - call.TimedOutAt >= grace)) continue;
+            if (!(now - call.TimedOutAt >= grace || now - call.JobCancelledAt >= context.Timeouts.CancellationGraceMs))
+                continue;
             call.IsAbandoned = true;
-            _abandoned++;
+            _abandoned.Add(call);
             End(call, new HandlerCallResult(HandlerCallOutcome.Failed, call.LastError));
         }
         _scratch.Clear();
@@ -186,6 +217,7 @@ internal sealed class HandlerCallScheduler(
     private void CountOutcome(MessageHandlerInvocation call, HandlerCallOutcome outcome)
     {
         if (outcome == HandlerCallOutcome.Succeeded) _newestSuccess = Math.Max(_newestSuccess, call.Sequence);
+        else if (call is { JobCancelledAt: not null, TimedOutAt: null }) return;
         if (outcome is HandlerCallOutcome.Failed or HandlerCallOutcome.Rejected or HandlerCallOutcome.Postponed)
             _newestUnsuccessful = Math.Max(_newestUnsuccessful, call.Sequence);
         if (outcome is HandlerCallOutcome.Postponed or HandlerCallOutcome.Sibling) return;
@@ -219,6 +251,18 @@ internal sealed class HandlerCallScheduler(
     {
         call.StartedAt = call.ClockStartedAt = context.Now;
         context.Driver.Start(call);
+    }
+
+    /// <summary>Cancels a call through no fault of its message, and names the message in the log.</summary>
+    private void Interrupt(MessageHandlerInvocation call, string reason)
+    {
+        if (call is { IsCancelled: false, AwaitedFlush: null } && !context.Definition.IsSingleton)
+            context.Report(
+                GroupDiagnosticEventKind.Interrupted,
+                $"Attempt {call.Attempt} of message {call.Item.Id} is interrupted after "
+                + $"{(context.Now - call.StartedAt) / 1000} s, because {reason}. The message runs again unless the "
+                + "handler still returns normally");
+        Cancel(call);
     }
 
     private void Cancel(MessageHandlerInvocation call)

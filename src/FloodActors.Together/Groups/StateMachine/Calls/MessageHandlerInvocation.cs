@@ -55,8 +55,12 @@ internal sealed class MessageHandlerInvocation(WorkItem item, int attempt, long 
 
     public bool IsCancelled { get; set; }
 
+    /// <summary>When the member learned that somebody has cancelled the call's message; null if nobody has.</summary>
+    public long? JobCancelledAt { get; set; }
+
     /// <summary>
-    /// Whether the member has stopped waiting for the handler, because it timed out and still did not return.
+    /// Whether the member has stopped waiting for the handler, because it ignored its timeout or the job's
+    /// cancellation.
     /// </summary>
     public bool IsAbandoned { get; set; }
 

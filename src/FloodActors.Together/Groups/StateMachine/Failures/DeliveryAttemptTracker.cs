@@ -123,13 +123,25 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         NotePostponement(history, record);
     }
 
-    public void Publish(MessageId id, AttemptHistory history, long delayMs = 0)
+    /// <summary>Ends a message's current delay, which any member may have begun.</summary>
+    public void EndDelay(MessageId id)
+    {
+        if (Find(id) is not { } history) return;
+        var nowUnixMs = context.Driver.UnixTimeMs;
+        (history.InheritedRetryAt, history.NextTryUnixMs) = (null, Math.Min(history.NextTryUnixMs, nowUnixMs));
+        // The copy and the mirror of a postponed message must not bring the delay back.
+        if (history.Postponement is { } postponement && postponement.RetryAtUnixMs > nowUnixMs)
+            history.Postponement = postponement with { RetryAtUnixMs = nowUnixMs };
+        if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);
+    }
+
+    /// <summary>Records the state of an attempt, and the error of one that has failed.</summary>
+    public void Publish(MessageId id, AttemptHistory history, long delayMs = 0, string? error = null)
     {
         var record = new AttemptRecord(id, history.Count, history.State, history.Crashes)
         {
             DelayMs = delayMs, RetryAtUnixMs = delayMs > 0 ? Math.Max(0, context.Driver.UnixTimeMs + delayMs) : 0,
-            Error = history is { State: AttemptState.Failed, LastError: { } error }
-                ? GroupMessageCodec.Truncate(error, MaxRecordedErrorLength) : null,
+            Error = error is null ? null : GroupMessageCodec.Truncate(error, MaxRecordedErrorLength),
         };
         context.Records.AddAttempt(record);
         NotePostponement(history, record);

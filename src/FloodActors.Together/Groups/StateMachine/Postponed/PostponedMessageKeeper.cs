@@ -126,7 +126,7 @@ internal sealed partial class PostponedMessageKeeper(
             else if (isSettled) AdmitMirror(entry, attempt);
         }
         DueUnixMs = loader.PendingSinceUnixMs;
-        var (oldestNeeded, isAnyReleased) = (loader.AdmittedUpTo, false);
+        var (oldestNeeded, isAnyReleased) = (Math.Min(loader.AdmittedUpTo, context.OldestCancellation()), false);
         var lacksRoom = isSettled && Store is { IsFull: true };
         foreach (var item in context.Queues.Items)
         {

@@ -12,6 +12,7 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     private readonly List<MessageId> _completed = [];
     private readonly List<MessageId> _contentIds = [];
     private readonly List<AttemptRecord> _attempts = [];
+    private readonly Dictionary<MessageId, MessageOutcome> _outcomes = [];
     private long _batchStartedAt;
     private long _lastTicket;
 
@@ -32,6 +33,9 @@ internal sealed class GroupRecordBatcher(GroupContext context)
         if (sequenceId.Low != 0) AddCompleted(sequenceId);
         if (_contentIds.Count >= MaxBatch) SendPending();
     }
+
+    /// <summary>Notes how a message has ended. The message must be the next one that is added.</summary>
+    public void AddOutcome(MessageId id, MessageOutcome outcome) => _outcomes[id] = outcome;
 
     public void AddAttempt(AttemptRecord attempt)
     {
@@ -66,7 +70,13 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     {
         if (_attempts.Count > 0) context.Driver.Append(new AttemptsRecorded([.. _attempts]));
         if (_completed.Count + _contentIds.Count > 0)
-            context.Driver.Append(new WorkCompleted([.. _completed]) { ContentIds = [.. _contentIds] });
+        {
+            context.Driver.Append(new WorkCompleted([.. _completed])
+            {
+                ContentIds = [.. _contentIds], Outcomes = new Dictionary<MessageId, MessageOutcome>(_outcomes),
+            });
+        }
+        _outcomes.Clear();
         _attempts.Clear();
         _completed.Clear();
         _contentIds.Clear();

@@ -27,12 +27,13 @@ internal sealed class MessageOutcomeRecorder(
         (HasOwnProgress, UncoveredSince) = (false, null);
     }
 
-    /// <summary>Marks a message as finished after this member has handled or discarded it.</summary>
-    public void Complete(MessageId id, MessageId sequenceId)
+    /// <summary>Marks a message as finished by this member.</summary>
+    public void Complete(MessageId id, MessageId sequenceId, MessageOutcome outcome)
     {
         // Also complete any retry requests for the message. Another member may have dead-lettered it while this one was
         // handling it.
         foreach (var request in deadLetters.RequestsFor(id)) Finish(request, isOwn: true);
+        context.Records.AddOutcome(id, outcome);
         if (sequenceId == id)
         {
             Finish(id, isOwn: true);
@@ -44,9 +45,12 @@ internal sealed class MessageOutcomeRecorder(
     }
 
     /// <summary>Dead-letters a message, and announces that to the other members.</summary>
-    public void DeadLetter(MessageId id, string reason, int attempts, bool isSuspected = false)
+    public void DeadLetter(MessageId id, string reason, int attempts, bool isSuspected = false, long? durationMs = null)
     {
-        var record = new WorkDeadLettered(id, reason, attempts, deadLetters.RequestsFor(id), isSuspected);
+        var record = new WorkDeadLettered(id, reason, attempts, deadLetters.RequestsFor(id), isSuspected)
+        {
+            DurationMs = durationMs,
+        };
         context.Records.Send(record);
         OnDeadLettered(record, isOwn: true);
     }
@@ -117,6 +121,7 @@ internal sealed class MessageOutcomeRecorder(
             context.Queues.Close(item);
         }
         attempts.Remove(id);
+        context.Cancellations.Remove(id);
         deadLetters.OnFinished(id, isOwn);
     }
 }

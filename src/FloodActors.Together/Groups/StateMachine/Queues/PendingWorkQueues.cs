@@ -197,13 +197,19 @@ internal sealed class PendingWorkQueues
         }
         else if (retryAt is { } at)
         {
-            (item.State, item.RetryAt) = (WorkItemState.Delayed, Math.Max(at, 1));
-            _delayed.Enqueue(item, item.RetryAt);
+            Delay(item, at);
         }
         else
         {
             Offer(item);
         }
+    }
+
+    /// <summary>Keeps a message that is not in flight from starting before a time.</summary>
+    public void Delay(WorkItem item, long retryAt)
+    {
+        (item.State, item.RetryAt) = (WorkItemState.Delayed, Math.Max(retryAt, 1));
+        _delayed.Enqueue(item, item.RetryAt);
     }
 
     /// <summary>Takes a message out of the list of its ordering key, so that the next one can start.</summary>

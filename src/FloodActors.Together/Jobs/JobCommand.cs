@@ -1,0 +1,145 @@
+using System.Diagnostics;
+using System.Text.Json;
+using FloodActors.Jobs;
+using FloodActors.Nodes;
+using FloodActors.Together.Groups;
+
+namespace FloodActors.Together.Jobs;
+
+/// <summary>
+/// Cancels a job or ends its delay, on a node that need not run a member. The command appends a record, which the
+/// members follow, and then watches the job's status to say what has happened.
+/// </summary>
+internal sealed class JobCommand(Flood flood, MessageId id, string? group, CancellationToken cancellation)
+{
+    /// <summary>The longest wait for each of the initial sync, the stores and the members.</summary>
+    private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
+
+    /// <summary>A handler that honours its token ends within this time, so the result can state the outcome.</summary>
+    private static readonly TimeSpan HandlerTimeout = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    private JobLookup _found = null!;
+
+    private string Topic => _found.Status.Topic!;
+
+    private JobGroupStatus? Status => _found.Status.Groups.FirstOrDefault(one => one.Group == group);
+
+    private UnconfirmedMembers Unconfirmed => _found.Unconfirmed.GetValueOrDefault(group!) ?? UnconfirmedMembers.None;
+
+    public async Task<JobCommandResult> CancelAsync()
+    {
+        if (await FindAsync().ConfigureAwait(false) is not { } before) return NotFound();
+        if (before is { HasEnded: true } or { State: JobState.DeadLettered }) return Unchanged(before);
+        var (topic, isScheduled) = (Topic, _found.Status.DueAt is not null);
+        // The record also reaches a scheduled job that is being published at this moment.
+        await AppendAsync(new CancellationRequested(id)).ConfigureAwait(false);
+        if (isScheduled) await flood.CancelScheduledAsync(topic, id.ToString(), cancellation).ConfigureAwait(false);
+        var after = await WatchAsync((status, elapsed) => status.HasEnded
+            || (status.IsCancellationRequested && Unconfirmed.Behind.Count == 0
+                && (status.State != JobState.Running || elapsed > HandlerTimeout))).ConfigureAwait(false);
+        if (after.State == JobState.Cancelled) return Result(JobCommandOutcome.Applied, "The job is cancelled.", Warn);
+        if (after.HasEnded) return Unchanged(after);
+        if (!after.IsCancellationRequested) throw NotStored();
+        await JobCopies.MarkCancelledAsync(flood, topic, group!, id).ConfigureAwait(false);
+        return Result(
+            JobCommandOutcome.Requested,
+            after.State == JobState.Running
+                ? $"The job is running on {after.Node}, and has been asked to stop. It is cancelled if its handler "
+                    + "throws, and has succeeded if its handler returns."
+                : "The cancellation is stored. The job's owner finishes the job instead of starting it.",
+            Warn);
+
+        static string Warn(string node) => $"The member on {node} is unreachable or runs an earlier release, and may "
+            + "still run the job.";
+    }
+
+    public async Task<JobCommandResult> RetryNowAsync()
+    {
+        if (await FindAsync().ConfigureAwait(false) is not { } before) return NotFound();
+        if (before.State is not (JobState.Retrying or JobState.Unknown)) return Unchanged(before);
+        await AppendAsync(new DelayEnded(id)).ConfigureAwait(false);
+        var after = await WatchAsync((status, _) => status.State == JobState.Unknown || HasDelayEnded(status))
+            .ConfigureAwait(false);
+        return after.State != JobState.Unknown && HasDelayEnded(after)
+            ? Result(JobCommandOutcome.Applied, $"The job's delay has ended. {after.Note}".TrimEnd())
+            : Result(
+                JobCommandOutcome.Requested, "The request is stored, and the job's owner has not confirmed it.",
+                node => $"The member on {node} is unreachable or runs an earlier release, and may keep the delay.");
+
+        bool HasDelayEnded(JobGroupStatus status) =>
+            status.NextAttemptAt != before.NextAttemptAt || status.NextAttemptAt <= DateTimeOffset.UtcNow;
+    }
+
+    /// <summary>Returns the job's status in the selected group; null if the job or its groups are unknown.</summary>
+    private async Task<JobGroupStatus?> FindAsync()
+    {
+        // A node that has just started knows no jobs yet. Its peers may also have gone for good, so limit the wait.
+        using (var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation))
+        {
+            timeout.CancelAfter(StepTimeout);
+            await flood.WaitForInitialSyncAsync("a job command", timeout.Token)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+        _found = await JobStatusReader.ReadAsync(flood, id, cancellation).ConfigureAwait(false);
+        if (_found.Status.Groups.Count == 0) return null;
+        if (_found.Status.Groups is [var only]) group ??= only.Group;
+        var names = string.Join(", ", _found.Status.Groups.Select(one => $"'{one.Group}'"));
+        return Status ?? throw new ArgumentException(
+            UntrustedTextSanitizer.EscapeMessage(group is null
+                ? $"The topic '{Topic}' has several groups. Name one of {names}."
+                : $"The topic '{Topic}' has no group '{group}'. Name one of {names}."),
+            nameof(group));
+    }
+
+    private async Task AppendAsync(GroupMessage request)
+    {
+        var hasStore = flood.Settings.StorePath.Length > 0;
+        var stores = await flood.Invoke(node => node.Expected.PeerStores.State).ConfigureAwait(false);
+        var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = StepTimeout };
+        var envelope = new GroupMessageDto(
+            GroupDefinition.IdOf(Topic, group!), Member.NewId(), Presence.PresenceService.NameOf(flood),
+            ResumePosition: 0, ViewPosition: -1);
+        var appended = await GroupMessageDto.TopicOf(flood).AppendAsync(
+            GroupMessageCodec.Encode(envelope, request), new AppendOptions { Until = hasStore ? level : null },
+            cancellation).OrThrow().ConfigureAwait(false);
+        if (hasStore && appended is { IsOnDisk: false, PeerDisks: 0 }) throw NotStored();
+    }
+
+    /// <summary>Returns the job's status when it meets a condition, or when the time is up.</summary>
+    private async Task<JobGroupStatus> WatchAsync(Func<JobGroupStatus, TimeSpan, bool> isSettled)
+    {
+        for (var start = Stopwatch.GetTimestamp(); ;)
+        {
+            var found = await JobStatusReader.ReadAsync(flood, id, cancellation).ConfigureAwait(false);
+            // Keep the last known status if the job has left retention, or if no other node has answered.
+            if (found.Status.Groups.Any(one => one.Group == group)) _found = found;
+            var elapsed = Stopwatch.GetElapsedTime(start);
+            if (isSettled(Status!, elapsed) || elapsed > StepTimeout) return Status!;
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private JobCommandResult NotFound() =>
+        new(JobCommandOutcome.NotFound, $"{_found.Status.Note} Nothing has been changed.");
+
+    private JobCommandResult Unchanged(JobGroupStatus status) => Result(
+        JobCommandOutcome.Unchanged,
+        "Nothing has been changed, because the job's state is "
+        + $"{JsonSerializer.Serialize(status.State, JobJsonContext.Default.JobState)}."
+        + (status.State == JobState.DeadLettered ? " Retry or discard its dead letter." : ""));
+
+    /// <summary>Creates a result. With <paramref name="warn"/>, it names the members that have not confirmed.</summary>
+    private JobCommandResult Result(JobCommandOutcome outcome, string text, Func<string, string>? warn = null)
+    {
+        string[] nodes = warn is null ? []
+            : [.. Unconfirmed.Silent.Union(Unconfirmed.Behind).Order(StringComparer.Ordinal)];
+        var description = UntrustedTextSanitizer.EscapeMessage(string.Join(' ', [text, .. nodes.Select(node => warn!(node))]));
+        return new JobCommandResult(outcome, description) { Status = Status, UnconfirmedMembers = nodes };
+    }
+
+    private TimeoutException NotStored() => new(
+        $"The request for the job {id} is sent, but may be lost, because no store has confirmed it. Check this node's "
+        + "store and its peers, and try again.");
+}

@@ -1,0 +1,48 @@
+using FloodActors.Together.Groups;
+
+namespace FloodActors.Together.Jobs;
+
+/// <summary>Finds the replicated dead letter or mirror of a job, which outlives the message in the log.</summary>
+internal static class JobCopies
+{
+    public static async Task<(FloodMessage Stored, GroupValueDto Value)?> FindAsync(
+        Flood flood, string topic, string group, MessageId id) =>
+        await FindAsync(flood, [(topic, group)], id).ConfigureAwait(false);
+
+    /// <summary>Returns the topic of a message that has a copy in any group; otherwise null.</summary>
+    public static async Task<string?> FindTopicAsync(Flood flood, MessageId id) =>
+        (await FindAsync(flood, await GroupCatalog.Of(flood).AllAsync().ConfigureAwait(false), id)
+            .ConfigureAwait(false))?.Value.Topic;
+
+    /// <summary>
+    /// Repeats a cancellation request in the job's mirror, if it has one. Retention can delete the request from the log
+    /// while the group has no member, and the mirror would then bring the job back.
+    /// </summary>
+    public static async Task MarkCancelledAsync(Flood flood, string topic, string group, MessageId id)
+    {
+        if (await FindAsync(flood, topic, group, id).ConfigureAwait(false)
+            is not (var stored, { Postponed: { IsCancellationRequested: false } mirror } value)) return;
+        await GroupValueDto.TopicOf(flood).AppendAsync(
+            value with { Postponed = mirror with { IsCancellationRequested = true } },
+            new AppendOptions { Key = stored.Key, Lifetime = stored.Lifetime }).OrThrow().ConfigureAwait(false);
+    }
+
+    private static async Task<(FloodMessage Stored, GroupValueDto Value)?> FindAsync(
+        Flood flood, IEnumerable<(string Topic, string Group)> groups, MessageId id)
+    {
+        var keys = groups.Select(one => ConsumerGroupKeyFormat.Hash(one.Topic, one.Group)).SelectMany(hash =>
+            (string[])[ConsumerGroupKeyFormat.DeadLetter(hash, id), ConsumerGroupKeyFormat.Postponed(hash, id)])
+            .ToList();
+        var stored = await flood.Invoke(node => keys.Select(key => node.State.Keys.LatestOf(GroupMessageDto.Topic, key))
+            .FirstOrDefault(value => value is not null)).ConfigureAwait(false);
+        try
+        {
+            return stored is null ? null : (stored, GroupValueDto.Parse(stored.Key!, stored.Body.Span));
+        }
+        catch (InvalidDataException)
+        {
+            // An invalid value is no copy. The group's members count and log it.
+            return null;
+        }
+    }
+}

@@ -1,0 +1,93 @@
+using FloodActors.Jobs;
+using FloodActors.Storage;
+using FloodActors.Together.Groups;
+
+namespace FloodActors.Together.Jobs;
+
+/// <summary>What the records of one group say about a message. The class has no clock and performs no I/O.</summary>
+/// <param name="Status">The status by the records alone. They do not show that a job is running.</param>
+internal sealed record JobHistory(JobGroupStatus Status)
+{
+    public const int MaxFailures = 100;
+
+    private static readonly long MaxUnixMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
+
+    /// <summary>Whether no later record can change the status.</summary>
+    public bool IsFinal => Status.State is JobState.Succeeded or JobState.PassedOver;
+
+    /// <summary>Whether the log has a request to cancel the message, even if the message has ended since.</summary>
+    public bool HasCancellation { get; init; }
+
+    public static JobHistory Empty(string group) => new(new JobGroupStatus(group, JobState.Waiting));
+
+    public static DateTimeOffset TimeOf(long unixMs) =>
+        DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(unixMs, 0, MaxUnixMs));
+
+    /// <summary>Returns the history after a record that a node has written at a time.</summary>
+    public JobHistory Apply(MessageId id, GroupMessage? record, string node, DateTimeOffset at) => record switch
+    {
+        WorkCompleted done when done.Ids.Contains(id) || done.ContentIds.Contains(id) =>
+            With(Complete(done.Outcomes.TryGetValue(id, out var outcome) ? outcome : null, node, at)),
+        AttemptsRecorded recorded =>
+            With(recorded.Attempts.Where(one => one.Id == id).Aggregate(Status, (s, one) => Attempt(s, one, node, at))),
+        CancellationRequested request when request.Id == id => this with { HasCancellation = true },
+        _ when Status.HasEnded => this,
+        WorkDeadLettered dead when dead.Id == id => With(DeadLetter(dead, node, at)),
+        RetryRequested retry when Status.State == JobState.DeadLettered
+            && retry.Requests.Any(request => request.Message == id) =>
+            With(Status with { State = JobState.Waiting, Node = null, EndedAt = null, Duration = null }),
+        DelayEnded ended when ended.Id == id && Status.NextAttemptAt > at => With(Status with { NextAttemptAt = at }),
+        _ => this,
+    };
+
+    /// <summary>Returns a dead letter's reason without its stack trace.</summary>
+    public static string ReasonOf(string stored) =>
+        DeadLetterReason.Describe(DeadLetterReason.Split(stored).Reason, DeadLetterReason.InnerErrorOf(stored));
+
+    private static JobGroupStatus Attempt(JobGroupStatus status, AttemptRecord attempt, string node, DateTimeOffset at)
+    {
+        if (attempt.State == AttemptState.Failed || attempt.Error is not null)
+        {
+            var failure = new JobFailure(attempt.Count, node, at, attempt.Error);
+            status = status with { Failures = [.. status.Failures.TakeLast(MaxFailures - 1), failure] };
+        }
+        return status.State is JobState.Waiting or JobState.Retrying && attempt.DelayMs > 0
+            ? status with { State = JobState.Retrying, NextAttemptAt = TimeOf(attempt.RetryAtUnixMs) } : status;
+    }
+
+    /// <summary>
+    /// Both sides of a network partition can finish a message. A success then outranks the other outcomes, because its
+    /// effects exist, and the earlier of two equals counts. Every node therefore shows the same single outcome.
+    /// </summary>
+    private JobGroupStatus Complete(MessageOutcome? outcome, string node, DateTimeOffset at)
+    {
+        var state = outcome?.Kind switch
+        {
+            MessageOutcomeKind.Succeeded => JobState.Succeeded,
+            MessageOutcomeKind.Cancelled => JobState.Cancelled,
+            MessageOutcomeKind.Discarded => JobState.Discarded,
+            MessageOutcomeKind.PassedOver => JobState.PassedOver,
+            _ => JobState.Finished,
+        };
+        if (Status.HasEnded && (state > Status.State || (state == Status.State && at >= Status.EndedAt))) return Status;
+        return new JobGroupStatus(Status.Group, state)
+        {
+            Node = node, EndedAt = at, Duration = DurationOf(outcome?.DurationMs), Failures = Status.Failures,
+            DeadLetterReason = state == JobState.Discarded ? Status.DeadLetterReason : null,
+        };
+    }
+
+    /// <summary>A record without attempts only declines a retry, so the earlier reason stays.</summary>
+    private JobGroupStatus DeadLetter(WorkDeadLettered dead, string node, DateTimeOffset at) => Status with
+    {
+        State = JobState.DeadLettered, Node = node, EndedAt = at, NextAttemptAt = null,
+        Duration = DurationOf(dead.DurationMs),
+        DeadLetterReason = (dead.Attempts == 0 ? Status.DeadLetterReason : null) ?? ReasonOf(dead.Reason),
+    };
+
+    private static TimeSpan? DurationOf(long? ms) =>
+        ms is >= 0 && ms < MaxUnixMs ? TimeSpan.FromMilliseconds(ms.Value) : null;
+
+    private JobHistory With(JobGroupStatus status) =>
+        ReferenceEquals(status, Status) ? this : this with { Status = status };
+}

@@ -1,0 +1,165 @@
+using FloodActors.Storage;
+using FloodActors.Together.Groups;
+
+namespace FloodActors.Together.Jobs;
+
+/// <summary>The facts about a message in this node's log.</summary>
+internal sealed record LoggedMessage(string? Topic, long Position, MessageId SequenceId, DateTimeOffset? Appended)
+{
+    public static LoggedMessage Of(FloodMessage message) =>
+        new(message.Topic, message.Position, message.SequenceId(), message.Appended);
+}
+
+/// <summary>
+/// Finds a message by its id, and the groups' records about it. The log has no index, so a search goes backwards from
+/// the end. The searcher remembers how far it has read for the latest ids, so that a poll reads only what is new.
+/// </summary>
+internal sealed class JobLogSearcher(Flood flood)
+{
+    /// <summary>The searcher forgets the oldest search beyond this number.</summary>
+    private const int MaxSearches = 2_000;
+
+    private const int FirstWindow = 256;
+
+    /// <summary>After this many log positions, a search checks whether its message has arrived meanwhile.</summary>
+    private const int MaxWindow = 64 << 10;
+
+    private readonly RunningNodeLogReader _log = flood.CreateLogReader();
+    private readonly Dictionary<MessageId, Search> _searches = [];
+    private readonly Queue<MessageId> _order = new();
+
+    // The searches take turns by the page, so that together they use one thread, and a long one delays no short one.
+    private readonly SemaphoreSlim _turn = new(1);
+
+    public static JobLogSearcher Of(Flood flood) => flood.StateOf(static flood => new JobLogSearcher(flood));
+
+    /// <summary>Saves the search for a message that the caller has read.</summary>
+    public void Remember(FloodMessage message) => SearchFor(message.Id).Message ??= LoggedMessage.Of(message);
+
+    /// <summary>Returns the message; null if the log does not have it.</summary>
+    public async Task<LoggedMessage?> FindAsync(MessageId id, CancellationToken cancellation)
+    {
+        var search = SearchFor(id);
+        await search.Gate.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            var (first, end) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
+            if (search.Message?.Position < first) search.Message = null;
+            for (var window = FirstWindow; search.Message is null; window = Math.Min(4 * window, MaxWindow))
+            {
+                var (from, before) = search.Searched ?? (end, end);
+                var older = Math.Min(from, Math.Max(first, from - window));
+                search.Message = await FindAsync(id, before, end, cancellation).ConfigureAwait(false)
+                    ?? await FindAsync(id, older, from, cancellation).ConfigureAwait(false);
+                search.Searched = (older, end);
+                if (older <= first) break;
+                (first, end) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
+            }
+            return search.Message;
+        }
+        finally
+        {
+            search.Gate.Release();
+        }
+    }
+
+    /// <summary>Returns a message's history in the given groups, and in any other group whose records name it.
+    /// </summary>
+    public async Task<Dictionary<string, JobHistory>> ReadHistoryAsync(
+        MessageId id, string topic, IReadOnlyCollection<string> groups, CancellationToken cancellation)
+    {
+        var (search, prefix) = (SearchFor(id), GroupDefinition.IdOf(topic, ""));
+        await search.Gate.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            foreach (var group in groups) search.Histories.TryAdd(group, JobHistory.Empty(group));
+            var (first, end) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
+            search.NextRecord = Math.Max(search.NextRecord, search.Message?.Position ?? first);
+            while (search.NextRecord < end && !search.Histories.Values.All(history => history.IsFinal))
+            {
+                var query = new LogRangeQuery(search.NextRecord, end) { Topic = LogRouter.RecordTopic };
+                var page = await ReadPageAsync(query, cancellation).ConfigureAwait(false);
+                foreach (var record in page.Messages) Apply(search.Histories, id, prefix, record);
+                search.NextRecord = page.Next;
+            }
+            return new(search.Histories);
+        }
+        finally
+        {
+            search.Gate.Release();
+        }
+    }
+
+    private static void Apply(
+        Dictionary<string, JobHistory> histories, MessageId id, string groupIdPrefix, FloodMessage record)
+    {
+        if (GroupMessageCodec.NameIn(record.Body.Span) is not { } name
+            || !name.StartsWith(groupIdPrefix, StringComparison.Ordinal)) return;
+        try
+        {
+            var (group, envelope) = (name[groupIdPrefix.Length..], GroupMessageCodec.Parse(record.Body.Span));
+            var before = histories.GetValueOrDefault(group) ?? JobHistory.Empty(group);
+            var after = before.Apply(
+                id, GroupMessageCodec.Decode(envelope), envelope.Node, record.Appended ?? record.Received);
+            if (!ReferenceEquals(before, after)) histories[group] = after;
+        }
+        catch (InvalidDataException)
+        {
+            // An invalid record has had no effect on the message. The group's members count and log it.
+        }
+    }
+
+    private async Task<LoggedMessage?> FindAsync(MessageId id, long from, long before, CancellationToken cancellation)
+    {
+        while (from < before)
+        {
+            var query = new LogRangeQuery(from, before) { Wanted = new HashSet<MessageId> { id } };
+            var page = await ReadPageAsync(query, cancellation).ConfigureAwait(false);
+            if (page.Messages is [var found, ..]) return LoggedMessage.Of(found);
+            from = page.Next;
+        }
+        return null;
+    }
+
+    /// <summary>Reads a page, which always advances.</summary>
+    private async Task<LogRangePage> ReadPageAsync(LogRangeQuery query, CancellationToken cancellation)
+    {
+        await _turn.WaitAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            var page = await _log.ReadPageAsync(query with { IsSearch = true }, cancellation).ConfigureAwait(false);
+            return page.Next > query.From ? page : page with { Next = query.Before };
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private Search SearchFor(MessageId id)
+    {
+        lock (_searches)
+        {
+            if (_searches.TryGetValue(id, out var search)) return search;
+            if (_order.Count == MaxSearches) _searches.Remove(_order.Dequeue());
+            _order.Enqueue(id);
+            return _searches[id] = new Search();
+        }
+    }
+
+    private sealed class Search
+    {
+        /// <summary>Lets one caller at a time continue the search.</summary>
+        public SemaphoreSlim Gate { get; } = new(1);
+
+        public LoggedMessage? Message { get; set; }
+
+        /// <summary>The range of the log that has been searched for the message; null before the first page.</summary>
+        public (long From, long Before)? Searched { get; set; }
+
+        /// <summary>The histories by group, from the records before <see cref="NextRecord"/>.</summary>
+        public Dictionary<string, JobHistory> Histories { get; } = [];
+
+        public long NextRecord { get; set; }
+    }
+}

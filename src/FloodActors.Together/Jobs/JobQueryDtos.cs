@@ -1,0 +1,75 @@
+using System.Text.Json.Serialization;
+using FloodActors.Jobs;
+
+namespace FloodActors.Together.Jobs;
+
+// Nodes of different releases exchange these records, so a release may only add optional properties.
+
+/// <summary>Asks a node about a message.</summary>
+/// <param name="Id">The message's id, as text.</param>
+/// <param name="Topic">Its topic. If that is null, only the members that hold the message unfinished report.</param>
+/// <param name="MaxBytes">The size limit of a <see cref="JobLookup"/>.</param>
+internal sealed record JobQuestion(
+    [property: JsonPropertyName("id")] string Id, [property: JsonPropertyName("topic")] string? Topic = null,
+    [property: JsonPropertyName("maxBytes")] int MaxBytes = 0);
+
+/// <summary>What one member of a group knows about a message.</summary>
+internal sealed record MemberJobReport(
+    [property: JsonPropertyName("topic")] string Topic, [property: JsonPropertyName("group")] string Group)
+{
+    /// <summary>The state as the member sees it. It is unknown if the member has not loaded the message.</summary>
+    [JsonPropertyName("state")]
+    public JobState State { get; init; }
+
+    /// <summary>Whether the member could start the message, which shows that no other member is running it.</summary>
+    [JsonPropertyName("isOwner")]
+    public bool IsOwner { get; init; }
+
+    /// <summary>The number of partitions that the member owns.</summary>
+    [JsonPropertyName("partitions")]
+    public int Partitions { get; init; }
+
+    /// <summary>The number of the running attempt.</summary>
+    [JsonPropertyName("attempt")]
+    public int Attempt { get; init; }
+
+    /// <summary>When the running attempt started, or when the delay of a retrying message ends.</summary>
+    [JsonPropertyName("at")]
+    public long UnixMs { get; init; }
+
+    [JsonPropertyName("knowsCancellation")]
+    public bool KnowsCancellation { get; init; }
+
+    /// <summary>Whether the other members' reports cannot change the state.</summary>
+    [JsonIgnore]
+    public bool IsConclusive => IsOwner || State is JobState.Running or JobState.DeadLettered or JobState.Finished;
+}
+
+/// <summary>A job's status, with what only a command needs.</summary>
+/// <param name="Status">The status.</param>
+/// <param name="Unconfirmed">For each group, the nodes whose members may not know of a command.</param>
+internal sealed record JobLookup(
+    [property: JsonPropertyName("status")] JobStatus Status,
+    [property: JsonPropertyName("unconfirmed")] IReadOnlyDictionary<string, UnconfirmedMembers> Unconfirmed)
+{
+    public static JobLookup Of(JobStatus status) => new(status, new Dictionary<string, UnconfirmedMembers>());
+
+    public static JobLookup NotFound(string note) => Of(new JobStatus { Note = note });
+}
+
+/// <summary>The nodes whose members may not know of a command.</summary>
+/// <param name="Behind">The nodes that have answered, and are about to read the command.</param>
+/// <param name="Silent">The nodes that are unreachable, have not answered, or run an earlier release.</param>
+internal sealed record UnconfirmedMembers(
+    [property: JsonPropertyName("behind")] IReadOnlyList<string> Behind,
+    [property: JsonPropertyName("silent")] IReadOnlyList<string> Silent)
+{
+    public static UnconfirmedMembers None { get; } = new([], []);
+}
+
+[JsonSerializable(typeof(JobQuestion)), JsonSerializable(typeof(MemberJobReport[]))]
+[JsonSerializable(typeof(JobLookup)), JsonSerializable(typeof(JobState))]
+[JsonSourceGenerationOptions(
+    DefaultIgnoreCondition = JsonIgnoreCondition.WhenWritingNull,
+    RespectNullableAnnotations = true, RespectRequiredConstructorParameters = true)]
+internal sealed partial class JobJsonContext : JsonSerializerContext;

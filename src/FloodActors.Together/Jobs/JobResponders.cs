@@ -1,0 +1,121 @@
+using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
+using FloodActors.Jobs;
+using FloodActors.Together.Groups;
+using FloodActors.Together.Presence;
+using FloodActors.Together.ScatterGather;
+using FloodActors.Wire;
+
+namespace FloodActors.Together.Jobs;
+
+/// <summary>Answers the built-in queries about jobs, and sends them to other nodes.</summary>
+internal static class JobResponders
+{
+    /// <summary>Asks for the <see cref="MemberJobReport"/> of each of a node's members.</summary>
+    public const string MembersQuery = "$flood.job-members";
+
+    /// <summary>Asks for a whole <see cref="JobLookup"/>, on behalf of a node without a store.</summary>
+    public const string StatusQuery = "$flood.job-status";
+
+    /// <summary>The part of an answer that is reserved for its envelope.</summary>
+    private const int EnvelopeBytes = 2 << 10;
+
+    /// <summary>Makes a node with a store answer. The caller does not wait for that.</summary>
+    public static void Start(Flood flood)
+    {
+        if (flood.Settings.StorePath.Length == 0 || !flood.StateOf<StartFlag>().TrySet()) return;
+        BackgroundWork.Start(flood, "answer questions about jobs", async () =>
+        {
+            var responders = (await ScatterGatherService.OfAsync(flood).ConfigureAwait(false)).Responders;
+            Register(
+                responders, RetryingJobResponder.Query, RetryingJsonContext.Default.RetryingQuestion,
+                RetryingJsonContext.Default.RetryingAnswer, one => RetryingJobResponder.AnswerAsync(flood, one));
+            Register(
+                responders, MembersQuery, JobJsonContext.Default.JobQuestion,
+                JobJsonContext.Default.MemberJobReportArray,
+                question => Task.FromResult(ReportsOf(flood, IdIn(question), question.Topic)));
+            Register(
+                responders, StatusQuery, JobJsonContext.Default.JobQuestion, JobJsonContext.Default.JobLookup,
+                question => LookUpAsync(flood, question));
+            var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+            presence.Describe(own => own with { ControlsJobs = true });
+        });
+    }
+
+    /// <summary>Returns the reports of this node's members. See <see cref="JobQuestion"/>.</summary>
+    public static MemberJobReport[] ReportsOf(Flood flood, MessageId id, string? topic) =>
+    [
+        .. GroupRegistry.Of(flood).Where(member => member.Definition.Topic is { } own && own == (topic ?? own))
+            .Select(member => member.DescribeJob(id)).OfType<MemberJobReport>()
+            .Where(report => topic is not null || report.State is not (JobState.Unknown or JobState.Finished)),
+    ];
+
+    /// <summary>Returns the size limit of a node's answer, which depends on the path to that node.</summary>
+    public static int MaxAnswerBytes(PresenceService presence, NodeAdvertisement node)
+    {
+        var hasPath = node.Address == presence.Address || presence.PathTo(node.Address, out _) is not null;
+        return (hasPath ? AddressedRecord.MaxBodyBytes : FallbackMessageSender.MaxRelayedBytes) - EnvelopeBytes;
+    }
+
+    /// <summary>Asks one node. Returns its answer, or a phrase that says why there is none.</summary>
+    public static async Task<(TAnswer? Answer, string? Failure)> AskAsync<TQuestion, TAnswer>(
+        Flood flood, NodeAdvertisement node, string query, TQuestion question, JsonTypeInfo<TQuestion> questionType,
+        JsonTypeInfo<TAnswer> answerType, TimeSpan timeout, CancellationToken cancellation)
+        where TAnswer : class
+    {
+        var body = JsonSerializer.SerializeToUtf8Bytes(question, questionType);
+        var service = await ScatterGatherService.OfAsync(flood).ConfigureAwait(false);
+        try
+        {
+            var (_, responses) = await service.QueryAsync(
+                query, only: null, new(body, Type: null), timeout, cancellation,
+                [new FloodNode(node.Address, node.Name)]).ConfigureAwait(false);
+            return responses[0] switch
+            {
+                null => (null, $"did not answer within {timeout.TotalSeconds} s"),
+                { Failure: { } failure } => (null, $"failed to answer ({failure})"),
+                var response => (GroupMessageCodec.Parse(response.Body, answerType), null),
+            };
+        }
+        catch (Exception e)
+            when (e is InvalidDataException or (InvalidOperationException and not ObjectDisposedException))
+        {
+            return (null, $"failed to answer ({e.Message})");
+        }
+    }
+
+    private static void Register<TQuestion, TAnswer>(
+        ResponderRegistry responders, string query, JsonTypeInfo<TQuestion> questionType,
+        JsonTypeInfo<TAnswer> answerType, Func<TQuestion, Task<TAnswer>> answer) =>
+        responders.RegisterBuiltIn(query, async request =>
+        {
+            var result = await answer(GroupMessageCodec.Parse(request.Body, questionType)).ConfigureAwait(false);
+            return new(JsonSerializer.SerializeToUtf8Bytes(result, answerType), null);
+        });
+
+    /// <summary>Returns a status with as many of the latest failures as fit into the answer.</summary>
+    private static async Task<JobLookup> LookUpAsync(Flood flood, JobQuestion question)
+    {
+        var found = await JobStatusReader.ReadAsync(flood, IdIn(question), default).ConfigureAwait(false);
+        for (var count = JobHistory.MaxFailures; count > 0 && IsTooLarge();)
+        {
+            count /= 2;
+            var groups = found.Status.Groups.Select(one => one with { Failures = [.. one.Failures.TakeLast(count)] });
+            found = found with { Status = found.Status with { Groups = [.. groups] } };
+        }
+        return found;
+
+        bool IsTooLarge() =>
+            JsonSerializer.SerializeToUtf8Bytes(found, JobJsonContext.Default.JobLookup).Length > question.MaxBytes;
+    }
+
+    private static MessageId IdIn(JobQuestion question) =>
+        MessageId.FromText(question.Id) ?? throw new InvalidDataException("the id is malformed");
+
+    private sealed class StartFlag
+    {
+        private bool _isSet;
+
+        public bool TrySet() => !Interlocked.Exchange(ref _isSet, true);
+    }
+}

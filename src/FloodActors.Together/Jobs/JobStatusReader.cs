@@ -1,0 +1,157 @@
+using System.Diagnostics;
+using FloodActors.Jobs;
+using FloodActors.Together.Groups;
+using FloodActors.Together.Presence;
+
+namespace FloodActors.Together.Jobs;
+
+/// <summary>Collects the facts for a job's status. See docs/internals/consumer-groups.md.</summary>
+internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationToken cancellation)
+{
+    private const string NotFound = "The message was not found. It may still be in an outbox, may not have arrived, "
+        + "or may have left retention.";
+
+    /// <summary>A node without a store asks at most this many other nodes, because all have the same log.</summary>
+    private const int MaxForwards = 3;
+
+    private static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(10);
+
+    /// <summary>How long a lookup waits for a record or an advertisement that is in transit.</summary>
+    private static readonly TimeSpan TransitTimeout = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
+
+    private readonly JobLogSearcher _log = JobLogSearcher.Of(flood);
+    private readonly GroupCatalog _catalog = GroupCatalog.Of(flood);
+
+    public static Task<JobLookup> ReadAsync(Flood flood, MessageId id, CancellationToken cancellation)
+    {
+        JobResponders.Start(flood);
+        var reader = new JobStatusReader(flood, id, cancellation);
+        return (flood.Settings.StorePath.Length > 0 ? reader.ReadAsync() : reader.ForwardAsync())
+            .WaitAsync(cancellation);
+    }
+
+    private async Task<JobLookup> ReadAsync()
+    {
+        var scheduled = await ScheduledJob.FindWaitingAsync(flood, id).ConfigureAwait(false);
+        // A due message can be published and still be in the schedule, so the log decides.
+        var message = scheduled?.DueAt > flood.ScheduleTime ? null
+            : await _log.FindAsync(id, cancellation).ConfigureAwait(false);
+        if (message is null && scheduled is not null) return JobLookup.Of(scheduled);
+        if (message is null && await ScheduledJob.FindCancelledAsync(flood, id).ConfigureAwait(false) is { } cancelled)
+            return await DescribeCancelledAsync(cancelled.Topic, cancelled.Tombstone).ConfigureAwait(false);
+        if ((message?.Topic ?? await FindTopicElsewhereAsync().ConfigureAwait(false)) is not { } topic)
+            return JobLookup.NotFound(message is null ? NotFound : "The message has no topic, so it is no job.");
+        for (var start = Stopwatch.GetTimestamp(); ;)
+        {
+            var groups = await _catalog.GroupsOfAsync(topic).ConfigureAwait(false);
+            var histories = await _log.ReadHistoryAsync(id, topic, groups.Keys, cancellation).ConfigureAwait(false);
+            var (found, awaitsRecord) = await ResolveAsync(topic, message, groups, histories).ConfigureAwait(false);
+            if (!awaitsRecord || Stopwatch.GetElapsedTime(start) > TransitTimeout) return found;
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task<JobLookup> DescribeCancelledAsync(string topic, FloodMessage tombstone)
+    {
+        var groups = await _catalog.GroupsOfAsync(topic).ConfigureAwait(false);
+        var histories = groups.Keys.ToDictionary(name => name, name => new JobHistory(
+            new(name, JobState.Cancelled) { Node = tombstone.Origin, EndedAt = tombstone.Appended }));
+        return (await ResolveAsync(topic, message: null, groups, histories).ConfigureAwait(false)).Found;
+    }
+
+    /// <summary>Returns the status, and whether a member knows of an end whose record has not arrived.</summary>
+    private async Task<(JobLookup Found, bool AwaitsRecord)> ResolveAsync(
+        string topic, LoggedMessage? message, Dictionary<string, GroupProgress> groups,
+        Dictionary<string, JobHistory> histories)
+    {
+        var open = histories.Where(one => !one.Value.Status.HasEnded)
+            .ToDictionary(one => GroupDefinition.IdOf(topic, one.Key), one => one.Value);
+        var answers = (await MemberSurvey.RunAsync(
+            flood, id, topic, histories.Keys.Select(name => GroupDefinition.IdOf(topic, name)).ToHashSet().Contains,
+            // Any member may be the next owner, so all must confirm a cancellation.
+            sofar => open.All(group => !group.Value.HasCancellation
+                && sofar.Exists(one => one.GroupId == group.Key && one.Report?.IsConclusive == true)),
+            cancellation).ConfigureAwait(false)).ToLookup(answer => answer.GroupId);
+        var (statuses, unconfirmed) = (new List<JobGroupStatus>(), new Dictionary<string, UnconfirmedMembers>());
+        var awaitsRecord = false;
+        foreach (var (name, logged) in histories.OrderBy(one => one.Key, StringComparer.Ordinal))
+        {
+            var history = message is not null ? logged : await AddCopiesAsync(topic, logged).ConfigureAwait(false);
+            var members = answers[GroupDefinition.IdOf(topic, name)].ToList();
+            var resolver = new JobStateResolver(history, groups.GetValueOrDefault(name) ?? new(), members);
+            var status = resolver.Resolve(id, message);
+            statuses.Add(status);
+            unconfirmed[name] = resolver.FindUnconfirmed();
+            awaitsRecord |= !history.Status.HasEnded && (status.State == JobState.Finished
+                || (status.State != JobState.DeadLettered
+                    && members.Exists(one => one.Report?.State == JobState.DeadLettered)));
+        }
+        var whole = new JobStatus
+        {
+            Topic = topic, PublishedAt = message?.Appended, Groups = statuses,
+            Note = statuses.Count > 0 ? null : "No consumer group of the message's topic has started.",
+        };
+        return (new JobLookup(whole, unconfirmed), awaitsRecord);
+    }
+
+    /// <summary>Adds a dead letter or a mirror, which can outlive the message's records.</summary>
+    private async Task<JobHistory> AddCopiesAsync(string topic, JobHistory history)
+    {
+        var copy = await JobCopies.FindAsync(flood, topic, history.Status.Group, id).ConfigureAwait(false);
+        if (history.Status.State != JobState.Waiting || history.Status.DeadLetterReason is not null) return history;
+        return copy?.Value switch
+        {
+            { DeadLetter: { } dead } => new(history.Status with
+            {
+                State = JobState.DeadLettered, EndedAt = dead.LastFailure ?? dead.Since,
+                DeadLetterReason = JobHistory.ReasonOf(dead.Reason),
+            }),
+            { Postponed: { } mirror } =>
+                history.Apply(id, new AttemptsRecorded([mirror.Attempt with { Error = null }]), "", default) with
+                {
+                    HasCancellation = history.HasCancellation || mirror.IsCancellationRequested,
+                },
+            _ => history,
+        };
+    }
+
+    /// <summary>Returns the topic of an unfinished message that this node's log lacks; null if there is none.</summary>
+    private async Task<string?> FindTopicElsewhereAsync()
+    {
+        if (await JobCopies.FindTopicAsync(flood, id).ConfigureAwait(false) is { } topic) return topic;
+        var answers = await MemberSurvey.RunAsync(
+            flood, id, topic: null, _ => true, sofar => sofar.Exists(one => one.Report is not null), cancellation)
+            .ConfigureAwait(false);
+        return answers.Find(one => one.Report is not null)?.Report!.Topic;
+    }
+
+    /// <summary>Asks other nodes, because this one has no store and therefore no history.</summary>
+    private async Task<JobLookup> ForwardAsync()
+    {
+        var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
+        for (var start = Stopwatch.GetTimestamp(); !presence.Present.Any(node => node.ControlsJobs);)
+        {
+            if (Stopwatch.GetElapsedTime(start) > TransitTimeout)
+                return JobLookup.NotFound(
+                    "This node has no store, and reaches no node that answers questions about jobs. Ask a node that "
+                    + "has a store, or start a member of a group with the current release.");
+            await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
+        }
+        var (failures, notFound) = (new List<string>(), (JobLookup?)null);
+        foreach (var node in presence.Present.Where(node => node.ControlsJobs).Take(MaxForwards))
+        {
+            var question = new JobQuestion(id.ToString(), MaxBytes: JobResponders.MaxAnswerBytes(presence, node));
+            var (found, failure) = await JobResponders.AskAsync(
+                flood, node, JobResponders.StatusQuery, question, JobJsonContext.Default.JobQuestion,
+                JobJsonContext.Default.JobLookup, ForwardTimeout, cancellation).ConfigureAwait(false);
+            if (found is null || found.Status.Groups.Any(group => group is null))
+                failures.Add($"{node.Name} {failure ?? "gave a malformed answer"}");
+            else if (found.Status.Topic is not null) return found;
+            else notFound = found;
+        }
+        return notFound ?? JobLookup.NotFound(UntrustedTextSanitizer.EscapeMessage(
+            $"This node has no store, and the nodes that it asked have not helped: {string.Join("; ", failures)}."));
+    }
+}
