@@ -4,6 +4,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using FloodActors.Together.Groups;
+using FloodActors.Together.Jobs;
 using FloodActors.Together.Presence;
 using FloodActors.Together.ScatterGather;
 
@@ -24,6 +25,9 @@ public sealed class RecordFormatTests
         ["letters"] = DirectMessageJsonContext.Default.DirectMessage,
         ["retrying-questions"] = RetryingJsonContext.Default.RetryingQuestion,
         ["retrying-answers"] = RetryingJsonContext.Default.RetryingAnswer,
+        ["job-questions"] = JobJsonContext.Default.JobQuestion,
+        ["job-members"] = JobJsonContext.Default.MemberJobReportArray,
+        ["job-status"] = JobJsonContext.Default.JobLookup,
     };
 
     public static TheoryData<string> Topics => [.. s_formats.Keys];
@@ -62,6 +66,38 @@ public sealed class RecordFormatTests
 
         Assert.Equal([attempt], smaller.Attempts);
         Assert.Empty(GroupMessageCodec.Shrink(smaller));
+    }
+
+    [Fact]
+    public void Outcomes_stay_with_their_messages_when_a_completion_is_regrouped_and_split()
+    {
+        MessageId[] ids = [new(1, 1), new(2, 1), new(1, 2)], contentIds = [new(9, 9), new(8, 8)];
+        var outcomes = new Dictionary<MessageId, MessageOutcome>
+        {
+            [ids[1]] = new(MessageOutcomeKind.Succeeded, 0), [ids[2]] = new(MessageOutcomeKind.PassedOver),
+            [contentIds[1]] = new(MessageOutcomeKind.Cancelled, 86_400_000),
+        };
+        var record = GroupMessageCodec.Encode(
+            new("orders/billing", 11, "a", 0, 0),
+            new WorkCompleted(ids) { ContentIds = contentIds, Outcomes = outcomes });
+        var parts = GroupMessageCodec.Shrink(record).SelectMany(GroupMessageCodec.Shrink);
+
+        Assert.Equal(outcomes, OutcomesOf(record));
+        Assert.Equal(outcomes, parts.SelectMany(OutcomesOf).ToDictionary());
+
+        static IReadOnlyDictionary<MessageId, MessageOutcome> OutcomesOf(GroupMessageDto record) =>
+            ((WorkCompleted)GroupMessageCodec.Decode(record)!).Outcomes;
+    }
+
+    [Theory, InlineData(7L), InlineData(-7L), InlineData(1L, 1L)]
+    public void Completion_with_unknown_or_surplus_outcomes_still_finishes_its_message(params long[] outcomes)
+    {
+        var record = new GroupMessageDto("g", 11, "a", 0, 0) { Completed = [new(21, [3])], Outcomes = outcomes };
+
+        var done = Assert.IsType<WorkCompleted>(GroupMessageCodec.Decode(record));
+
+        Assert.Equal([new MessageId(21, 3)], done.Ids);
+        Assert.Empty(done.Outcomes);
     }
 
     [Fact]

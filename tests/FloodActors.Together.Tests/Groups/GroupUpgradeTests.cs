@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using FloodActors.Compatibility;
+using FloodActors.Jobs;
 
 namespace FloodActors.Together.Tests;
 
@@ -102,6 +103,29 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
         await idle.WhenJoinedAsync();
 
         await busy.AssertSharesWorkAsync(() => idle.Handled().Select(call => call.Order));
+    }
+
+    /// <summary>This release is the last one that records no outcome and cannot cancel.</summary>
+    [ReleaseFact]
+    public async Task Owner_of_an_earlier_release_is_named_by_a_cancellation_and_leaves_its_job_finished()
+    {
+        var program = await earlier.AssemblyOf("0.2.0-main.11");
+        await using var web = new TogetherNode("web", Folder).Start();
+        await using var old = new MemberProcess("old", Folder, "");
+        old.Start(new ProcessStartInfo("dotnet", [program, old.Name, Folder, web.Address, "0"]));
+        old.Send("stop-publishing");
+        await old.WhenJoinedAsync();
+        await Eventually.HoldsAsync(async () => await web.Flood.GetGroupsAsync() is [_], "the group is known");
+        await web.Flood.PauseGroupAsync("billing");
+        var id = await web.Orders.PublishAsync(new Order(OrdersPerProcess, "Ann"));
+
+        var result = await web.Flood.CancelJobAsync(id);
+        await web.Flood.ResumeGroupAsync("billing");
+
+        Assert.True(result is { Outcome: JobCommandOutcome.Requested, UnconfirmedMembers: ["old"] });
+        Assert.Contains("old runs an earlier release", result.Status!.Note);
+        var ended = await JobCommandTests.WhenAsync(web, id, job => job.HasEnded);
+        Assert.True(ended is { State: JobState.Finished, Node: "old" });
     }
 
     /// <summary>Builds <see cref="ShareProgram"/> against an earlier release on first use.</summary>

@@ -129,6 +129,9 @@ public enum Faults : long
     /// A node confirms appends late, refuses large records, and for some seconds rejects its member's records.
     /// </summary>
     RejectedAppends = 1L << 34,
+
+    /// <summary>Any node cancels jobs in any state, and ends the delays of others.</summary>
+    JobCommands = 1L << 35,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.
@@ -158,4 +161,6 @@ public enum InjectedGroupDefect
     RelocationsAreDropped,
     OperatorPauseIsIgnored,
     FreeSlotsAreHidden,
+    CancellationsAreIgnored,
+    StoredCancellationsAreIgnored,
 }

@@ -27,11 +27,12 @@ internal sealed partial class GroupSimulation
             Fail($"{call} starts although {late.Name}, which worked last, is not back");
         foreach (var other in _running) CheckNoOverlap(call, other);
         if (call.Job is not { } job) return;
+        if (MustKnowOfCancellation(call.Process, job)) Fail($"{call} starts although the job is cancelled");
         if (job.Calls.Find(earlier => earlier.HasSucceeded) is { } success) CheckRepeatIsExcused(call, success);
         if (!Has(Faults.Overflow) && !job.WasDeadLettered && job.Kind != SimHandlerBehavior.Unreadable
-            && job.Predecessor is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false } previous
+            && job.Predecessor is { HasEnded: false, WasDeadLettered: false, MayBeLost: false } previous
             && previous.Kind != SimHandlerBehavior.Unreadable && !MayBePassed(previous)
-            && !HasExpiredUnseen(previous, call))
+            && !HasExpiredUnseen(previous, call) && !IgnoresItsCancellation(previous))
             Fail($"{call} overtakes {previous}");
 
         // Attempts that were in flight or unreported at a failure cannot be counted. Neither can those whose record
@@ -47,7 +48,7 @@ internal sealed partial class GroupSimulation
             Fail($"{call} exceeds MaxAttempts = {_policy.MaxAttempts}");
         if (!IsRepaired && !Has(Uncounted | Faults.SkewedClocks) && !_policy.DeadLettersOnlyAfterSuccess
             && job.Calls is [.., { Outcome: HandlerCallOutcome.Postponed, Call.IsCancelled: false } postponed]
-            && Now - postponed.EndedAt < RetryAfterMs)
+            && Now - postponed.EndedAt < RetryAfterMs && !job.HasDelayEnded)
             Fail($"{call} ignores the delay that {postponed} requested");
         if (job.Kind == SimHandlerBehavior.Fatal && job.Calls.Count > 20) Fail($"{job} keeps killing processes");
     }
@@ -160,7 +161,7 @@ internal sealed partial class GroupSimulation
         var isWorkWaiting = Has(Faults.Singleton)
             ? settled.Count > 0 : settled.Exists(process => process.Node.Store.Retained.Any(
             stored => stored.Message.Body is SimWorkMessage
-                { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false }
+                { HasEnded: false, WasDeadLettered: false, MayBeLost: false }
                 && Now - stored.ReceivedAt >= SilentStandstillMs));
         if (isWorkWaiting && Members.All(process => process.Member!.Status.IsHealthy)
             && Now - _partitionEndsAt > SettleMs
@@ -185,7 +186,7 @@ internal sealed partial class GroupSimulation
             "a suspect was not retried");
         RunUntil(HasDrained, "the group did not drain");
         if (Has(Faults.Kills | Faults.Partitions | Faults.Freezes)) return;
-        foreach (var job in _jobs.Values.Where(job => job is { Kind: SimHandlerBehavior.Normal, HasSucceeded: false }))
+        foreach (var job in _jobs.Values.Where(job => job is { Kind: SimHandlerBehavior.Normal, HasEnded: false }))
             if (job.Calls.Count <= _policy.MaxAttempts) Fail($"{job} was not retried after the outage");
     }
 
@@ -194,7 +195,7 @@ internal sealed partial class GroupSimulation
         foreach (var process in Members)
         {
             var listed = process.Member!.DeadLetterIds.ToHashSet();
-            if (_jobs.Values.FirstOrDefault(job => job is { HasSucceeded: false, MayBeLost: false }
+            if (_jobs.Values.FirstOrDefault(job => job is { HasEnded: false, MayBeLost: false }
                 && !listed.Contains(job.Id)) is { } lost)
                 Fail($"{lost} was neither handled nor is it dead-lettered on {process}");
         }
@@ -210,7 +211,7 @@ internal sealed partial class GroupSimulation
     private void CheckEverythingIsFinished()
     {
         if (_jobs.Values.FirstOrDefault(
-            job => job is { HasSucceeded: false, WasDiscarded: false, MayBeLost: false }) is { } lost)
+            job => job is { HasEnded: false, WasDiscarded: false, MayBeLost: false }) is { } lost)
             Fail($"{lost} was lost");
     }
 }

@@ -110,7 +110,7 @@ internal sealed partial class GroupSimulation
         .Concat(process.Node.Store.Postponed.Values.OrderBy(copy => copy.Entry.Position))
         .Select(copy => copy.Entry.Payload)
         .Concat(process.Node.Store.Retained.Select(stored => stored.Message.Body)).OfType<SimWorkMessage>()
-        .Where(job => job is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false }
+        .Where(job => job is { HasEnded: false, WasDeadLettered: false, MayBeLost: false }
             || (job is { MayBeForgotten: true, Calls: [.., { HasSucceeded: false }] } && MayBeInBackoff(job)))
         .DistinctBy(job => job.Key)
         .Where(job => process.KeyHashOf(job) is { } hash

@@ -125,6 +125,7 @@ internal sealed partial class GroupSimulation
         if (HasLongDelays) After(_lastFaultEndsAt = FaultPeriodMs + KeepForMs, InjectFault);
         if (Has(Faults.BadBatch)) After(FaultPeriodMs, PublishBadBatch);
         if (Has(Faults.OperatorPause)) After(Random.NextInt64(1_000, FaultPeriodMs), PauseGroup);
+        if (Has(Faults.JobCommands)) PlanJobCommands();
         if (Has(Faults.Retention)) After(1_000, ApplyRetention);
 
         RunUntil(() => Now > _lastFaultEndsAt, "the faults did not end");
@@ -213,6 +214,7 @@ internal sealed partial class GroupSimulation
             CheckNoReadyJobWaits();
             CheckNoJobWaitsBesideAFreeSlot();
             CheckPausedRoundsAreCancelled();
+            CheckCancelledCallsAreTold();
         }
     }
 
@@ -305,7 +307,7 @@ internal sealed partial class GroupSimulation
             return _rounds.Count(round => round.EndedAt is null && !round.Process.Node.IsBroken) == 1;
         // A member's lag includes a new mirror only after its next sweep.
         if (Processes.SelectMany(process => process.Node.Store.Values.Values).Any(one => one.Value.Body is SimPostponed
-            { Entry.Payload: SimWorkMessage { HasSucceeded: false, WasDeadLettered: false } })) return false;
+            { Entry.Payload: SimWorkMessage { HasEnded: false, WasDeadLettered: false } })) return false;
         var statuses = Members.Select(process => process.Member!.Status).ToList();
         return statuses.TrueForAll(status => status is { Lag: 0, InFlight: 0, State: not GroupState.Joining })
             && statuses.DistinctBy(status => status.DeadLetters).Count() == 1;

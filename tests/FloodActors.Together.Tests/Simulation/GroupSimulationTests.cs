@@ -68,6 +68,13 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.StaleAdvertisements | Faults.StaggeredRestart | Faults.Singleton,
         Faults.StaleAdvertisements | Faults.StaggeredRestart | Faults.Quorum | Faults.OperatorPause,
         Faults.StaleAdvertisements | Operations | Failures,
+        Faults.JobCommands | Faults.Deployments | Faults.Hangs | Faults.LongJobs,
+        Faults.JobCommands | Faults.BusyMembers | Faults.HotKey | Faults.Deployments,
+        Faults.JobCommands | Faults.OperatorPause | Operations | Faults.Kills,
+        Faults.JobCommands | Faults.LongDelays | Operations,
+        Faults.JobCommands | Faults.LenientRetries | Faults.Outages | Faults.Deployments,
+        Faults.JobCommands | Failures | Handlers,
+        Faults.JobCommands | Faults.Quorum | Faults.BusyMembers | Failures,
     ];
 
     [Theory]
@@ -198,6 +205,8 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(InjectedGroupDefect.OperatorPauseIsIgnored, Faults.OperatorPause)]
     [InlineData(InjectedGroupDefect.OperatorPauseIsIgnored, Faults.OperatorPause | Faults.Singleton)]
     [InlineData(InjectedGroupDefect.FreeSlotsAreHidden, Faults.WorkSharing | Faults.BusyMembers)]
+    [InlineData(InjectedGroupDefect.CancellationsAreIgnored, Faults.JobCommands)]
+    [InlineData(InjectedGroupDefect.StoredCancellationsAreIgnored, Faults.JobCommands | Faults.ScaleToZero)]
     public void Group_simulation_detects_each_injected_defect_within_500_seeds(
         InjectedGroupDefect mutation, Faults faults) =>
         Assert.Contains(

@@ -48,6 +48,15 @@ internal sealed class SimWorkMessage(int index, MessageId id, int key, SimHandle
 
     public bool WasDiscarded { get; set; }
 
+    public bool IsCancellationRequested { get; set; }
+
+    /// <summary>Whether a member has reported the job as cancelled.</summary>
+    public bool WasCancelled { get; set; }
+
+    public bool HasDelayEnded { get; set; }
+
+    public bool HasEnded => HasSucceeded || WasCancelled;
+
     /// <summary>
     /// Whether checkpoints may not identify the job, because its copies have different numbers or none, and retention
     /// has deleted its completion record from some store.
@@ -107,7 +116,10 @@ internal sealed record SimDeadLetter(SimWorkMessage Job, string Reason, int Atte
     public ReplicatedDeadLetter Replicated { get; init; }
 }
 
-internal sealed record SimPostponed(LogEntry Entry, AttemptRecord Attempt);
+internal sealed record SimPostponed(LogEntry Entry, AttemptRecord Attempt)
+{
+    public bool IsCancellationRequested { get; init; }
+}
 
 /// <summary>A version of a keyed value. A null body is a tombstone.</summary>
 internal sealed record SimKeyedValue(string Key, long Version, object? Body);

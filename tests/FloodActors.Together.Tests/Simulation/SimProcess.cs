@@ -253,13 +253,15 @@ internal sealed partial class SimProcess
         if (Store.Log[position] is not
             { Message.Body: SimCoordinationRecord { Payload: { } payload } record } stored) return;
         if (Node.IgnoresLoad && payload is AssignmentProbe probe) payload = probe with { AsksForLoad = false };
+        if (payload is CancellationRequested && (Has(InjectedGroupDefect.CancellationsAreIgnored)
+            || (Has(InjectedGroupDefect.StoredCancellationsAreIgnored) && !Member!.HasJoined))) return;
         if (!IsOldRelease || IsKnownToOldRelease(payload))
             Member!.OnRecord(record.Author, payload, position, stored.From is null);
     }
 
     private static bool IsKnownToOldRelease(GroupMessage record) =>
         record is not (MemberStarting or AttemptsRecorded or AssignmentProbe or AssignmentProbeReply
-            or OverdueMessagesQuery);
+            or OverdueMessagesQuery or CancellationRequested or DelayEnded);
 
     private void LoadValues()
     {
@@ -295,6 +297,7 @@ internal sealed partial class SimProcess
             }
             else if (ConsumerGroupKeyFormat.PostponedIn(key) is { } postponed)
             {
+                if (value.Body is SimPostponed { IsCancellationRequested: true }) member.OnMirrorCancelled(postponed);
                 if (value.Body is SimPostponed mirror) member.Postponed.OnReplica(mirror.Entry, mirror.Attempt);
                 else member.Postponed.OnReplicaRemoved(postponed);
             }
