@@ -37,7 +37,8 @@ public sealed partial class Flood
         return (message.ContentId, change);
     }
 
-    /// <summary>Returns the job that waits in this node's copy of the schedule, or null, in constant time.</summary>
-    internal Task<ScheduledMessage?> FindScheduledJobAsync(MessageId id) =>
-        Invoke(node => node.State.Keys.Schedule.FindJob(id));
+    /// <summary>Finds a job in this node's copy of the schedule in constant time, or returns null.</summary>
+    internal Task<(string Topic, DateTimeOffset DueAt)?> FindScheduledJobAsync(MessageId id) =>
+        Invoke<(string, DateTimeOffset)?>(
+            node => node.State.Keys.Schedule.FindJob(id) is { } job ? (job.Topic, job.DueAt) : null);
 }

@@ -35,6 +35,8 @@ public sealed class FormCoverageTests
         "FloodTogether.AppendWhileHereAsync",
         // This receives only its own occurrences, which no sender can publish. RecurringJobProcessTests deploys it.
         "FloodRecurringJobHosting.AddFloodRecurringJob",
+        // This only chooses the topic and the options of AddFloodConsumer, which is drawn.
+        "FloodJobHosting.AddFloodJob",
     ];
 
     private static readonly List<Flow> s_drawn = [.. Scenario.Sample().SelectMany(one => one.Workload.Flows)];

@@ -30,6 +30,14 @@ await Journal.CheckAsync("scheduling", async () =>
     await publisher.ScheduleAsync("orders", new Order(18, "Bob"), DateTimeOffset.UtcNow.AddMilliseconds(200));
     await Journal.ExpectAsync("consumer 18");
 });
+await Journal.CheckAsync("job", async () =>
+{
+    await using var scope = web.Services.CreateAsyncScope();
+    var direct = await web.Services.GetRequiredService<IFloodJobs>().EnqueueAsync(new Export(1));
+    var saved = await scope.ServiceProvider.GetRequiredService<IFloodJobOutbox>().EnqueueAsync(new Export(2));
+    await scope.ServiceProvider.GetRequiredService<Shop>().SaveChangesAsync();
+    await Journal.ExpectAsync($"export 1 {direct}", $"export 2 {saved}");
+});
 await Journal.CheckAsync("recurring job", async () =>
 {
     await Journal.ExpectAsync("recurring report");
@@ -124,6 +132,8 @@ static async Task<WebApplication> StartWebServiceAsync()
         .AddFloodConsumer<Consumer, Order>("orders", "billing")
         .AddFloodSingleton<Reminder>("reminders")
         .AddFloodRecurringJob<Report>("report", "* * * * * *", new() { TimeZone = "Europe/Berlin" })
+        .AddSingleton(FloodCodec.Json(ShopJson.Default.Export))
+        .AddFloodJob<Export, Exporter>("export")
         .AddFloodPublishFilter<PublishFilter>()
         .AddScoped<IFloodHandlerFilter, HandlerFilter>()
         .AddFloodMap<Order>("last-orders")

@@ -10,6 +10,9 @@ using Microsoft.EntityFrameworkCore;
 
 internal sealed record Order(int Id, string Customer);
 
+internal sealed record Export(int Id);
+
+[JsonSerializable(typeof(Export))]
 [JsonSerializable(typeof(Order))]
 [JsonSerializable(typeof(Dictionary<FloodNode, string>))]
 internal sealed partial class ShopJson : JsonSerializerContext;
@@ -33,6 +36,12 @@ internal sealed class StepConsumer(Shop db, IFloodInbox inbox) : IFloodHandler<O
 internal sealed class Reminder : IFloodSingleton
 {
     public Task RunAsync(SingletonContext context) => Journal.Add("singleton");
+}
+
+internal sealed class Exporter : IFloodHandler<Export>
+{
+    public Task HandleAsync(MessageContext<Export> context) =>
+        Journal.Add($"export {context.Value.Id} {context.Message.Id}");
 }
 
 internal sealed class Report : IFloodHandler<JobOccurrence>
