@@ -4,8 +4,8 @@ using static SharedWork.CommandLineOptions;
 namespace SharedWork.Jobs;
 
 /// <summary>
-/// The options of the command <c>jobs</c>. Their maximums keep the number of timed jobs below
-/// <see cref="SharedMemoryDeliveryTracker.MaxSamples"/>.
+/// The options of the commands <c>jobs</c> and <c>idle-jobs</c>. Their maximums keep the number of timed jobs
+/// below <see cref="SharedMemoryDeliveryTracker.MaxSamples"/>.
 /// </summary>
 internal static class JobOptions
 {
@@ -20,6 +20,9 @@ internal static class JobOptions
 
     public static Option<int> WarmUp { get; } =
         Positive("--warm-up", "Seconds of warm-up at 50 short jobs a second.", 75, 1_000);
+
+    public static Option<int> IdleWarmUp { get; } =
+        Positive("--warm-up", "Seconds of idling before the measurement.", 60);
 
     public static Option<int> Seconds { get; } =
         Positive("--seconds", "Seconds of each phase at full speed or without load.", 10);
