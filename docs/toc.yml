@@ -10,6 +10,7 @@
 - name: A service
   items:
     - href: guides/develop-locally.md
+    - href: guides/jobs.md
     - href: guides/consumer-groups.md
     - href: guides/outbox.md
     - href: guides/inbox.md
