@@ -34,7 +34,7 @@ public sealed class JobCommandTests : PostponedJobTestBase
         Assert.True(dead is { DeadLetterReason: "Failure 2", Node: "worker", Duration: not null, HasEnded: false });
         Assert.Equal(JobCommandOutcome.Unchanged, (await web.Flood.CancelJobAsync(id)).Outcome);
 
-        await Eventually.HoldsAsync(async () => await consumer.DeadLetters.RetryAsync(id), "the retry is requested");
+        await Eventually.HoldsAsync(async () => await consumer.DeadLetters.RetryAsync(id) > 0, "the retry starts");
         Assert.True(await WhenAsync(web, id, job => job.State == JobState.Running) is { Node: "worker", Attempt: 1 });
         release.SetResult();
         var done = await WhenAsync(web, id, job => job.HasEnded);
@@ -87,7 +87,7 @@ public sealed class JobCommandTests : PostponedJobTestBase
         await using var late = await node.Orders.ConsumeAsync(
             "late", AddTo(Handled), new ConsumerOptions<Order> { StartFrom = DateTimeOffset.UtcNow.AddDays(1) });
 
-        await Eventually.HoldsAsync(() => billing.DeadLetters.DiscardAsync(id), "the dead letter is discarded");
+        await Eventually.HoldsAsync(async () => await billing.DeadLetters.DiscardAsync(id) > 0, "it is discarded");
 
         await Eventually.HoldsAsync(
             async () => (await node.Flood.GetJobStatusAsync(id)).Groups

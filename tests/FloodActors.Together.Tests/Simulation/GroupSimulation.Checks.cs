@@ -30,9 +30,9 @@ internal sealed partial class GroupSimulation
         if (MustKnowOfCancellation(call.Process, job)) Fail($"{call} starts although the job is cancelled");
         if (job.Calls.Find(earlier => earlier.HasSucceeded) is { } success) CheckRepeatIsExcused(call, success);
         if (!Has(Faults.Overflow) && !job.WasDeadLettered && job.Kind != SimHandlerBehavior.Unreadable
-            && job.Predecessor is { HasEnded: false, WasDeadLettered: false, MayBeLost: false } previous
+            && PredecessorOf(job) is { HasSucceeded: false, WasDeadLettered: false, MayBeLost: false } previous
             && previous.Kind != SimHandlerBehavior.Unreadable && !MayBePassed(previous)
-            && !HasExpiredUnseen(previous, call) && !IgnoresItsCancellation(previous))
+            && !HasExpiredUnseen(previous, call))
             Fail($"{call} overtakes {previous}");
 
         // Attempts that were in flight or unreported at a failure cannot be counted. Neither can those whose record

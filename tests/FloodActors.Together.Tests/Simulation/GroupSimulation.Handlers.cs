@@ -91,9 +91,11 @@ internal sealed partial class GroupSimulation
         _lastActivityAt = Now;
         Trace?.Invoke($"{call.Process} ends {call.Job}: {outcome}");
         if (call.HasSucceeded) CheckCommit(call);
-        if (outcome is HandlerCallOutcome.Succeeded or HandlerCallOutcome.Failed)
+        // A call that a cancellation has ended says nothing about the handler.
+        var counts = call.HasSucceeded || call.Call is not { JobCancelledAt: not null, TimedOutAt: null };
+        if (counts && outcome is HandlerCallOutcome.Succeeded or HandlerCallOutcome.Failed)
             call.Process.IsFailing = !call.HasSucceeded;
-        if (outcome != HandlerCallOutcome.Unreadable
+        if (counts && outcome != HandlerCallOutcome.Unreadable
             && !(call.Process.NewestEndedCall?.Call.Sequence > call.Call.Sequence))
             call.Process.NewestEndedCall = call;
         Exception error = SpendsAttempt(call) ? Failure : Postponement;

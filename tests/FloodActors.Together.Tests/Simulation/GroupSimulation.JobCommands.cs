@@ -38,18 +38,25 @@ internal sealed partial class GroupSimulation
 
     /// <summary>
     /// Whether a cancellation has had time to reach a member, from its own store or from an undisturbed node. A member
-    /// that has just started gets no allowance for its own store.
+    /// that has just started gets no allowance for its own store. A dead letter outlives the request in the log, and an
+    /// operator may then retry it. A job that checkpoints cannot identify may be repeated, as after a success.
     /// </summary>
     private bool MustKnowOfCancellation(SimProcess process, SimWorkMessage job) => job.IsCancellationRequested
+        && !(IsRepaired && job.WasDeadLettered) && !(job.WasCancelled && job.MayBeForgotten)
         && !process.IsOldRelease && !(Now - process.ThawedAt < SettleMs) && Processes.Any(other =>
             other.Node.Store.Log.Exists(stored =>
                 stored.Message.Body is SimCoordinationRecord { Payload: CancellationRequested request }
                 && request.Id == job.Id && Now - stored.ReceivedAt >= (other == process ? ReadMs : PropagationMs))
             && (other == process || IsUndisturbedSince(other, Now - SettleMs)));
 
-    /// <summary>Whether the job's ordering key may move on, because a call ignores the job's cancellation.</summary>
-    private static bool IgnoresItsCancellation(SimWorkMessage job) =>
-        job.IsCancellationRequested && job.Calls.Exists(call => call.Call.IsAbandoned);
+    /// <summary>
+    /// Returns the job that must precede this one. A cancelled job gives up its place in its ordering key, even while
+    /// an abandoned call ignores the cancellation.
+    /// </summary>
+    private static SimWorkMessage? PredecessorOf(SimWorkMessage job) =>
+        job.Predecessor is { IsCancellationRequested: true } previous
+            && (previous.WasCancelled || previous.Calls.Exists(call => call.Call.IsAbandoned))
+            ? PredecessorOf(previous) : job.Predecessor;
 
     private void CheckCancelledCallsAreTold()
     {
@@ -72,12 +79,18 @@ internal sealed partial class GroupSimulation
             if (outcome.Kind == MessageOutcomeKind.Succeeded
                 && !job.Calls.Exists(call => call.Process == author && call.HasSucceeded))
                 Fail($"{author} reports a success of {job} that it did not have");
-            if (outcome.Kind != MessageOutcomeKind.Cancelled) continue;
-            if (!job.IsCancellationRequested) Fail($"{author} cancels {job} without a request");
-            if (job.Calls.Find(call => (call.HasSucceeded || _running.Contains(call)) && MustAwait(author, call))
-                is { } other) Fail($"{author} reports {job} as cancelled, despite {other}");
-            job.WasCancelled = true;
+            if (outcome.Kind == MessageOutcomeKind.Cancelled && !job.WasCancelled)
+                Fail($"{author} reports a cancellation of {job} that it did not make");
         }
+    }
+
+    public void OnJobCancelled(SimProcess member, SimWorkMessage job)
+    {
+        Trace?.Invoke($"{member} finishes {job} as cancelled");
+        if (!job.IsCancellationRequested) Fail($"{member} cancels {job} without a request");
+        if (job.Calls.Find(call => (call.HasSucceeded || _running.Contains(call)) && MustAwait(member, call))
+            is { } other) Fail($"{member} finishes {job} as cancelled, despite {other}");
+        job.WasCancelled = true;
     }
 
     /// <summary>

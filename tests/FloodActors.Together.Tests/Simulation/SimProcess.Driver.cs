@@ -125,6 +125,8 @@ internal sealed partial class SimProcess : IGroupDriver
 
     public void Cancel(MessageHandlerInvocation call) => _world.OnCancel((SimHandlerCall)call.DriverState!);
 
+    public void OnJobCancelled(MessageId id, object? payload) => _world.OnJobCancelled(this, _world.JobOf(id));
+
     public void Report(GroupDiagnosticEvent report)
     {
         _world.Trace?.Invoke($"{this} reports {report.Kind}: {report.Text}");

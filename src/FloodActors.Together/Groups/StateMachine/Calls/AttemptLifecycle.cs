@@ -177,9 +177,6 @@ internal sealed class AttemptLifecycle(
         return null;
     }
 
-    /// <summary>Finishes a cancelled dead letter, which has no place in the queues.</summary>
-    public void FinishCancelled(MessageId id) => OnCancelled(new WorkItem(id, position: 0, keyHash: 0));
-
     /// <summary>
     /// Lets the ordering key of a cancelled message move on, while an abandoned call can still succeed. The message
     /// stays unfinished, because its outcome is not known yet. Returns the time at which to look at it again.

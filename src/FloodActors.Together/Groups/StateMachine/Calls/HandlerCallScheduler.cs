@@ -79,6 +79,9 @@ internal sealed class HandlerCallScheduler(
 
     public bool IsRunning(MessageId id) => _calls.Exists(call => call.Item.Id == id);
 
+    /// <summary>Whether any call for a message has not returned, even an abandoned one.</summary>
+    public bool HasCall(MessageId id) => IsRunning(id) || _abandoned.Exists(call => call.Item.Id == id);
+
     public void Tick()
     {
         if (_calls.Count > 0) Supervise();
@@ -166,9 +169,13 @@ internal sealed class HandlerCallScheduler(
     /// <summary>Finishes a cancelled message that is not in flight, unless an abandoned call may yet succeed.</summary>
     public void CancelWaiting(WorkItem item)
     {
-        if (!_abandoned.Exists(call => call.Item.Id == item.Id)) lifecycle.OnCancelled(item);
-        else if (item.State == WorkItemState.Delayed) lifecycle.AwaitAbandonedCall(item);
-        else Queues.Delay(item, lifecycle.AwaitAbandonedCall(item));
+        if (!HasCall(item.Id))
+        {
+            lifecycle.OnCancelled(item);
+            return;
+        }
+        var checkAt = lifecycle.AwaitAbandonedCall(item);
+        if (item.State != WorkItemState.Delayed) Queues.Delay(item, checkAt);
     }
 
     /// <summary>Extends the timeouts of running calls by the time for which the process was frozen.</summary>

@@ -47,9 +47,10 @@ internal sealed class JobCanceller(
         else if (deadLetters.Contains(id))
         {
             // The last attempt has failed while the request was in transit. A retry of the dead letter gets an item.
-            if (deadLetters.RequestsFor(id).Length == 0 && deadLetters.HasCopyOf(id)
-                && coordinator.Owned.Contains(PartitionSet.PartitionOf(PartitionSet.KeyHashOf(id))))
-                lifecycle.FinishCancelled(id);
+            if (deadLetters.RequestsFor(id).Length > 0 || !deadLetters.HasCopyOf(id) || calls.HasCall(id)) return;
+            var letter = new WorkItem(id, request.Position, deadLetters.KeyHashOf(id));
+            if (coordinator.Owned.Contains(letter.Partition) && !context.Queues.IsRunningElsewhere(letter))
+                lifecycle.OnCancelled(letter);
         }
         else if (context.Finished.Contains(id) || IsAbsent(request))
         {

@@ -14,6 +14,9 @@ internal sealed partial class GroupDeadLetterTracker
     public MessageId[] RequestsFor(MessageId message) => _requests.Count > 0
         && _requestsByMessage.TryGetValue(message, out var open) ? [.. open.Select(one => one.Request.Id)] : [];
 
+    /// <summary>Returns the hash that selects the member which would retry a dead letter.</summary>
+    public ulong KeyHashOf(MessageId message) => KeyHashOf(_entries[message]);
+
     /// <summary>
     /// Asks the partition owners to deliver dead-lettered messages again. A listed message that is still being retried
     /// skips its backoff instead.
