@@ -115,6 +115,24 @@ public sealed class JobOutboxTests : OutboxTest
         Assert.Equal(1, await db.Set<Booking>().CountAsync());
     }
 
+    [Fact]
+    public async Task Cancelled_job_has_succeeded_if_its_handler_returns_after_an_inbox_call()
+    {
+        var shop = await StartAsync(services => services.AddFloodInbox()
+            .AddDbContext<InboxDb>(options => Use(options, "inbox")).AddFloodJob<Order, BookUntilCancelled>("book"));
+        await using var scope = shop.Services.CreateAsyncScope();
+        var (db, jobs) =
+            (scope.ServiceProvider.GetRequiredService<InboxDb>(), shop.Services.GetRequiredService<IFloodJobs>());
+        await db.Database.EnsureCreatedAsync();
+        var id = await jobs.EnqueueAsync(new Order(1));
+        await Eventually.HoldsAsync(() => db.Set<Booking>().AnyAsync(), "the step has committed");
+
+        await jobs.CancelAsync(id);
+        await shop.Services.WhenFloodIdleAsync(Eventually.DefaultTimeout);
+
+        Assert.Equal(Jobs.JobState.Succeeded, (await jobs.GetStatusAsync(id)).State);
+    }
+
     private static async Task InScopeAsync(Instance shop, Func<ShopDb, IFloodJobOutbox<ShopDb>, Task> work)
     {
         await using var scope = shop.Services.CreateAsyncScope();
@@ -173,6 +191,19 @@ public sealed class JobOutboxTests : OutboxTest
     {
         protected override void OnModelCreating(ModelBuilder modelBuilder) =>
             modelBuilder.AddFloodInbox().Entity<Booking>();
+    }
+
+    private sealed class BookUntilCancelled(InboxDb db, IFloodInbox inbox) : IFloodHandler<Order>
+    {
+        public async Task HandleAsync(MessageContext<Order> context)
+        {
+            await inbox.RunOnceAsync(db, () =>
+            {
+                db.Add(new Booking());
+                return db.SaveChangesAsync();
+            });
+            await Record.ExceptionAsync(() => Task.Delay(Timeout.Infinite, context.Cancellation));
+        }
     }
 
     private sealed class BookOrder(InboxDb db, IFloodInbox inbox) : IFloodHandler<Order>

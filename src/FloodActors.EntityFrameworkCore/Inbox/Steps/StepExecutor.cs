@@ -1,6 +1,7 @@
 using System.Data;
 using System.Runtime.CompilerServices;
 using System.Runtime.ExceptionServices;
+using FloodActors.Together.Groups;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore.ChangeTracking;
 
@@ -72,7 +73,9 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     /// <summary>Keeps the message from being finished if its handler may have returned without all its steps.</summary>
     public void ThrowIfUnfinished()
     {
-        if (_isUsed) delivery.Cancellation.ThrowIfCancellationRequested();
+        // A cancelled job gets no further attempt, so its handler's own result is the outcome.
+        if (_isUsed && !CancelledJobTokens.Contains(delivery.Cancellation))
+            delivery.Cancellation.ThrowIfCancellationRequested();
         if (Volatile.Read(ref _refusal) is { } refusal) ExceptionDispatchInfo.Throw(refusal);
     }
 
