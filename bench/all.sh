@@ -17,7 +17,7 @@ script=$(realpath "$0")
 cd "$(dirname "$script")/.." || exit
 
 # The documentation has the tables of these sections only.
-documented=(documented-path replicas queries groups jobs idle-jobs outbox inbox schedule)
+documented=(documented-path replicas queries groups jobs idle-jobs job-status outbox inbox schedule)
 all_sections=("${documented[@]}" cold large throughput latency start-up ready-to-run backlog transport
   store scaling signalr fusioncache mediator steady store-cost burst growth)
 
@@ -43,6 +43,7 @@ command_of() {
     groups) echo "SharedWork compare --runs $runs --systems flood flood-quorum flood-31-groups jetstream" ;;
     jobs) echo "SharedWork jobs --runs $runs" ;;
     idle-jobs) echo "SharedWork idle-jobs --runs $runs" ;;
+    job-status) echo "SharedWork job-status" ;;
     outbox) echo "Outbox --runs $runs" ;;
     inbox) echo "Outbox --runs $runs --systems no-inbox inbox --warm-up 90 --backlogs 30000" ;;
     schedule) echo "SharedWork schedule --runs $runs" ;;
