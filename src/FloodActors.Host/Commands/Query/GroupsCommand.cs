@@ -33,14 +33,18 @@ internal static class GroupsCommand
     public static string? PauseOf(JsonElement group) => group.TryGetProperty("pause", out var pause)
         ? $"since {Time(pause, "since")}, until {Time(pause, "until") ?? "it is resumed"}" : null;
 
+    private static long InFlightOf(JsonElement value) => value.GetProperty("inFlight").GetInt64();
+
     private static IEnumerable<string> LinesOfGroup(JsonElement group)
     {
         var topic = group.GetProperty("topic").GetString();
+        var members = group.GetProperty("members").EnumerateArray().ToList();
+        // On a node with a member, the group's own field counts only that member, which the list may not have yet.
+        var inFlight = Math.Max(InFlightOf(group), members.Sum(InFlightOf));
         yield return topic is null
             ? $"{TitleOf(group)}: {Text(group, "state")}"
             : $"{TitleOf(group)}: {Text(group, "state")}, lag {Number(group, "lag")}, "
-                + $"{Number(group, "inFlight")} in flight, {Count(group, "deadLetters", "dead letter")}";
-        var members = group.GetProperty("members").EnumerateArray().ToList();
+                + $"{Number(inFlight)} in flight, {Count(group, "deadLetters", "dead letter")}";
         var nodeWidth = members.Select(member => Text(member, "node").Length).DefaultIfEmpty().Max();
         foreach (var member in members)
         {

@@ -19,8 +19,9 @@ internal static class JsonFieldFormatter
     public static List<string> Texts(JsonElement value, string name) =>
         [.. value.GetProperty(name).EnumerateArray().Select(text => text.GetString()!)];
 
-    public static string Number(JsonElement value, string name) =>
-        value.GetProperty(name).GetInt64().ToString("n0", CultureInfo.InvariantCulture);
+    public static string Number(JsonElement value, string name) => Number(value.GetProperty(name).GetInt64());
+
+    public static string Number(long number) => number.ToString("n0", CultureInfo.InvariantCulture);
 
     public static string Count(JsonElement value, string name, string noun) =>
         Number(value, name) is var number && number == "1" ? $"1 {noun}" : $"{number} {noun}s";

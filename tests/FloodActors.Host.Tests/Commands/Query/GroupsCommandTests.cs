@@ -44,6 +44,14 @@ public sealed class GroupsCommandTests
     }
 
     [Fact]
+    public void Groups_command_text_counts_the_calls_of_all_members()
+    {
+        var group = Groups[0] with { InFlight = 0, Members = [new("a") { IsSelf = true }, new("b") { InFlight = 2 }] };
+
+        Assert.Contains(", 2 in flight,", GroupsCommand.LinesOf(JsonOf([group])).First());
+    }
+
+    [Fact]
     public void Groups_command_text_lists_members_quorum_state_and_sanitized_problem_descriptions() => Assert.Equal(
         [
             "billing (topic orders): no-quorum, lag 1,200, 3 in flight, 1 dead letter",
