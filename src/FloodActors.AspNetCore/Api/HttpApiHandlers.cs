@@ -1,5 +1,6 @@
 using System.Text.Json;
 using FloodActors.Hosting.Admin;
+using FloodActors.Jobs;
 using Microsoft.AspNetCore.Http;
 
 namespace FloodActors.AspNetCore;
@@ -117,12 +118,9 @@ internal sealed class HttpApiHandlers(
     /// <summary>Serves one of the <see cref="PagedLists"/>.</summary>
     public Task List(HttpContext context, string name) => ApiRequests.ReportErrors(context, async () =>
     {
-        if (name is AdminQueryNames.History or AdminQueryNames.Scheduled or AdminQueryNames.Retrying
-            && settings.SearchRefusal is { } refusal)
-        {
-            await HttpResponses.Error(context, StatusCodes.Status403Forbidden, refusal);
-            return;
-        }
+        var searchesMessages = name is AdminQueryNames.History or AdminQueryNames.Scheduled or AdminQueryNames.Retrying
+            or AdminQueryNames.Jobs or AdminQueryNames.RecurringRuns;
+        if (searchesMessages && !await AdmitSearch(context)) return;
         var read = PagedLists.ByName[name];
         Action<Utf8JsonWriter> write;
         await _listLock.WaitAsync(context.RequestAborted);
@@ -137,12 +135,28 @@ internal sealed class HttpApiHandlers(
         await HttpResponses.Json(context, write);
     });
 
+    /// <summary>Serves a job's status. It does not wait for the lists, because many clients may poll it.</summary>
+    public Task JobStatus(HttpContext context) => ApiRequests.ReportErrors(context, async () =>
+    {
+        if (!await AdmitSearch(context)) return;
+        var query = new ListQuery($"{context.Request.QueryString}");
+        await HttpResponses.Json(context, await JobStatusView.ReadAsync(node.Flood, query, context.RequestAborted));
+    });
+
     /// <summary>Runs one of the <see cref="OperatorActions"/>, to its end even if the client disconnects.</summary>
     public Task Act(HttpContext context, string action) => ApiRequests.ReportErrors(context, async () =>
     {
         if (!await new CrossSiteGuard(settings, names).Admit(context, OperatorActions.UsageOf(action))) return;
         var request = await ApiRequests.ReadBody(context, settings);
-        await HttpResponses.Json(context, await OperatorActions.RunAsync(node.Flood, action, request));
+        var result = await OperatorActions.RunAsync(node.Flood, action, request);
+        context.Response.StatusCode = result.Outcome switch
+        {
+            JobCommandOutcome.NotFound => StatusCodes.Status404NotFound,
+            JobCommandOutcome.Unchanged => StatusCodes.Status409Conflict,
+            JobCommandOutcome.Requested => StatusCodes.Status202Accepted,
+            _ => StatusCodes.Status200OK,
+        };
+        await HttpResponses.Json(context, result.Write);
     });
 
     public async Task Data(HttpContext context)
@@ -207,6 +221,14 @@ internal sealed class HttpApiHandlers(
         json.WriteEndObject();
         json.Flush();
         await body.FlushAsync(cancellation);
+    }
+
+    /// <summary>Returns true if clients may read stored messages. Otherwise it writes the error response.</summary>
+    private async Task<bool> AdmitSearch(HttpContext context)
+    {
+        if (settings.SearchRefusal is not { } refusal) return true;
+        await HttpResponses.Error(context, StatusCodes.Status403Forbidden, refusal);
+        return false;
     }
 
     private async Task ServeStream(HttpContext context, Func<Task> serve)

@@ -66,6 +66,7 @@ internal sealed class NodeHttpEndpoints : IAsyncDisposable
             (_, context) => HttpResponses.Json(context, json => json.WriteBoolean("mayChange", true)),
             HttpMethods.Post);
         MapRoute("/api/maps/edit", (here, context) => here._api.EditMap(context), HttpMethods.Post);
+        MapRead($"/api/{AdminQueryNames.JobStatus}", (here, context) => here._api.JobStatus(context));
         foreach (var name in PagedLists.ByName.Keys)
             MapRead($"/api/{name}", (here, context) => here._api.List(context, name));
         foreach (var action in OperatorActions.Fields.Keys)

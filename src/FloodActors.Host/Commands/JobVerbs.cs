@@ -25,7 +25,8 @@ internal static class JobVerbs
 
     public static Command CreateCancel()
     {
-        var command = new CliSubcommand("cancel", "Cancels a scheduled message.", "flood cancel reminders reminder-17");
+        var command = new CliSubcommand(
+            "cancel", "Cancels a scheduled message. For a job, see cancel-job.", "flood cancel reminders reminder-17");
         var topic = command.AddArgument<string>("TOPIC", ArgumentArity.ExactlyOne, "The topic of the message.");
         var id = command.AddArgument<string>("ID", ArgumentArity.ExactlyOne, "The id, as listed by flood scheduled.");
         var node = AddNode(command);

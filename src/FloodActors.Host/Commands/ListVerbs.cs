@@ -10,6 +10,7 @@ namespace FloodActors.Host.Commands;
 internal static class ListVerbs
 {
     private const int PayloadColumns = 120;
+    private const string FindJobs = "Only jobs with this text in their group, error, topic, payload or headers.";
 
     public static Command CreateMessages() => WithPaging(
         new CliSubcommand(
@@ -24,12 +25,17 @@ internal static class ListVerbs
         "List the values of this map.", map => map is null ? AdminQueryNames.Maps : AdminQueryNames.MapValues,
         (page, _) => LinesOfMaps(page), hasIds: false);
 
+    public static Command CreateJobs() => WithPaging(
+        new CliSubcommand(
+            "jobs", "Lists or searches the running jobs, and those that wait for another attempt.", "flood jobs",
+            "flood jobs orders --find timeout"),
+        "Only the jobs of this topic.", _ => AdminQueryNames.Jobs, LinesOfJobs, hasIds: true, FindJobs);
+
     public static Command CreateRetrying() => WithPaging(
         new CliSubcommand(
             "retrying", "Lists or searches the jobs that wait for another attempt, soonest first.", "flood retrying",
             "flood retrying orders --find timeout"),
-        "Only the jobs of this topic.", _ => AdminQueryNames.Retrying, LinesOfRetrying, hasIds: true,
-        "Only jobs with this text in their group, error, topic, payload or headers.");
+        "Only the jobs of this topic.", _ => AdminQueryNames.Retrying, LinesOfRetrying, hasIds: true, FindJobs);
 
     public static Command CreateScheduled() => WithPaging(
         new CliSubcommand(
@@ -47,6 +53,26 @@ internal static class ListVerbs
             ? null : command.AddArgument<string?>("TOPIC", ArgumentArity.ZeroOrOne, topicDescription);
         var find = command.AddText("--find", "TEXT", findDescription);
         var id = hasIds ? command.AddText("--message", "ID", "Only the message with this id, in full.") : null;
+        return WithPaging(
+            command,
+            parsed => (
+                routeOf(TopicOf(parsed)),
+                [("topic", TopicOf(parsed)), ("find", parsed.GetValue(find)), ("id", IdOf(parsed))]),
+            (page, parsed) => linesOf(page, IdOf(parsed) is not null));
+
+        string? TopicOf(ParseResult parsed) => topic is null ? null : parsed.GetValue(topic);
+
+        string? IdOf(ParseResult parsed) => id is null ? null : parsed.GetValue(id);
+    }
+
+    /// <summary>Adds the options that every list has, and the action that prints a page.</summary>
+    /// <param name="command">The verb.</param>
+    /// <param name="requestOf">Returns the list's route, and the parameters that select its rows.</param>
+    /// <param name="linesOf">Formats a page. The lines need not be sanitized.</param>
+    public static Command WithPaging(
+        Command command, Func<ParseResult, (string Route, (string Name, object? Value)[] Filters)> requestOf,
+        Func<JsonElement, ParseResult, IEnumerable<string>> linesOf)
+    {
         var limit = command.AddNumber(
             "--limit", 1, ListQuery.MaxLimit, "N", $"The most rows to print. Default: {ListQuery.DefaultLimit}.");
         var cursor = command.AddText("--cursor", "CURSOR", "Continue after the page that printed this cursor.");
@@ -54,16 +80,12 @@ internal static class ListVerbs
         var json = command.AddFlag("--json", "Write one JSON object.");
         command.SetAction(async parsed =>
         {
-            var topicName = topic is null ? null : parsed.GetValue(topic);
-            var message = id is null ? null : parsed.GetValue(id);
+            var (route, filters) = requestOf(parsed);
             (string Name, object? Value)[] parameters =
-            [
-                ("topic", topicName), ("find", parsed.GetValue(find)), ("id", message),
-                ("limit", parsed.GetValue(limit)), ("cursor", parsed.GetValue(cursor)),
-            ];
+                [.. filters, ("limit", parsed.GetValue(limit)), ("cursor", parsed.GetValue(cursor))];
             var query =
                 string.Join('&', parameters.Select(one => $"{one.Name}={Uri.EscapeDataString($"{one.Value}")}"));
-            using var answer = await NodeClient.QueryAsync(parsed.GetValue(node), $"{routeOf(topicName)}?{query}");
+            using var answer = await NodeClient.QueryAsync(parsed.GetValue(node), $"{route}?{query}");
             var page = answer.RootElement;
             if (!page.TryGetProperty("next", out var next))
                 throw HostException.Failed(
@@ -73,7 +95,7 @@ internal static class ListVerbs
                 Console.Out.WriteLine(TerminalSafeJson.TextOf(page));
                 return ExitCodes.Done;
             }
-            foreach (var line in linesOf(page, message is not null)) Console.Out.WriteLine(TerminalSanitizer.Of(line));
+            foreach (var line in linesOf(page, parsed)) Console.Out.WriteLine(TerminalSanitizer.Of(line));
             if (next.GetString() is { } more)
                 Console.Out.WriteLine(TerminalSanitizer.Of($"for more, add --cursor {more}"));
             return ExitCodes.Done;
@@ -101,6 +123,29 @@ internal static class ListVerbs
         : page.GetProperty("values").EnumerateArray().Select(value => $"{Text(value, "key")}  {PayloadOf(value, false)}"
                 + (OptionalText(value, "error") is { } error ? $"  [UNDECODABLE] {error}" : ""))
             .DefaultIfEmpty("no values");
+
+    private static IEnumerable<string> LinesOfJobs(JsonElement page, bool isDetailed)
+    {
+        var rows = page.GetProperty("jobs");
+        foreach (var row in rows.EnumerateArray())
+        {
+            var message = row.GetProperty("message");
+            var hasMessage = message.ValueKind == JsonValueKind.Object;
+            yield return $"{Text(row, "id")}  {Text(row, "group")}  {Text(row, "topic")}  "
+                + (hasMessage ? PayloadOf(message, isDetailed) : "(the message cannot be read)");
+            var isRunning = row.TryGetProperty("startedAt", out var at);
+            yield return $"  {Text(row, "state")} on {Text(row, "node")} " + (isRunning
+                ? $"for {HumanFormat.Duration(DateTimeOffset.Now - at.GetDateTimeOffset())}, "
+                    + $"attempt {Number(row, "attempts")}"
+                : $"after {Count(row, "attempts", "attempt")}, "
+                    + $"{(row.GetProperty("postponed").GetBoolean() ? "postponed until" : "next attempt at")} "
+                    + Time(row, "nextAttemptAt"));
+            foreach (var line in JobStatusFormatter.Labelled("error", OptionalText(row, "error"))) yield return line;
+            foreach (var line in isDetailed && hasMessage ? DetailsOf(message) : []) yield return line;
+        }
+        yield return $"{rows.GetArrayLength()} of {Count(page, "total", "job")} running or between attempts";
+        foreach (var omission in Texts(page, "incomplete")) yield return $"incomplete: {omission}";
+    }
 
     private static IEnumerable<string> LinesOfRetrying(JsonElement page, bool isDetailed)
     {

@@ -6,13 +6,23 @@ using static FloodActors.Host.Commands.JsonFieldFormatter;
 
 namespace FloodActors.Host.Commands;
 
-/// <summary>Declares and implements <c>flood recurring</c> and <c>flood trigger</c>.</summary>
+/// <summary>Declares and implements <c>flood recurring</c>, <c>flood runs</c> and <c>flood trigger</c>.</summary>
 internal static class RecurringJobVerbs
 {
     public static Command CreateList() => ListVerbs.WithPaging(
         new CliSubcommand("recurring", "Lists the recurring jobs, with their next and last runs.", "flood recurring"),
         topicDescription: null, _ => AdminQueryNames.Recurring, (page, _) => LinesOf(page), hasIds: false,
         "Only the jobs whose name contains this text, ignoring case.");
+
+    public static Command CreateRuns()
+    {
+        var command = new CliSubcommand(
+            "runs", "Lists the retained runs of a recurring job, newest first.", "flood runs report");
+        var name = command.AddArgument<string>("NAME", ArgumentArity.ExactlyOne, "The name of the job.");
+        return ListVerbs.WithPaging(
+            command, parsed => (AdminQueryNames.RecurringRuns, [("job", parsed.GetValue(name))]),
+            (page, _) => LinesOfRuns(page));
+    }
 
     public static Command CreateTrigger()
     {
@@ -48,6 +58,19 @@ internal static class RecurringJobVerbs
             ? $"  last     {ZonedTime(run, "startedAt")} on {Text(run, "node")}: {Text(run, "result")}"
             : "  last     never";
         if (OptionalText(job, "problem") is { } problem) yield return $"  problem  {problem}";
+    }
+
+    private static IEnumerable<string> LinesOfRuns(JsonElement page)
+    {
+        var runs = page.GetProperty("runs");
+        foreach (var run in runs.EnumerateArray())
+        {
+            var status = run.GetProperty("status");
+            yield return $"{ZonedTime(run, "dueAt") ?? "(no due time)"}  {Text(run, "id")}  "
+                + JobStatusFormatter.SummaryOf(status);
+            foreach (var line in JobStatusFormatter.DetailsOf(status)) yield return line;
+        }
+        yield return $"{Plural.Count(runs.GetArrayLength(), "run")} found in the node's {Text(page, "source")}";
     }
 
     /// <summary>Adds the offset to a local time, which could be mistaken for one in the job's time zone.</summary>

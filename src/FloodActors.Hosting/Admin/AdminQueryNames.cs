@@ -15,11 +15,16 @@ internal static class AdminQueryNames
     /// <summary>A space and a text to find may follow this name.</summary>
     public const string Topics = "topics";
 
+    /// <summary>A query string with the <c>id</c> follows this name.</summary>
+    public const string JobStatus = "jobs/status";
+
     // A query string may follow the names of the paged lists.
     public const string History = "history";
     public const string Maps = "maps";
     public const string MapValues = "maps/values";
+    public const string Jobs = "jobs";
     public const string Retrying = "retrying";
     public const string Scheduled = "scheduled";
     public const string Recurring = "recurring";
+    public const string RecurringRuns = "recurring/runs";
 }

@@ -104,6 +104,11 @@ internal sealed class AdminSocketServer : IAsyncDisposable
                 json.WriteString("reason", ExceptionFormatter.Of(e));
                 json.WriteBoolean("invalid", true);
             }
+            catch (KeyNotFoundException e)
+            {
+                json.WriteString("reason", e.Message);
+                json.WriteBoolean("notFound", true);
+            }
             catch (Exception e) when (e is (InvalidOperationException and not ObjectDisposedException)
                 or FloodStoreException)
             {
@@ -166,6 +171,10 @@ internal sealed class AdminSocketServer : IAsyncDisposable
                 break;
             case var _ when query.Split('?')[0] is var name && PagedLists.ByName.TryGetValue(name, out var read):
                 (await read(_node.Flood, new ListQuery(query[name.Length..]), _end.Token).ConfigureAwait(false))(json);
+                break;
+            case var _ when query.Split('?')[0] == AdminQueryNames.JobStatus:
+                var parameters = new ListQuery(query[AdminQueryNames.JobStatus.Length..]);
+                (await JobStatusView.ReadAsync(_node.Flood, parameters, _end.Token).ConfigureAwait(false))(json);
                 break;
             case AdminQueryNames.Stats:
                 NodeStateJsonWriter.Stats(json, await _node.Flood.StatsAsync().ConfigureAwait(false));

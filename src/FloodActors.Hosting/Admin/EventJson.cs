@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Unicode;
+using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Admin;
 
@@ -71,6 +72,20 @@ internal sealed record RetryingJson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Error, string? NextTry,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] ContentJson? Message);
 
+internal sealed record JobJson(
+    string Group, string Topic, string Id, JobState State, string Node, int Attempts, bool Postponed,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Error, string? StartedAt,
+    string? NextAttemptAt, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] ContentJson? Message);
+
+/// <remarks>The due time is null if the message is no <see cref="JobOccurrence"/>.</remarks>
+internal sealed record RecurringRunJson(
+    string Id, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? DueAt, JobGroupStatus Status);
+
+/// <remarks>A command that has changed nothing repeats its description as the reason, which every error has.</remarks>
+internal sealed record JobCommandJson(
+    JobCommandOutcome Outcome, string Description, string? Group, JobState? State, IReadOnlyList<string> Unconfirmed,
+    string? Reason);
+
 /// <summary>The statistics that follow the node's counters.</summary>
 internal sealed record StatsJson(
     int Peers, int LogCount, long LogBytes, long RetainedBytes, int Seen, int AppendsWaiting, int Keys, long KeyBytes,
@@ -84,7 +99,8 @@ internal sealed record StoreJson(
 [JsonSerializable(typeof(EventJson)), JsonSerializable(typeof(LaggedJson)), JsonSerializable(typeof(UnreachableJson))]
 [JsonSerializable(typeof(DroppedJson)), JsonSerializable(typeof(MessageJson)), JsonSerializable(typeof(StatsJson))]
 [JsonSerializable(typeof(DeadLetterJson)), JsonSerializable(typeof(DeadLetterCauseJson))]
-[JsonSerializable(typeof(RetryingJson))]
+[JsonSerializable(typeof(RetryingJson)), JsonSerializable(typeof(JobJson))]
+[JsonSerializable(typeof(RecurringRunJson)), JsonSerializable(typeof(JobCommandJson))]
 [JsonSerializable(typeof(DateTime)), JsonSerializable(typeof(DateTimeOffset))]
 [JsonSerializable(typeof(ScheduledJson))]
 [JsonSourceGenerationOptions(

@@ -42,7 +42,7 @@ internal static class HistoryView
             json.WriteString("next", isDone ? null : reached.ToString(CultureInfo.InvariantCulture));
             json.WriteNumber("scanned", range.Before - reached);
             json.WriteString("scannedTo", AdminJson.Time(oldest?.Received));
-            json.WriteString("source", flood.Settings.StorePath.Length > 0 ? "store" : "memory");
+            json.WriteString("source", SourceOf(flood));
         };
 
         bool Matches(FloodMessage message) => !ReservedTopics.Has(message.Header)
@@ -53,11 +53,13 @@ internal static class HistoryView
                 .FirstFrom(position);
     }
 
+    public static string SourceOf(Flood flood) => flood.Settings.StorePath.Length > 0 ? "store" : "memory";
+
     /// <summary>
     /// Returns the newest matches, and the position down to which the range was searched. The log can only be read
     /// forwards, so the scan uses windows, and adapts their length to what one bounded read covers.
     /// </summary>
-    private static async Task<(List<FloodMessage> Found, long Reached)> ScanBackwardsAsync(
+    public static async Task<(List<FloodMessage> Found, long Reached)> ScanBackwardsAsync(
         RunningNodeLogReader reader, LogRangeQuery range, int limit, Func<FloodMessage, bool> matches,
         CancellationToken cancellation)
     {

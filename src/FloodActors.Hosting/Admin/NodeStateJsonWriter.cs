@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Text.Encodings.Web;
 using System.Text.Json;
+using System.Text.Json.Serialization.Metadata;
 
 namespace FloodActors.Hosting.Admin;
 
@@ -43,6 +44,12 @@ internal static class NodeStateJsonWriter
         json.WriteStartArray(name);
         foreach (var record in records) Write(json, record);
         json.WriteEndArray();
+    }
+
+    /// <summary>Writes the properties of a record as fields of the open JSON object.</summary>
+    public static void Fields<T>(Utf8JsonWriter json, T record, JsonTypeInfo<T> type)
+    {
+        foreach (var field in JsonSerializer.SerializeToElement(record, type).EnumerateObject()) field.WriteTo(json);
     }
 
     /// <summary>Returns the JSON object with the fields that <paramref name="writeFields"/> writes.</summary>

@@ -1,6 +1,13 @@
 using System.Text.Json;
+using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Admin;
+
+/// <summary>The result of one of the <see cref="OperatorActions"/>.</summary>
+/// <param name="Write">Writes the result into an open JSON object.</param>
+/// <param name="Outcome">Selects the HTTP status. Only the commands for a job have another than the default.</param>
+internal sealed record OperatorActionResult(
+    Action<Utf8JsonWriter> Write, JobCommandOutcome Outcome = JobCommandOutcome.Applied);
 
 /// <summary>
 /// The changes that the HTTP API and the CLI share. Each is named by its route below <c>/api</c>. The admin socket does
@@ -9,33 +16,39 @@ namespace FloodActors.Hosting.Admin;
 internal static class OperatorActions
 {
     public const string Pause = "groups/pause", Resume = "groups/resume", Cancel = "scheduled/cancel";
-    public const string Trigger = "recurring/trigger";
+    public const string Trigger = "recurring/trigger", CancelJob = "jobs/cancel", RetryJob = "jobs/retry";
 
     /// <summary>The fields that each action accepts.</summary>
     public static IReadOnlyDictionary<string, string[]> Fields { get; } = new Dictionary<string, string[]>
     {
         [Pause] = ["group", "topic", "duration"], [Resume] = ["group", "topic"], [Cancel] = ["topic", "id"],
-        [Trigger] = ["job"],
+        [Trigger] = ["job"], [CancelJob] = ["id", "group"], [RetryJob] = ["id", "group"],
     };
 
     public static string UsageOf(string action) =>
         $"Send application/json: an object with the strings \"{string.Join("\", \"", Fields[action])}\".";
 
-    /// <summary>Runs an action, and returns the function that writes its result into an open JSON object.</summary>
+    /// <summary>Runs an action.</summary>
     /// <exception cref="ArgumentException">The request is invalid.</exception>
-    /// <exception cref="KeyNotFoundException">The group or job is unknown.</exception>
-    public static async Task<Action<Utf8JsonWriter>> RunAsync(Flood flood, string action, ReadOnlyMemory<byte> request)
+    /// <exception cref="KeyNotFoundException">The group or recurring job is unknown.</exception>
+    public static async Task<OperatorActionResult> RunAsync(Flood flood, string action, ReadOnlyMemory<byte> request)
     {
         var fields = Parse(action, request.Span);
         if (action == Cancel)
         {
             var wasWaiting = await CancelAsync(flood, Required("topic"), Required("id")).ConfigureAwait(false);
-            return json => json.WriteBoolean("cancelled", wasWaiting);
+            return new(json => json.WriteBoolean("cancelled", wasWaiting));
         }
         if (action == Trigger)
         {
             var dueAt = await RecurringJobView.TriggerAsync(flood, Required("job")).ConfigureAwait(false);
-            return json => json.WriteString("dueAt", AdminJson.Time(dueAt));
+            return new(json => json.WriteString("dueAt", AdminJson.Time(dueAt)));
+        }
+        if (action is CancelJob or RetryJob)
+        {
+            var (id, name) = (ListQuery.ParseId(Required("id")), fields.GetValueOrDefault("group"));
+            var command = action == CancelJob ? flood.CancelJobAsync(id, name) : flood.RetryJobNowAsync(id, name);
+            return Describe(await command.ConfigureAwait(false));
         }
         var (group, topic) = (Required("group"), fields.GetValueOrDefault("topic"));
         TimeSpan? duration = fields.GetValueOrDefault("duration") is not { } text ? null : TryParseDuration(text)
@@ -43,7 +56,7 @@ internal static class OperatorActions
         var result = action == Pause
             ? await flood.PauseGroupAsync(group, duration, topic).ConfigureAwait(false)
             : await flood.ResumeGroupAsync(group, topic).ConfigureAwait(false);
-        return json => AdminJson.WritePauseResult(json, result);
+        return new(json => AdminJson.WritePauseResult(json, result));
 
         string Required(string name) => fields.GetValueOrDefault(name) is { Length: > 0 } value
             ? value : throw new ArgumentException($"\"{name}\" is missing. {UsageOf(action)}");
@@ -61,6 +74,17 @@ internal static class OperatorActions
         {
             return null;
         }
+    }
+
+    /// <summary>Omits the job's errors, because a node can allow changes and still refuse to show messages.</summary>
+    private static OperatorActionResult Describe(JobCommandResult result)
+    {
+        var hasFailed = result.Outcome is JobCommandOutcome.NotFound or JobCommandOutcome.Unchanged;
+        var fields = new JobCommandJson(
+            result.Outcome, result.Description, result.Status?.Group, result.Status?.State, result.UnconfirmedMembers,
+            hasFailed ? result.Description : null);
+        return new(
+            json => NodeStateJsonWriter.Fields(json, fields, EventJsonContext.Default.JobCommandJson), result.Outcome);
     }
 
     /// <summary>

@@ -12,9 +12,11 @@ internal static class PagedLists
     {
         [AdminQueryNames.History] = HistoryView.ReadAsync,
         [AdminQueryNames.Recurring] = RecurringJobView.ReadAsync,
+        [AdminQueryNames.RecurringRuns] = RecurringRunView.ReadAsync,
         [AdminQueryNames.Maps] = MapView.ReadMapsAsync,
         [AdminQueryNames.MapValues] = MapView.ReadValuesAsync,
-        [AdminQueryNames.Retrying] = RetryingView.ReadAsync,
+        [AdminQueryNames.Jobs] = JobListView.ReadAsync,
+        [AdminQueryNames.Retrying] = JobListView.ReadRetryingAsync,
         [AdminQueryNames.Scheduled] = ScheduledView.ReadAsync,
     };
 }

@@ -27,17 +27,21 @@ internal static class RecurringJobView
     /// <exception cref="InvalidOperationException">The job cannot run now.</exception>
     public static async Task<DateTimeOffset> TriggerAsync(Flood flood, string name)
     {
-        var jobs = await RecurringJobStatus.ListAsync(flood, CancellationToken.None).ConfigureAwait(false);
-        var job = jobs.Find(one => one.Group.Name == name) ?? throw new KeyNotFoundException(
-            $"This node knows no recurring job '{TerminalSanitizer.Of(name)}'. 'flood recurring' lists the jobs.");
+        var job = await FindAsync(flood, name, CancellationToken.None).ConfigureAwait(false);
         var refusal = !job.HasInstances ? "has no running instance"
             : job.Group.Pause is not null ? "is paused. Resume it first"
-            : job.Group.Lag > 0 ? "has a run that is in progress or awaits a retry. 'flood retrying' shows its next try"
+            : job.Group.Lag > 0 ? "has a run that is in progress or awaits a retry. 'flood jobs' shows it"
             : null;
         if (refusal is not null) throw new InvalidOperationException($"The recurring job '{name}' {refusal}.");
         await new JobOccurrence(name, job.Now).PublishAsync(flood, CancellationToken.None).ConfigureAwait(false);
         return job.Now;
     }
+
+    /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
+    public static async Task<RecurringJobStatus> FindAsync(Flood flood, string name, CancellationToken cancellation) =>
+        (await RecurringJobStatus.ListAsync(flood, cancellation).ConfigureAwait(false))
+            .Find(one => one.Group.Name == name) ?? throw new KeyNotFoundException(
+                $"This node knows no recurring job '{TerminalSanitizer.Of(name)}'. 'flood recurring' lists the jobs.");
 
     private static RecurringJobJson Describe(RecurringJobStatus job) => new(
         job.Group.Name, job.Group.Topic!, job.Schedule.Cron, job.Schedule.TimeZone, job.Group.Members.Count,

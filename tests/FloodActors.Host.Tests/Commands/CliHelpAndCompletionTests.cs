@@ -110,8 +110,9 @@ public sealed class CliHelpAndCompletionTests
     [Theory]
     [InlineData(
         "flood ",
-        "backup cancel check completion dead-letters delete-group demo get groups help keys log man maps messages "
-            + "nodes pause peers recurring resume retry retrying run scheduled send simulate stats sub topics trigger")]
+        "backup cancel cancel-job check completion dead-letters delete-group demo get groups help job jobs keys log "
+            + "man maps messages nodes pause peers recurring resume retry retry-job retrying run runs scheduled send "
+            + "simulate stats sub topics trigger")]
     [InlineData("flood s", "scheduled send simulate stats sub")]
     [InlineData("flood --pe", "--peer")]
     [InlineData("flood run --pe", "--peer")]

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using FloodActors.AspNetCore;
 using FloodActors.Host.Commands;
 using Microsoft.AspNetCore.Builder;
@@ -9,10 +10,12 @@ using static FloodActors.Host.Tests.InProcessCli;
 
 namespace FloodActors.Host.Tests;
 
-/// <summary>Tests the verbs that pause groups, cancel scheduled messages and page through lists.</summary>
+/// <summary>Tests the verbs that control groups, jobs and scheduled messages, and page through lists.</summary>
 [Collection(ExclusiveCollection.Name), Trait("Tier", "Integration")]
 public sealed class JobCommandTests : LocalApplicationTestBase
 {
+    private const string UnknownId = "0123456789abcdef0123456789abcdef";
+
     [Theory, InlineData(false), InlineData(true)]
     public async Task Group_is_paused_and_resumed(bool usesUrl)
     {
@@ -69,6 +72,82 @@ public sealed class JobCommandTests : LocalApplicationTestBase
             async () => (await Run("retrying")).Contains("incomplete: Jobs of the group billing"), "the list says so");
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public async Task Job_is_shown_retried_and_cancelled(bool usesUrl)
+    {
+        await using var app = await ServeAsync(app => app.MapFlood("/").AllowAnonymous());
+        var node = $"--node={(usesUrl ? app.Urls.Single() : "shop")}";
+        var (orders, hour) = (Shop.Flood.Topic<int>("orders"), TimeSpan.FromHours(1));
+        await using var consumer = await orders.ConsumeAsync(
+            "billing",
+            order => order.Attempt == 1 ? throw new TimeoutException("No \u001banswer.\r\n\r\nbilling: succeeded")
+                : Task.Delay(Timeout.Infinite, order.Cancellation),
+            new ConsumerOptions<int> { Backoff = new() { Initial = hour, Max = hour } });
+        var id = $"{await orders.PublishAsync(17)}";
+
+        // The error's second line is indented, so that it cannot pass for a group's state.
+        await WaitForAsync(
+            $@"^{id} \(topic orders\), published .+\nbilling: retrying, next attempt at .+\n"
+            + "  failed   attempt 1 on shop at .+: No \uFFFDanswer.\r?\n {11}billing: succeeded", "job", id, node);
+        Assert.Matches("retrying on shop after 1 attempt, next attempt at .+\n  error    No", await Run("jobs", node));
+
+        Assert.StartsWith("The job's delay has ended.", await Run("retry-job", id, node));
+        await WaitForAsync($@"^{id}  billing  orders  17\s+running on shop for [\d.]+ m?s, attempt 2", "jobs", node);
+        Assert.Contains("billing: running on shop since", await Run("job", id, node));
+        Assert.StartsWith("0 of 0 jobs", await Run("retrying", node));
+
+        Assert.Contains("has no group 'biling'", await ErrorOf("cancel-job", id, "--group=biling", node));
+        var result = JsonElement.Parse(await Run("cancel-job", id, "--group=billing", "--json", node));
+        Assert.Equal("billing", result.GetProperty("group").GetString());
+        await WaitForAsync("billing: cancelled on shop at .+, took ", "job", id, node);
+        Assert.Contains("\"state\":\"cancelled\"", await Run("job", id, "--json", node));
+
+        foreach (var (verb, target, text) in ((string, string, string)[])
+        [
+            ("cancel-job", id, "Nothing has been changed"), ("retry-job", UnknownId, "The message was not found"),
+            ("job", UnknownId, "The message was not found"),
+        ])
+        {
+            var error = await Assert.ThrowsAsync<HostException>(() => Run(verb, target, node));
+            Assert.Equal(ExitCodes.Failed, error.ExitCode);
+            Assert.StartsWith(text, error.Message);
+        }
+        var unknownJob = await Assert.ThrowsAsync<HostException>(() => Run("runs", "report", node));
+        Assert.Equal(ExitCodes.Failed, unknownJob.ExitCode);
+        Assert.Contains("knows no recurring job 'report'", unknownJob.Message);
+
+        static Task WaitForAsync(string pattern, params string[] arguments) =>
+            Eventually.HoldsAsync(async () => Regex.IsMatch(await Run(arguments), pattern), pattern);
+    }
+
+    [Theory, InlineData("job"), InlineData("cancel-job"), InlineData("retry-job")]
+    public async Task Malformed_id_is_a_usage_error(string verb)
+    {
+        var error = await Assert.ThrowsAsync<HostException>(() => Run(verb, "export"));
+
+        Assert.Equal(ExitCodes.Usage, error.ExitCode);
+        Assert.Contains("32 hexadecimal digits", error.Message);
+    }
+
+    [Fact]
+    public async Task Admin_socket_shows_a_job_but_does_not_change_it()
+    {
+        var orders = Shop.Flood.Topic<int>("orders");
+        await using var consumer =
+            await orders.ConsumeAsync("billing", order => Task.Delay(Timeout.Infinite, order.Cancellation));
+        var id = await orders.PublishAsync(17);
+        await Eventually.Holds(() => consumer.Status.InFlight == 1, "the job runs");
+
+        foreach (var action in (string[])["jobs/cancel", "jobs/retry"])
+        {
+            using var answer = await NodeClient.QueryAsync("shop", $"{action}?id={id}");
+            Assert.Equal("{}", answer.RootElement.GetRawText());
+        }
+
+        Assert.Matches(@"billing: running on shop since [^,]+, attempt 1\s*$", await Run("job", $"{id}"));
+        await Run("cancel-job", $"{id}");
+    }
+
     [Fact]
     public async Task Messages_of_a_topic_with_the_longest_name_are_paged_through_the_admin_socket()
     {
@@ -104,6 +183,7 @@ public sealed class JobCommandTests : LocalApplicationTestBase
         await using var app = await ServeAsync(app =>
         {
             app.Map("/old/{**path}", (string path) => Results.NotFound(new { reason = $"There is no /{path}." }));
+            app.MapPost("/api/jobs/{verb}", () => Results.StatusCode(StatusCodes.Status403Forbidden));
             app.MapPost("/api/groups/pause", () => Results.StatusCode(StatusCodes.Status403Forbidden));
         });
         var node = $"--node={app.Urls.Single()}";
@@ -111,6 +191,9 @@ public sealed class JobCommandTests : LocalApplicationTestBase
         Assert.Contains("its release does not support", await ErrorOf("scheduled", $"{node}/old"));
         Assert.Contains("its release does not support", await ErrorOf("pause", "billing", $"{node}/old"));
         Assert.Contains("denies this request", await ErrorOf("pause", "billing", node));
+        foreach (var verb in (string[])["job", "cancel-job", "retry-job"])
+            Assert.Contains("its release does not support", await ErrorOf(verb, UnknownId, $"{node}/old"));
+        Assert.Contains("denies this request", await ErrorOf("cancel-job", UnknownId, node));
     }
 
     private async Task<WebApplication> ServeAsync(Action<WebApplication> map)

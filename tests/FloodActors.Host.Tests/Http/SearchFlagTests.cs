@@ -5,7 +5,7 @@ namespace FloodActors.Host.Tests.Http;
 [Collection(ExclusiveCollection.Name), Trait("Tier", "Integration")]
 public sealed class SearchFlagTests
 {
-    [Theory, InlineData("messages"), InlineData("scheduled"), InlineData("retrying")]
+    [Theory, InlineData("messages"), InlineData("scheduled"), InlineData("retrying"), InlineData("jobs")]
     public async Task Flag_refuses_a_list_at_the_URL_but_not_at_the_admin_socket(string verb)
     {
         using var cli = new InProcessCli();

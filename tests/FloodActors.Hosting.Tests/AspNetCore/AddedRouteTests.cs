@@ -28,7 +28,13 @@ public sealed class AddedRouteTests
     {
         var prefix = group + path;
         var added = (await RoutesAsync()).FindAll(route => !Established.Contains(route.Path));
-        Assert.Contains(("GET", "/api/recurring"), added);
+        Assert.Superset(
+            new HashSet<(string, string)>
+            {
+                ("GET", "/api/recurring"), ("GET", "/api/recurring/runs"), ("GET", "/api/jobs"),
+                ("GET", "/api/jobs/status"), ("POST", "/api/jobs/cancel"), ("POST", "/api/jobs/retry"),
+            },
+            added.ToHashSet());
 
         await using var app = await StartAsync(group, path, app =>
         {

@@ -57,7 +57,7 @@ internal sealed class DashboardClient(Uri url)
                 $"{Url} redirects to {last.GetLeftPart(UriPartial.Path)}, which looks like a login page. This program "
                     + "cannot log in with a cookie: run it on the node's machine without a URL, or let the application "
                     + $"accept a token and set {AuthorizationVariable}='Bearer TOKEN' in the environment.");
-        if (!answer.IsSuccessStatusCode) throw HostException.Failed(await DescribeFailureAsync(answer));
+        if (!answer.IsSuccessStatusCode) return await ReadFailureAsync(answer);
         await using var body = await answer.Content.ReadAsStreamAsync();
         try
         {
@@ -70,14 +70,21 @@ internal sealed class DashboardClient(Uri url)
         }
     }
 
-    private async Task<string> DescribeFailureAsync(HttpResponseMessage answer)
+    /// <summary>Returns the result of a job's command that has changed nothing, and throws for other errors.</summary>
+    private async Task<JsonDocument> ReadFailureAsync(HttpResponseMessage answer)
     {
         if (answer.StatusCode == HttpStatusCode.Unauthorized)
-            return $"{Url} requires a login: use --node "
-                + $"{Url.Scheme}://NAME:PASSWORD@{Url.Authority}{Url.AbsolutePath}, "
-                + $"or set {AuthorizationVariable}='Bearer TOKEN' in the environment.";
+            throw HostException.Failed(
+                $"{Url} requires a login: use --node {Url.Scheme}://NAME:PASSWORD@{Url.Authority}{Url.AbsolutePath}, "
+                + $"or set {AuthorizationVariable}='Bearer TOKEN' in the environment.");
         using var timeout = new CancellationTokenSource(JsonResponseReader.Timeout);
         var body = (await answer.Content.ReadAsStringAsync(timeout.Token)).Trim();
+        return FieldIn(body, "outcome") is not null && ReasonIn(body) is not null
+            ? JsonDocument.Parse(body) : throw HostException.Failed(DescribeFailure(answer, body));
+    }
+
+    private string DescribeFailure(HttpResponseMessage answer, string body)
+    {
         if (answer.StatusCode == HttpStatusCode.Forbidden && body.Length == 0)
             return $"{Url} denies this request to this user; HTTP status 403.";
         if (ReasonIn(body) is { } refusal)
@@ -92,12 +99,16 @@ internal sealed class DashboardClient(Uri url)
     }
 
     /// <summary>Returns the reason in a node's error, or null if the body has none or the route is unknown.</summary>
-    private static string? ReasonIn(string body)
+    private static string? ReasonIn(string body) =>
+        FieldIn(body, "reason") is { } reason && !reason.StartsWith("There is no /api/", StringComparison.Ordinal)
+            ? reason : null;
+
+    /// <summary>Returns a string field, or null if the body is no JSON object that has it.</summary>
+    private static string? FieldIn(string body, string name)
     {
         try
         {
-            var reason = JsonFieldFormatter.OptionalText(JsonElement.Parse(body), "reason");
-            return reason?.StartsWith("There is no /api/", StringComparison.Ordinal) == false ? reason : null;
+            return JsonFieldFormatter.OptionalText(JsonElement.Parse(body), name);
         }
         catch (Exception e) when (e is JsonException or InvalidOperationException)
         {

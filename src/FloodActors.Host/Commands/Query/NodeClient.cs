@@ -8,8 +8,8 @@ namespace FloodActors.Host.Commands;
 
 /// <summary>
 /// Sends queries to a running node. A local node of the current user is reached through its admin socket, and any other
-/// node through its dashboard URL. Given only a HOST:PORT, the client can still read keys, by joining the flood
-/// briefly.
+/// node through its dashboard URL. Given only a HOST:PORT, the client can still read keys and a job's status, by
+/// joining the flood briefly.
 /// </summary>
 internal sealed class NodeClient
 {
@@ -56,8 +56,8 @@ internal sealed class NodeClient
             return await QueryAsync(selector, action, Encoding.UTF8.GetString(request.Span));
         try
         {
-            var write = await TransientNode.RunAsync(selector, node => OperatorActions.RunAsync(node, action, request));
-            return JsonDocument.Parse(NodeStateJsonWriter.ObjectOf(write));
+            var done = await TransientNode.RunAsync(selector, node => OperatorActions.RunAsync(node, action, request));
+            return JsonDocument.Parse(NodeStateJsonWriter.ObjectOf(done.Write));
         }
         catch (ArgumentException e)
         {
@@ -82,8 +82,9 @@ internal sealed class NodeClient
     {
         var answer = await LocalNodeFinder.QueryAsync(node.Socket, route);
         if (!answer.RootElement.TryGetProperty("reason", out var reason)) return answer;
-        throw answer.RootElement.TryGetProperty("invalid", out _)
-            ? HostException.Usage($"{reason}") : HostException.Failed($"{node.Name} cannot answer now: {reason}");
+        throw answer.RootElement.TryGetProperty("invalid", out _) ? HostException.Usage($"{reason}")
+            : answer.RootElement.TryGetProperty("notFound", out _) ? HostException.Failed($"{reason}")
+            : HostException.Failed($"{node.Name} cannot answer now: {reason}");
     }
 
     /// <exception cref="HostException">The node does not respond.</exception>
@@ -111,11 +112,15 @@ internal sealed class NodeClient
     }
 
     /// <summary>
-    /// Reads the latest value of each key by starting a short-lived node that connects to the address. This works
-    /// because every node replicates all keys.
+    /// Answers a query by starting a short-lived node that connects to the address. This works for keys, because every
+    /// node replicates them all, and for a job's status, because a node without a store asks one that has the log.
     /// </summary>
     private static async Task<JsonDocument> QueryByJoiningAsync(string address, string route, string silentNote)
     {
+        if (route.Split('?') is [AdminQueryNames.JobStatus, var query])
+            return JsonDocument.Parse(NodeStateJsonWriter.ObjectOf(await TransientNode.RunAsync(
+                address, flood => JobStatusView.ReadAsync(flood, new ListQuery(query), CancellationToken.None),
+                JsonResponseReader.Timeout)));
         if (route != AdminQueryNames.Data)
             throw HostException.Usage(
                 $"{address} is not one of your local nodes.{LocalNodeFinder.HostlessNote} Other nodes answer this "

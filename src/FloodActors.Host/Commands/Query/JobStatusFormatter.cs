@@ -1,0 +1,49 @@
+using System.Globalization;
+using System.Text.Json;
+using FloodActors.Host.Output;
+using static FloodActors.Host.Commands.JsonFieldFormatter;
+
+namespace FloodActors.Host.Commands;
+
+/// <summary>Formats the JSON of a job's status as lines, which the caller must sanitize.</summary>
+internal static class JobStatusFormatter
+{
+    public static IEnumerable<string> LinesOf(JsonElement status)
+    {
+        yield return $"{Text(status, "id")} (topic {Text(status, "topic")})"
+            + (Time(status, "publishedAt") is { } published ? $", published {published}" : "")
+            + (Time(status, "dueAt") is { } due ? $", due {due}" : "");
+        if (OptionalText(status, "note") is { } note) yield return note;
+        foreach (var group in status.GetProperty("groups").EnumerateArray())
+        {
+            yield return $"{Text(group, "group")}: {SummaryOf(group)}";
+            foreach (var line in DetailsOf(group)) yield return line;
+        }
+    }
+
+    /// <summary>Returns a group's state with its node, time and duration.</summary>
+    public static string SummaryOf(JsonElement group) => Text(group, "state")
+        + (OptionalText(group, "node") is { } node ? $" on {node}" : "")
+        + (Time(group, "startedAt") is { } start ? $" since {start}, attempt {Number(group, "attempt")}" : "")
+        + (Time(group, "nextAttemptAt") is { } next ? $", next attempt at {next}" : "")
+        + (Time(group, "endedAt") is { } end ? $" at {end}" : "")
+        + (OptionalText(group, "duration") is { } duration
+            ? $", took {HumanFormat.Duration(TimeSpan.Parse(duration, CultureInfo.InvariantCulture))}" : "")
+        + (group.GetProperty("isCancellationRequested").GetBoolean() ? ", cancellation requested" : "");
+
+    /// <summary>Returns a group's failed attempts, its dead letter's reason and its note, as indented lines.</summary>
+    public static IEnumerable<string> DetailsOf(JsonElement group) =>
+    [
+        .. group.GetProperty("failures").EnumerateArray().SelectMany(failure => Labelled(
+            "failed",
+            $"attempt {Number(failure, "attempt")} on {Text(failure, "node")} at {Time(failure, "at")}: "
+            + (OptionalText(failure, "error") ?? "(the error was not recorded)"))),
+        .. Labelled("reason", OptionalText(group, "deadLetterReason")),
+        .. Labelled("note", OptionalText(group, "note")),
+    ];
+
+    /// <summary>Indents a text's further lines beyond every label, so that they cannot pass for other output.</summary>
+    public static IEnumerable<string> Labelled(string label, string? text) =>
+        (text?.Split(["\r\n", "\n"], StringSplitOptions.RemoveEmptyEntries) ?? [])
+        .Select((line, index) => $"  {(index == 0 ? label : ""),-8} {line}");
+}

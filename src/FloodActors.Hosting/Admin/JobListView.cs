@@ -1,0 +1,60 @@
+using System.Text.Json;
+using FloodActors.Jobs;
+using FloodActors.Together.Groups;
+
+namespace FloodActors.Hosting.Admin;
+
+/// <summary>Lists the jobs of all consumer groups that run or wait for another attempt, soonest first.</summary>
+internal static class JobListView
+{
+    /// <summary>A preview needs a topic, because JSON without one counts as invalid unless it is canonical.</summary>
+    private static readonly byte[] AnyTopicHeader = MessageHeader.Create(default, TopicCodecAndKey.Of("any", "any"));
+
+    /// <summary>Lists the running jobs, oldest first, and then those that wait for another attempt.</summary>
+    public static Task<Action<Utf8JsonWriter>> ReadAsync(
+        Flood flood, ListQuery query, CancellationToken cancellation) =>
+        ReadAsync(flood, query, includesRunning: true, "jobs", (job, message) => new JobJson(
+            job.Group, job.Topic, job.Id, job.IsRunning ? JobState.Running : JobState.Retrying, job.Node, job.Attempts,
+            job.IsPostponed, job.Error, AdminJson.Time(job.IsRunning ? job.NextTry : null),
+            AdminJson.Time(job.IsRunning ? null : job.NextTry), message), cancellation);
+
+    /// <summary>Lists only the jobs that wait for another attempt.</summary>
+    public static Task<Action<Utf8JsonWriter>> ReadRetryingAsync(
+        Flood flood, ListQuery query, CancellationToken cancellation) =>
+        ReadAsync(flood, query, includesRunning: false, "retrying", (job, message) => new RetryingJson(
+            job.Group, job.Topic, job.Id, job.Node, job.Attempts, job.IsPostponed, job.Error,
+            AdminJson.Time(job.NextTry), message), cancellation);
+
+    private static async Task<Action<Utf8JsonWriter>> ReadAsync(
+        Flood flood, ListQuery query, bool includesRunning, string field, Func<RetryingJob, ContentJson?, object> rowOf,
+        CancellationToken cancellation)
+    {
+        var question = new RetryingQuestion(
+            query.Limit, query.Find, query.After, query.Topic, query["group"], query.MessageId?.ToString())
+        {
+            IncludesRunning = includesRunning,
+        };
+        var found = await RetryingJobCollector.CollectAsync(flood, question, cancellation).ConfigureAwait(false);
+        var (jobs, next) = query.PageOf(found.Jobs, job => job.Key);
+        return json =>
+        {
+            NodeStateJsonWriter.Rows(json, field, jobs.Select(
+                job => rowOf(job, job.Message is { } message ? ContentOf(flood, message) : null)));
+            json.WriteNumber("total", found.Total);
+            json.WriteString("next", next ?? (found.EndKey is { } key ? ListQuery.CursorOf(key) : null));
+            NodeStateJsonWriter.Rows(json, "incomplete", found.Omissions);
+        };
+    }
+
+    private static ContentJson ContentOf(Flood flood, MessageExcerpt message)
+    {
+        var isWhole = message.Body.Length >= message.Size;
+        // A limit below the excerpt's length makes it a truncated payload, which is not parsed.
+        var maxBytes = isWhole ? int.MaxValue : Math.Max(0, message.Body.Length - 1);
+        var described = MessageJson.Of(flood.Preview(message.Kind, AnyTopicHeader, message.Body), maxBytes);
+        return ContentJson.Of(described) with
+        {
+            Size = isWhole ? null : message.Size, Headers = message.Headers, TraceId = message.TraceId,
+        };
+    }
+}
