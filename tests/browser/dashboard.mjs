@@ -2,7 +2,7 @@
 import { strict as assert } from "node:assert";
 
 export const pageNames =
-  ["Overview", "Messages", "Topics", "Groups", "Scheduled", "Recurring", "Retrying", "Dead letters", "Maps", "Nodes"];
+  ["Overview", "Messages", "Topics", "Groups", "Jobs", "Scheduled", "Recurring", "Dead letters", "Maps", "Nodes"];
 export const desktop = { width: 1440, height: 900 }, phone = { width: 360, height: 780 };
 
 /** Returns a list that collects script errors and requests to anything but the dashboard's own URL. */

@@ -1,4 +1,4 @@
-// Tests the Retrying page, and the type column of every list (see application/Reminders.cs). Run with
+// Tests the Jobs page, and the type column of every list (see application/Reminders.cs). Run with
 // tests/browser/run. With an argument, it also saves screenshots: node lists.test.mjs FILE_PREFIX
 import { strict as assert } from "node:assert";
 import { mkdtemp, rm } from "node:fs/promises";
@@ -46,11 +46,12 @@ await withNodes(180, async () => {
   await inspect("dead letters");
 
   // A truncated payload has its type too, and the details have the whole payload.
-  await visit(page, "Retrying");
+  await visit(page, "Jobs");
   await page.getByText(/^1–\d+ of 68$/).waitFor();
-  await assertTyped(/Grace.* postponed 0 in \d+\smin/, "recall-due", /^\(5,\d+ bytes\) \{"Patient":"Grace"/);
-  await row(/^reminders .* The <b>SMS gateway<\/b> did not answer in time. 1 in \d+\smin/).first().waitFor();
-  await inspect("retrying");
+  await assertTyped(/Grace.* postponed on north, next try in \d+\smin 0/, "recall-due", /^\(5,\d+ bytes\) \{"Patient":"Grace"/);
+  await row(/^reminders .* in \d+\smin The <b>SMS gateway<\/b> did not answer in time. 1/)
+    .first().waitFor();
+  await inspect("jobs");
   await row("Grace").click();
   await page.reload();
   await details.getByText(/"\$type": "recall-due".*"x{5000}"/s).waitFor();
@@ -61,8 +62,8 @@ await withNodes(180, async () => {
 
   // An incomplete list does not claim to be empty.
   const omission = "Jobs of the group reminders in clinic may be missing: south runs an earlier release.";
-  await page.route(/api\/retrying/, route =>
-    route.fulfill({ json: { retrying: [], total: 0, next: null, incomplete: [omission] } }));
+  await page.route(/api\/jobs/, route =>
+    route.fulfill({ json: { jobs: [], total: 0, next: null, incomplete: [omission] } }));
   await page.getByRole("searchbox").fill("");
   await page.getByText(omission).waitFor();
   await page.getByText("No job was found.").waitFor();

@@ -51,6 +51,22 @@ await withNodes(180, async () => {
   await row(/^export 0 0 .* succeeded /).waitFor();
   await page.locator("#recurring-badge:empty").waitFor({ state: "attached" });
 
+  // The runs are listed newest first, and each opens its history.
+  await page.getByRole("link", { name: "All runs of export" }).click();
+  await row(/succeeded north \d+\sms$/).waitFor();
+  assert.match(await page.getByRole("row").last().innerText(), /dead-lettered\s+The <b>bucket<\/b> does not exist\./);
+  for (const viewport of [phone, desktop]) {
+    await page.setViewportSize(viewport);
+    await assertFits(page);
+    await screenshot("runs-" + viewport.width);
+  }
+  await row("dead-lettered").click();
+  await page.getByRole("dialog").getByText(/"job": "export"/).waitFor();
+  await page.getByRole("dialog").getByRole("link", { name: "Show the dead letters" }).click();
+  await page.getByRole("heading", { name: "Dead letters of export" }).waitFor();
+  assert.match(await flood("runs", "export"),
+    /^.+ [\da-f]{32} {2}succeeded on north at .+, took .+\n.+ dead-lettered on north .+ {2}reason +The <b>bucket/s);
+
   assert.deepEqual(problems, []);
   await browser.close();
   await kill(child);

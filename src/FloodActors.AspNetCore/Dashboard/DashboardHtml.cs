@@ -14,9 +14,9 @@ internal static class DashboardHtml
     /// <summary>The scripts in dependency order.</summary>
     private static readonly string[] Scripts =
     [
-        "text.js", "dom.js", "api.js", "router.js", "paging.js", "actions.js", "details.js", "messages.js", "send.js",
-        "topics.js", "pause.js", "groups.js", "scheduled.js", "dead-letters.js", "maps.js", "rates.js", "jobs.js",
-        "recurring.js", "retrying.js", "nodes.js", "graph.js", "overview.js", "main.js",
+        "text.js", "dom.js", "api.js", "router.js", "paging.js", "actions.js", "details.js", "job-status.js",
+        "messages.js", "send.js", "topics.js", "pause.js", "groups.js", "scheduled.js", "dead-letters.js", "maps.js",
+        "rates.js", "job-chart.js", "recurring.js", "jobs.js", "nodes.js", "graph.js", "overview.js", "main.js",
     ];
 
     private static readonly string Style = Read("page.css");

@@ -60,7 +60,7 @@ function causesView(queue, { causes = [], otherCauses = 0 }, { find, cause: chos
       otherCauses > 0 && `, of which the ${causes.length} largest are shown`,
       chosen && [" · ", link(urlOf("dead-letters", { ...queue.selector, find }), "Show all causes")]),
     h("ul", {}, causes.map(({ cause, label, count: size }) => h("li", { key: cause },
-      button([h("b", {}, number(size)), " ", clipped(label)],
+      button([h("b", {}, number(size)), " ", clipped(withLineBreaks(label))],
         () => setParameters({ cause: cause !== chosen && cause }),
         { key: "filter", class: "cause", "aria-pressed": String(cause === chosen) }),
       queueButtons(queue, { find, cause }, { size: "small", subject: "the cause " + label })))));
@@ -74,7 +74,7 @@ function deadLetterRow(queue, dead) {
     ...opensDetails({ open: dead.id }, dead),
     cells: [
       deadLetterList.checkbox("Select " + payloadText(dead.message).slice(0, 60), [dead.id]), typeCell(dead.message),
-      [preview(dead.message), dead.retrying && badge("warn", "retry requested")], clipped(errorOf(dead)),
+      [preview(dead.message), dead.retrying && badge("warn", "retry requested")], clippedError(errorOf(dead)),
       number(dead.attempts), h("span", { title: dateAndTime(failedAt) }, age(failedAt) + " ago"),
       queueButtons(queue, { ids: [dead.id] }, { size: "small" }),
     ],
@@ -88,10 +88,10 @@ const deadLetterDetails = {
   actions: dead => queueButtons(chosenQueue(), { ids: [dead.id] }),
   view: ({ id, traceId, message, reason, innerError, exception, attempts, since, lastFailure = since, retrying }) =>
     messageView({ ...message, traceId, id: null, time: null }, {
-      "In queue since": dateAndTime(since), "Last failure": dateAndTime(lastFailure), Reason: reason,
-      "Inner error": innerError,
+      "In queue since": dateAndTime(since), "Last failure": dateAndTime(lastFailure), Reason: errorText(reason),
+      "Inner error": errorText(innerError),
       Attempts: [number(attempts), " ", retrying && badge("warn", "retry requested")],
-    }, copyable("Stack trace", exception?.replaceAll("\r\n", "\n")), copyable("Message id", id)),
+    }, { more: [copyable("Stack trace", exception && withLineBreaks(exception)), copyable("Message id", id)] }),
 };
 
 /** The Retry and Discard buttons for a `target`, which has `ids`, or else an optional `find` and `cause`. */

@@ -41,17 +41,21 @@ function formatPayload(message) {
   }
 }
 
-function messageView(message, moreFacts, ...moreContent) {
+/** Omits the facts that have no value. */
+const factList = facts =>
+  h("dl", {}, Object.entries(facts).map(([name, value]) => value && [h("dt", {}, name), h("dd", {}, value)]));
+
+/** `jobs` precedes the payload, which can be long, and `more` ends the view. */
+function messageView(message, moreFacts, { jobs, more } = {}) {
   const facts = {
     Topic: message.topic ?? "(no topic)", Publisher: publisherOf(message),
     Time: message.time && dateAndTime(message.time), Id: message.id, ...moreFacts,
   };
   return [
-    h("dl", {}, Object.entries(facts).map(([name, value]) => value && [h("dt", {}, name), h("dd", {}, value)])),
-    copyable("Key", message.key),
+    factList(facts), jobs, copyable("Key", message.key),
     message.removed ? note("The key was removed.") : copyable("Payload", formatPayload(message)),
     message.size && note(`The payload is truncated. It has ${count(message.size, "byte")}.`, "warn"),
-    copyable("Headers", headerLines(message, ": ").join("\n")), copyable("Trace id", message.traceId), moreContent,
+    copyable("Headers", headerLines(message, ": ").join("\n")), copyable("Trace id", message.traceId), more,
   ];
 }
 

@@ -77,6 +77,13 @@ function table(columns, rows, controls = {}) {
 /** Text that its table cell may cut off. The tooltip has all of it. */
 const clipped = text => text && h("bdi", { title: text }, text);
 
+/** An error, which can have several lines. */
+const errorText = text => text && h("span", { class: "error" }, withLineBreaks(text));
+
+/** An error in a list, which shows only its first lines, and omits the empty ones. */
+const clippedError = text => text
+  && h("bdi", { class: "error", title: withLineBreaks(text) }, withLineBreaks(text).replace(/\n\s*\n/g, "\n"));
+
 /** A labelled text with a button that copies it. */
 function copyable(label, text) {
   const copy = async ({ target: button }) => {

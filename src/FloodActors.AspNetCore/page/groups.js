@@ -78,8 +78,8 @@ function groupDetails(name, topic) {
   }));
   return [
     link(urlOf("groups"), "← All groups"),
-    card(name, group.problems.map(problem => note(problem, "bad")), group.quorum && quorumNote(group.quorum),
-      groupTable([group])),
+    card(name, group.problems.map(problem => note(errorText(problem), "bad")),
+      group.quorum && quorumNote(group.quorum), groupTable([group])),
     card("Members", table(columns, members) || note("No member is running.")),
   ];
 }
@@ -101,7 +101,8 @@ function subscriptionList(find) {
   const rows = found.slice(0, maxShownGroups).map(one => ({
     key: subscriptionQueue(one).url,
     cells: [
-      [h("b", {}, one.subscriber), h("div", { class: "bad" }, blockageOf(one))], clipped(one.topic ?? "all topics"),
+      [h("b", {}, one.subscriber), h("div", { class: "bad" }, errorText(blockageOf(one)))],
+      clipped(one.topic ?? "all topics"),
       blockageOf(one) ? badge("bad", "blocked") : stateBadge(one.present ? "active" : "not-running"),
       one.oldest && age(one.oldest), number(one.behind), deadLetterLink(subscriptionQueue(one)),
     ],

@@ -1,11 +1,11 @@
 // Follows the node's events, and renders the header and the current page.
 const pages = {
   overview: showOverview, messages: showMessages, topics: showTopics, groups: showGroups, scheduled: showScheduled,
-  "dead-letters": showDeadLetters, recurring: showRecurring, retrying: showRetrying, maps: showMaps, nodes: showNodes,
+  "dead-letters": showDeadLetters, recurring: showRecurring, jobs: showJobs, maps: showMaps, nodes: showNodes,
 };
 const detailsOfPages = {
   messages: messageDetails, scheduled: scheduledDetails, "dead-letters": deadLetterDetails, maps: valueDetails,
-  retrying: retryingDetails,
+  jobs: jobDetails, recurring: jobDetails,
 };
 const firstRetryMs = 500, maxRetryMs = 5000;
 

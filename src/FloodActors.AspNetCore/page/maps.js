@@ -60,7 +60,7 @@ function valueTable(values) {
     ...opensDetails({ open: value.key, in: value.topic }, value),
     cells: [
       link(urlOf("maps", { map: value.topic }), value.topic), clipped(value.key), typeCell(value),
-      [preview(value), value.error && h("div", { class: "bad" }, clipped("Cannot be decoded: " + value.error))],
+      [preview(value), value.error && h("div", { class: "bad" }, clippedError("Cannot be decoded: " + value.error))],
       h("span", { title: dateAndTime(value.time) }, age(value.time) + " ago"), valueButtons(value, "small"),
     ],
   })));
@@ -72,7 +72,9 @@ const valueDetails = {
   url: ({ open: key, in: topic }) => valueUrl(topic, key),
   pick: response => response.values[0],
   actions: valueButtons,
-  view: value => messageView(value, { Error: value.error && toned("bad", "Cannot be decoded: " + value.error) }),
+  view: value => messageView(value, {
+    Error: value.error && toned("bad", errorText("Cannot be decoded: " + value.error)),
+  }),
 };
 
 function valueButtons({ topic, key }, size) {

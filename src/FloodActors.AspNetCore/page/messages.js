@@ -78,6 +78,7 @@ function historyView() {
     && topicMapPoller.read(withQuery("api/maps", { find: topic }))?.maps.some(map => map.name === topic);
   return [
     isMap && note(["This topic is a map. ", link(urlOf("maps", { map: topic }), "Show its values")]),
+    isMessageId(find) && note(link(urlOf("jobs", { find }), "Look this id up as a job, however old it is")),
     historyList.view(messageTable(historyList.rows),
       { empty: find ? "No message matches." : "This node retains no such messages.", remark: page && extentOf(page) }),
   ];
@@ -127,7 +128,7 @@ const messageDetails = {
   view: line => line.notice ? copyable("Text", line.notice) : messageView(line, {
     Route: line.peer ? `Received from ${line.peer}, ${count(line.hops, "hop")}`
       : line.hops > 0 ? count(line.hops, "hop") : "Published on this node",
-  }),
+  }, { jobs: messageJobsView(line) }),
 };
 
 byId("pause").addEventListener("click", () => {

@@ -27,7 +27,7 @@ function readProblems() {
 function showOverview() {
   const problems = readProblems().map(({ url, subject, text, tone }, index) =>
     h("a", { key: url + subject + tone + index, href: url, class: "problem" },
-      h("b", { class: "dot " + tone }, subject), " ", text));
+      h("b", { class: "dot " + tone }, subject), " ", typeof text === "string" ? errorText(text) : text));
   render(byId("problem-count"), problems.length > 0 && count(problems.length, "problem"));
   render(byId("problems"),
     problems.length > 0 ? problems : groupPoller.notice || note("Nothing needs attention.", "dot good"));
@@ -41,9 +41,9 @@ function showOverview() {
 
   // A flood without groups has no jobs to show, and shows its nodes in their place.
   const groups = readGroups().sort((a, b) => b.lag - a.lag);
-  byId("jobs").hidden = groups.length === 0;
+  byId("job-summary").hidden = groups.length === 0;
   byId("no-jobs").hidden = groups.length > 0 || !(groupPoller.data || groupPoller.error);
-  if (groups.length > 0) render(byId("jobs"), jobChart(), groupSummary(groups));
+  if (groups.length > 0) render(byId("job-summary"), jobChart(), groupSummary(groups));
   else showGraph(byId("no-jobs"));
 }
 

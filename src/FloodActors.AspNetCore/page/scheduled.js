@@ -2,11 +2,13 @@
 const scheduledList = new PagedList("api/scheduled", "scheduled", 3000);
 const dueText = time => new Date(time) > Date.now() ? "in " + duration(new Date(time) - Date.now())
   : toned("warn", age(time) + " ago");
+const dueFact = time => time && [dateAndTime(time), " (", dueText(time), ")"];
 
 function showScheduled() {
   byId("scheduled").querySelector("input").hidden = Boolean(state.searchRefusal);
+  const problem = note(errorText(state.scheduleProblem), "bad");
   if (state.searchRefusal) {
-    render(byId("scheduled-list"), note(state.scheduleProblem, "bad"), placeholder(state.searchRefusal));
+    render(byId("scheduled-list"), problem, placeholder(state.searchRefusal));
     return;
   }
   const find = searchText(), page = scheduledList.read({}, { find });
@@ -19,11 +21,11 @@ function showScheduled() {
     ...opensDetails({ open: one.id, in: one.topic }, one),
     cells: [
       typeCell(one.message),
-      [preview(one.message), one.error && h("div", { class: "bad" }, clipped(one.error))], clipped(one.topic),
+      [preview(one.message), one.error && h("div", { class: "bad" }, clippedError(one.error))], clipped(one.topic),
       clipped(one.id), dateAndTime(one.dueAt), dueText(one.dueAt), cancelButton(one, "small"),
     ],
   }));
-  render(byId("scheduled-list"), note(state.scheduleProblem, "bad"), scheduledList.view(table(columns, rows), {
+  render(byId("scheduled-list"), problem, scheduledList.view(table(columns, rows), {
     empty: find ? "No scheduled message matches." : "No messages are scheduled.", total: find ? null : page?.total,
   }));
 }
@@ -34,7 +36,7 @@ const scheduledDetails = {
   pick: response => response.scheduled[0],
   actions: cancelButton,
   view: ({ topic, id, dueAt, error, message }) => messageView({ ...message, topic, id }, {
-    Due: [dateAndTime(dueAt), " (", dueText(dueAt), ")"], "Last error": error && toned("bad", error),
+    Due: dueFact(dueAt), "Last error": error && toned("bad", errorText(error)),
   }),
 };
 

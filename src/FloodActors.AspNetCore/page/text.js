@@ -29,6 +29,12 @@ const visible = text => text
   .replace(/[\u0000-\u0008\u000B-\u001F]/g, c => String.fromCharCode(0x2400 + c.charCodeAt(0)))
   .replace(/\u007F/g, "\u2421");
 
+/**
+ * Restores the line breaks and tabs of an error. The node escapes them in sentences that it also logs, such as a
+ * group's problems. Every other escape stays visible.
+ */
+const withLineBreaks = text => text.replace(/\r\n|(\\u000D)?\\u000A/g, "\n").replaceAll("\\u0009", "\t");
+
 /** Parses JSON. Where the browser allows it, a number that a double would round, such as a 64-bit id, stays exact. */
 function parseJson(text) {
   const longNumber = /[\d.]{16}/;

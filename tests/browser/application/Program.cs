@@ -3,6 +3,7 @@
 // the data for large.test.mjs, or with --incident true, that for incident.test.mjs.
 // With --reminders true, it creates the data for lists.test.mjs.
 // With --recurring true, it runs the jobs of recurring.test.mjs.
+// With --jobs true, it runs those of jobs.test.mjs.
 // With --tutorial true, it is the tutorial's service instead.
 using Akka.Hosting;
 using FloodActors;
@@ -19,6 +20,7 @@ var store = builder.Configuration["store"];
 var isIncident = builder.Configuration["incident"] is not null;
 var hasReminders = builder.Configuration["reminders"] is not null;
 var hasRecurringJobs = builder.Configuration["recurring"] is not null;
+var hasJobs = builder.Configuration["jobs"] is not null;
 var app = builder.Configuration["tutorial"] is null ? Build() : TutorialService.Build(builder);
 var incident = isIncident ? new Incident(app) : null;
 await app.StartAsync();
@@ -26,6 +28,7 @@ var node = app.Services.GetRequiredService<Flood>();
 if (builder.Configuration["large"] is not null) await LargeData.CreateAsync(node);
 else if (incident is not null) await incident.StartAsync(node);
 else if (hasReminders) await Reminders.StartAsync(node);
+else if (hasJobs) await Exports.StartAsync(app.Services, node);
 else if (store is not null && !hasRecurringJobs) await Consumers.StartAsync(node);
 Console.WriteLine(app.Urls.Single());
 await app.WaitForShutdownAsync();
@@ -46,12 +49,13 @@ WebApplication Build()
             {
                 NodeName = builder.Configuration["name"]!,
                 StorePath = store ?? "",
-                MessageId = store is null || isIncident || hasReminders || hasRecurringJobs
+                MessageId = store is null || isIncident || hasReminders || hasRecurringJobs || hasJobs
                     ? MessageIdMode.Content : MessageIdMode.Sequence,
             };
         }));
     builder.Services.AddFlood();
     if (hasRecurringJobs) RecurringJobs.AddTo(builder.Services);
+    if (hasJobs) Exports.AddTo(builder.Services);
     var web = builder.Build();
     web.MapFlood("/flood", options => options.MaxFollowers = store is null ? 1 : 8).AllowAnonymous();
     return web;
