@@ -48,9 +48,9 @@ await withNodes(180, async () => {
   // A truncated payload has its type too, and the details have the whole payload.
   await visit(page, "Jobs");
   await page.getByText(/^1–\d+ of 68$/).waitFor();
-  await assertTyped(/Grace.* postponed on north, next try in \d+\smin 0/, "recall-due", /^\(5,\d+ bytes\) \{"Patient":"Grace"/);
-  await row(/^reminders .* in \d+\smin The <b>SMS gateway<\/b> did not answer in time. 1/)
-    .first().waitFor();
+  await assertTyped(/Grace.* postponed on north, next try in \d+\smin 0/,
+    "recall-due", /^\(5,\d+ bytes\) \{"Patient":"Grace"/);
+  await row(/^reminders .* in \d+\smin The <b>SMS gateway<\/b> did not answer in time. 1/).first().waitFor();
   await inspect("jobs");
   await row("Grace").click();
   await page.reload();
