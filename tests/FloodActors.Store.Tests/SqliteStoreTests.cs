@@ -62,6 +62,33 @@ public sealed class SqliteStoreTests : StoreTestBase
     }
 
     [Fact]
+    public void Search_in_progress_delays_neither_a_write_nor_another_read()
+    {
+        var made = new SampleData(5);
+        using var disk = Open();
+        Write(disk, made.Messages(0, 10));
+        var (hasStarted, readMeanwhile) = (false, 0);
+        // The search calls the comparer while it holds its connection.
+        var comparer = EqualityComparer<MessageId>.Create((x, y) => x == y, id =>
+        {
+            if (!hasStarted || readMeanwhile > 0) return id.GetHashCode();
+            var other = new Thread(() =>
+            {
+                Write(disk, made.Messages(10, 5));
+                readMeanwhile = ReadAll(disk, new LogRangeQuery(0, long.MaxValue)).Count;
+            });
+            other.Start();
+            Assert.True(other.Join(Eventually.DefaultTimeout));
+            return id.GetHashCode();
+        });
+        var search = new LogRangeQuery(0, 10) { IsSearch = true, Wanted = new HashSet<MessageId>([default], comparer) };
+        hasStarted = true;
+
+        Assert.Empty(disk.Read(search).Messages);
+        Assert.Equal(15, readMeanwhile);
+    }
+
+    [Fact]
     public void Database_file_is_complete_after_close_even_with_an_open_reader()
     {
         var messages = new SampleData(5).Messages(0, 10);

@@ -43,12 +43,13 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationTok
             return await DescribeCancelledAsync(cancelled.Topic, cancelled.Tombstone).ConfigureAwait(false);
         if ((message?.Topic ?? await FindTopicElsewhereAsync().ConfigureAwait(false)) is not { } topic)
             return JobLookup.NotFound(message is null ? NotFound : "The message has no topic, so it is no job.");
-        for (var start = Stopwatch.GetTimestamp(); ;)
+        for (long? awaitedSince = null; ;)
         {
             var groups = await _catalog.GroupsOfAsync(topic).ConfigureAwait(false);
             var histories = await _log.ReadHistoryAsync(id, topic, groups.Keys, cancellation).ConfigureAwait(false);
             var (found, awaitsRecord) = await ResolveAsync(topic, message, groups, histories).ConfigureAwait(false);
-            if (!awaitsRecord || Stopwatch.GetElapsedTime(start) > TransitTimeout) return found;
+            if (!awaitsRecord || Stopwatch.GetElapsedTime(awaitedSince ??= Stopwatch.GetTimestamp()) > TransitTimeout)
+                return found;
             await Task.Delay(PollInterval, cancellation).ConfigureAwait(false);
         }
     }
@@ -70,9 +71,10 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationTok
             .ToDictionary(one => GroupDefinition.IdOf(topic, one.Key), one => one.Value);
         var answers = (await MemberSurvey.RunAsync(
             flood, id, topic, histories.Keys.Select(name => GroupDefinition.IdOf(topic, name)).ToHashSet().Contains,
-            // Any member may be the next owner, so all must confirm a cancellation.
-            sofar => open.All(group => !group.Value.HasCancellation
-                && sofar.Exists(one => one.GroupId == group.Key && one.Report?.IsConclusive == true)),
+            // Any member may be the next owner, so all must confirm the cancellation of an unfinished job.
+            sofar => open.All(group => sofar.Exists(one => one.GroupId == group.Key
+                && (group.Value.HasCancellation
+                    ? one.Report?.State == JobState.Finished : one.Report?.IsConclusive == true))),
             cancellation).ConfigureAwait(false)).ToLookup(answer => answer.GroupId);
         var (statuses, unconfirmed) = (new List<JobGroupStatus>(), new Dictionary<string, UnconfirmedMembers>());
         var awaitsRecord = false;

@@ -162,6 +162,41 @@ public sealed class JobCommandTests : PostponedJobTestBase
         Assert.Equal(JobState.Cancelled, (await WhenAsync(web, id, job => job.HasEnded)).State);
     }
 
+    [LinuxFact]
+    public async Task Frozen_member_does_not_change_the_result_for_a_job_that_another_member_owns()
+    {
+        await using var owner = new TogetherNode("a-owner", Folder)
+        {
+            Configure = settings => settings with { PeerTimeout = TimeSpan.FromMinutes(2) },
+        }.Start();
+        var started = new ConcurrentQueue<MessageId>();
+        await using var consumer = await owner.Orders.ConsumeAsync(
+            "billing", job =>
+            {
+                started.Enqueue(job.Message.Id);
+                throw new RetryAfterException(TimeSpan.FromHours(1));
+            },
+            new ConsumerOptions<Order> { OrderingKey = order => order.Customer });
+        await using var other = new MemberProcess("other", Folder, owner.Address).Start();
+        await other.WhenJoinedAsync();
+        await Eventually.Holds(
+            () => consumer.Status is { State: GroupState.Active, Members: [{ Partitions: 128 }, { Partitions: 128 }] },
+            "the members share the partitions");
+        for (var i = 0; i < 40; i++) await owner.Orders.PublishAsync(new Order(i, $"{i}"));
+        await Eventually.Holds(() => started.Count + other.Handled().Count >= 40, "every job has started");
+        await using var tool = new TogetherNode("tool", Folder, owner)
+        {
+            Configure = settings => settings with { StorePath = "" },
+        }.Start();
+        await WhenAsync(tool, started.First(), job => job.State == JobState.Retrying);
+
+        other.Pause();
+        var result = await tool.Flood.CancelJobAsync(started.First());
+        other.Resume();
+
+        Assert.True(result is { Outcome: JobCommandOutcome.Applied, Status.State: JobState.Cancelled });
+    }
+
     internal static async Task<JobGroupStatus> WhenAsync(
         TogetherNode node, MessageId id, Func<JobGroupStatus, bool> holds)
     {
