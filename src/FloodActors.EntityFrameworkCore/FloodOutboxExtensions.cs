@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using FloodActors.Hosting;
 using FloodActors.Hosting.Jobs;
+using FloodActors.Jobs;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;

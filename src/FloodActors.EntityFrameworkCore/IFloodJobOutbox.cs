@@ -1,6 +1,7 @@
+using FloodActors.EntityFrameworkCore;
 using Microsoft.EntityFrameworkCore;
 
-namespace FloodActors.EntityFrameworkCore;
+namespace FloodActors.Jobs;
 
 /// <summary>
 /// Enqueues the jobs that <c>AddFloodJob</c> has registered, through the outbox of the current scope's

@@ -1,10 +1,11 @@
 using System.Diagnostics.CodeAnalysis;
+using FloodActors.Hosting;
 using FloodActors.Hosting.Jobs;
 using FloodActors.Together.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
 
-namespace FloodActors.Hosting;
+namespace FloodActors.Jobs;
 
 /// <summary>Registers jobs, which <see cref="IFloodJobs"/> or an outbox enqueues.</summary>
 /// <remarks>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using FloodActors.Jobs;
 
 namespace FloodActors.EntityFrameworkCore.Tests;
 
@@ -130,7 +131,7 @@ public sealed class JobOutboxTests : OutboxTest
         await jobs.CancelAsync(id);
         await shop.Services.WhenFloodIdleAsync(Eventually.DefaultTimeout);
 
-        Assert.Equal(Jobs.JobState.Succeeded, (await jobs.GetStatusAsync(id)).State);
+        Assert.Equal(JobState.Succeeded, (await jobs.GetStatusAsync(id)).State);
     }
 
     private static async Task InScopeAsync(Instance shop, Func<ShopDb, IFloodJobOutbox<ShopDb>, Task> work)

@@ -1,5 +1,6 @@
 using FloodActors;
 using FloodActors.Hosting;
+using FloodActors.Jobs;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;

@@ -1,5 +1,6 @@
 using FloodActors;
 using FloodActors.Hosting;
+using FloodActors.Jobs;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;

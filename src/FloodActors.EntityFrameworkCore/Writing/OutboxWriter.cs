@@ -1,5 +1,6 @@
 using System.Diagnostics.CodeAnalysis;
 using FloodActors.Hosting.Jobs;
+using FloodActors.Jobs;
 using FloodActors.Keys;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;

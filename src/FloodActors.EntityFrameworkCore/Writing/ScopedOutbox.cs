@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using FloodActors.Jobs;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 

@@ -1,6 +1,6 @@
-using FloodActors.Jobs;
+using FloodActors.Hosting;
 
-namespace FloodActors.Hosting;
+namespace FloodActors.Jobs;
 
 /// <summary>
 /// Enqueues the jobs that <c>AddFloodJob</c> has registered, and shows and controls the jobs of any group. Like

@@ -52,6 +52,10 @@ internal static class DeadLetterReason
     /// <summary>Returns the text of a failure for an operator: its reason, and its innermost exception's.</summary>
     public static string Describe(string reason, Exception? error) => Describe(reason, FindInnerError(reason, error));
 
+    /// <summary>Like <see cref="Describe(string, Exception?)"/>, but keeps the inner error's line breaks.</summary>
+    public static string DescribeInLines(string reason, Exception? error) =>
+        Describe(reason, FindInnerMessage(reason, error));
+
     /// <inheritdoc cref="Describe(string, Exception?)"/>
     public static string Describe(Exception error) => Describe(error.Message ?? "", error);
 
@@ -70,14 +74,16 @@ internal static class DeadLetterReason
         return innermost;
     }
 
+    private static string? FindInnerError(string reason, Exception? error) =>
+        FindInnerMessage(reason, error)?.ReplaceLineEndings(" ");
+
     /// <summary>Returns the innermost exception's message; null if there is none, or if the reason quotes it.</summary>
-    private static string? FindInnerError(string reason, Exception? error)
+    private static string? FindInnerMessage(string reason, Exception? error)
     {
         if (InnermostOf(error) is not { } innermost) return null;
         // An exception can override its message with null.
         var message = Cut(innermost.Message ?? "", MaxMessageLength);
-        return reason.Contains(message.TrimEnd('.'), StringComparison.Ordinal)
-            ? null : message.ReplaceLineEndings(" ");
+        return reason.Contains(message.TrimEnd('.'), StringComparison.Ordinal) ? null : message;
     }
 
     private static (string Reason, string? Exception, string? InnerError) Parse(string stored)

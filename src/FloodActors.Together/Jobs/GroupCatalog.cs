@@ -25,9 +25,11 @@ internal sealed class GroupCatalog(Flood flood)
     /// <summary>Returns a topic's groups by name, with their progress.</summary>
     public async Task<Dictionary<string, GroupProgress>> GroupsOfAsync(string topic)
     {
-        if (topic.StartsWith(JobTopics.Prefix, StringComparison.Ordinal)) DeclareJob(topic[JobTopics.Prefix.Length..]);
         var groups = GroupsOf(await ReadAsync(MaxAgeMs).ConfigureAwait(false));
-        return groups.Count > 0 ? groups : GroupsOf(await ReadAsync(maxAgeMs: 0).ConfigureAwait(false));
+        if (groups.Count == 0) groups = GroupsOf(await ReadAsync(maxAgeMs: 0).ConfigureAwait(false));
+        // A node that has not registered a job knows its group from its topic.
+        if (groups.Count == 0 && JobTopics.NameIn(topic) is { } job) groups[job] = new();
+        return groups;
 
         Dictionary<string, GroupProgress> GroupsOf(Snapshot snapshot) => GroupsIn(snapshot)
             .Where(key => key.Topic == topic).Distinct()

@@ -135,7 +135,8 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
     {
         string[] nodes = warn is null ? []
             : [.. Unconfirmed.Silent.Union(Unconfirmed.Behind).Order(StringComparer.Ordinal)];
-        var description = UntrustedTextSanitizer.EscapeMessage(string.Join(' ', [text, .. nodes.Select(node => warn!(node))]));
+        var description = UntrustedTextSanitizer.EscapeMessage(
+            string.Join(' ', [text, .. nodes.Select(node => warn!(node))]));
         return new JobCommandResult(outcome, description) { Status = Status, UnconfirmedMembers = nodes };
     }
 

@@ -46,9 +46,9 @@ internal sealed record JobHistory(JobGroupStatus Status)
 
     private static JobGroupStatus Attempt(JobGroupStatus status, AttemptRecord attempt, string node, DateTimeOffset at)
     {
-        if (attempt.State == AttemptState.Failed || attempt.Error is not null)
+        if (attempt.State == AttemptState.Failed || attempt.Detail is not null)
         {
-            var failure = new JobFailure(attempt.Count, node, at, attempt.Error);
+            var failure = new JobFailure(attempt.Count, node, at, attempt.Detail ?? attempt.Error);
             status = status with { Failures = [.. status.Failures.TakeLast(MaxFailures - 1), failure] };
         }
         return status.State is JobState.Waiting or JobState.Retrying && attempt.DelayMs > 0

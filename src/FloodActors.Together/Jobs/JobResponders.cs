@@ -20,26 +20,13 @@ internal static class JobResponders
     /// <summary>The part of an answer that is reserved for its envelope.</summary>
     private const int EnvelopeBytes = 2 << 10;
 
+    private static readonly PerFloodServiceCache<ResponderRegistry> Started = new(StartAsync);
+
     /// <summary>Makes a node with a store answer. The caller does not wait for that.</summary>
     public static void Start(Flood flood)
     {
-        if (flood.Settings.StorePath.Length == 0 || !flood.StateOf<StartFlag>().TrySet()) return;
-        BackgroundWork.Start(flood, "answer questions about jobs", async () =>
-        {
-            var responders = (await ScatterGatherService.OfAsync(flood).ConfigureAwait(false)).Responders;
-            Register(
-                responders, RetryingJobResponder.Query, RetryingJsonContext.Default.RetryingQuestion,
-                RetryingJsonContext.Default.RetryingAnswer, one => RetryingJobResponder.AnswerAsync(flood, one));
-            Register(
-                responders, MembersQuery, JobJsonContext.Default.JobQuestion,
-                JobJsonContext.Default.MemberJobReportArray,
-                question => Task.FromResult(ReportsOf(flood, IdIn(question), question.Topic)));
-            Register(
-                responders, StatusQuery, JobJsonContext.Default.JobQuestion, JobJsonContext.Default.JobLookup,
-                question => LookUpAsync(flood, question));
-            var presence = await PresenceService.OfAsync(flood).ConfigureAwait(false);
-            presence.Describe(own => own with { ControlsJobs = true });
-        });
+        if (flood.Settings.StorePath.Length > 0)
+            BackgroundWork.Start(flood, "answer questions about jobs", () => Started.GetAsync(flood));
     }
 
     /// <summary>Returns the reports of this node's members. See <see cref="JobQuestion"/>.</summary>
@@ -84,6 +71,22 @@ internal static class JobResponders
         }
     }
 
+    private static async Task<ResponderRegistry> StartAsync(Flood flood)
+    {
+        var responders = (await ScatterGatherService.OfAsync(flood).ConfigureAwait(false)).Responders;
+        Register(
+            responders, RetryingJobResponder.Query, RetryingJsonContext.Default.RetryingQuestion,
+            RetryingJsonContext.Default.RetryingAnswer, question => RetryingJobResponder.AnswerAsync(flood, question));
+        Register(
+            responders, MembersQuery, JobJsonContext.Default.JobQuestion, JobJsonContext.Default.MemberJobReportArray,
+            question => Task.FromResult(ReportsOf(flood, IdIn(question), question.Topic)));
+        Register(
+            responders, StatusQuery, JobJsonContext.Default.JobQuestion, JobJsonContext.Default.JobLookup,
+            question => LookUpAsync(flood, question));
+        (await PresenceService.OfAsync(flood).ConfigureAwait(false)).Describe(own => own with { ControlsJobs = true });
+        return responders;
+    }
+
     private static void Register<TQuestion, TAnswer>(
         ResponderRegistry responders, string query, JsonTypeInfo<TQuestion> questionType,
         JsonTypeInfo<TAnswer> answerType, Func<TQuestion, Task<TAnswer>> answer) =>
@@ -111,11 +114,4 @@ internal static class JobResponders
 
     private static MessageId IdIn(JobQuestion question) =>
         MessageId.FromText(question.Id) ?? throw new InvalidDataException("the id is malformed");
-
-    private sealed class StartFlag
-    {
-        private bool _isSet;
-
-        public bool TrySet() => !Interlocked.Exchange(ref _isSet, true);
-    }
 }

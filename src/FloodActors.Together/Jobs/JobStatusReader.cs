@@ -111,7 +111,7 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationTok
                 DeadLetterReason = JobHistory.ReasonOf(dead.Reason),
             }),
             { Postponed: { } mirror } =>
-                history.Apply(id, new AttemptsRecorded([mirror.Attempt with { Error = null }]), "", default) with
+                history.Apply(id, new AttemptsRecorded([mirror.Attempt]), "", default) with
                 {
                     HasCancellation = history.HasCancellation || mirror.IsCancellationRequested,
                 },

@@ -193,6 +193,13 @@ internal readonly record struct AttemptRecord(
     /// <summary>The start of the reason why the attempt failed; null in earlier releases.</summary>
     [JsonPropertyName("error")]
     public string? Error { get; init; }
+
+    /// <summary>
+    /// Replaces <see cref="Error"/> in the job's history if there is more to say: the innermost exception, or the
+    /// reason for a requested retry that counts as an attempt.
+    /// </summary>
+    [JsonPropertyName("detail")]
+    public string? Detail { get; init; }
 }
 
 /// <summary>The state of a message's latest attempt. The numbers are part of the record format.</summary>

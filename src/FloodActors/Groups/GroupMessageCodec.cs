@@ -156,6 +156,8 @@ internal static class GroupMessageCodec
             WorkCompleted completed => Halve(completed.Ids, half => completed with { Ids = half }),
             RetryRequested retry => Halve(retry.Requests, half => new RetryRequested(half)),
             // The errors are only for display, and must not multiply the records.
+            AttemptsRecorded { Attempts: var attempts } when attempts.Any(one => one.Detail is not null) =>
+                [Encode(record, new AttemptsRecorded([.. attempts.Select(one => one with { Detail = null })]))],
             AttemptsRecorded { Attempts: var attempts } when attempts.Any(one => one.Error is not null) =>
                 [Encode(record, new AttemptsRecorded([.. attempts.Select(one => one with { Error = null })]))],
             AttemptsRecorded recorded => Halve(recorded.Attempts, half => new AttemptsRecorded(half)),

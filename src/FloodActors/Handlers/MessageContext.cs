@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
 using FloodActors.Forwarding;
-using FloodActors.Together.Groups;
 
 namespace FloodActors;
 
@@ -59,13 +58,6 @@ public sealed record MessageContext<T>(T Value, FloodMessage Message) : IDeliver
     /// been cancelled, or the shutdown deadline has passed. The token is valid only until the handler's task completes.
     /// </summary>
     public CancellationToken Cancellation { get; init; }
-
-    /// <summary>
-    /// Returns whether somebody has cancelled this job, so that it will never start again. The result is false if
-    /// <see cref="Cancellation"/> has fired only for a timeout, a handover or a shutdown, and after the handler's task
-    /// has completed.
-    /// </summary>
-    public bool IsJobCancelled() => CancelledJobTokens.Contains(Cancellation);
 
     IDeliverySurrogate IDelivery.ToSurrogate() =>
         new Surrogate(Value, ForwardedMessage.Of(Message), Attempt, FencingToken);

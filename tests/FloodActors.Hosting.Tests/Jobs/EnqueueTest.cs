@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 

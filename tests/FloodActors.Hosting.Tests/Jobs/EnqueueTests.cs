@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Text.Json.Serialization;
+using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting.Tests;

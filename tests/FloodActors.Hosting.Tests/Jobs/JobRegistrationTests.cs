@@ -1,3 +1,4 @@
+using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.Hosting.Tests;

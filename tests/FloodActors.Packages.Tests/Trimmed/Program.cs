@@ -6,6 +6,7 @@ using FloodActors.AspNetCore;
 using FloodActors.EntityFrameworkCore;
 using FloodActors.FusionCache;
 using FloodActors.Hosting;
+using FloodActors.Jobs;
 using FloodActors.PubSub;
 using FloodActors.Streams;
 using Microsoft.AspNetCore.SignalR;

@@ -67,6 +67,21 @@ public sealed class JobCancellerTests
     }
 
     [Fact]
+    public void Cancelled_attempt_awaits_an_earlier_one_that_has_ignored_its_timeout()
+    {
+        var node = new GroupMemberTestHarness(new() { HandlerTimeoutMs = 10 * Second }).Run(Second);
+        var id = node.Publish();
+        node.Run(17 * Second).Receive(Tool, new CancellationRequested(id));
+        node.Run(100).End(node.Calls[1], HandlerCallOutcome.Failed);
+        Assert.Empty(node.Run(20 * Second).Records.OfType<WorkCompleted>());
+
+        node.End(node.Calls[0], HandlerCallOutcome.Succeeded);
+
+        var outcome = Assert.Single(node.Run(Second).Records.OfType<WorkCompleted>()).Outcomes[id];
+        Assert.Equal((MessageOutcomeKind.Succeeded, 2), (outcome.Kind, node.Calls.Count));
+    }
+
+    [Fact]
     public void Cancellations_are_no_failures()
     {
         for (var i = 0; i < 20; i++)

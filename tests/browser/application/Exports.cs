@@ -1,5 +1,6 @@
 using FloodActors;
 using FloodActors.Hosting;
+using FloodActors.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 
 internal sealed record Export(string Customer);

@@ -165,8 +165,16 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
             var author = Member.NewId();
             var envelope = new GroupMessageDto(
                 _id, author, flood.Settings.NodeName, ResumePosition: 0, ViewPosition: -1);
-            await records.AppendAsync(GroupMessageCodec.Encode(envelope, create(author, batch))).OrThrow()
-                .ConfigureAwait(false);
+            await AppendAsync(GroupMessageCodec.Encode(envelope, create(author, batch))).ConfigureAwait(false);
+        }
+
+        async Task AppendAsync(GroupMessageDto record)
+        {
+            var appending = records.AppendAsync(record);
+            if (await appending.ConfigureAwait(false) is Rejected { Rejection.Reason: RejectReason.TooLarge }
+                && GroupMessageCodec.Shrink(record) is [_, ..] parts)
+                foreach (var part in parts) await AppendAsync(part).ConfigureAwait(false);
+            else await appending.OrThrow().ConfigureAwait(false);
         }
     }
 }

@@ -1,6 +1,9 @@
+using FloodActors.Together.Groups;
 using FloodActors.Together.Jobs;
 
 namespace FloodActors.Jobs;
+
+// The API of jobs has its own namespace, because many applications have their own types and methods with these names.
 
 /// <summary>Shows and controls single messages of consumer groups. The calls work on any node of the flood.</summary>
 public static class FloodJobExtensions
@@ -52,5 +55,17 @@ public static class FloodJobExtensions
     {
         ArgumentNullException.ThrowIfNull(flood);
         return new JobCommand(flood, id, group, cancellation).RetryNowAsync();
+    }
+
+    /// <summary>
+    /// Returns whether somebody has cancelled the job, so that it will never start again. The result is false if the
+    /// context's token has fired only for a timeout, a handover or a shutdown, and after the handler has ended.
+    /// </summary>
+    /// <param name="context">The context that the handler has received.</param>
+    /// <typeparam name="T">The type of the topic's values.</typeparam>
+    public static bool IsJobCancelled<T>(this MessageContext<T> context)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        return CancelledJobTokens.Contains(context.Cancellation);
     }
 }

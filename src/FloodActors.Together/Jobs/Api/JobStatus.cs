@@ -90,7 +90,7 @@ public sealed record JobGroupStatus(
 /// <param name="Attempt">The number of the attempt. The retry of a dead letter starts again at 1.</param>
 /// <param name="Node">The node that made the attempt.</param>
 /// <param name="At">When the failure was recorded, by that node's clock.</param>
-/// <param name="Error">The first 300 characters of the error; null if the node's release does not record it.</param>
+/// <param name="Error">The start of the error, with its innermost exception; null if it was not recorded.</param>
 public sealed record JobFailure(
     [property: JsonPropertyName("attempt")] int Attempt, [property: JsonPropertyName("node")] string Node,
     [property: JsonPropertyName("at")] DateTimeOffset At, [property: JsonPropertyName("error")] string? Error = null);

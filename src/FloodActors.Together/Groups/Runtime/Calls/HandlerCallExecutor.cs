@@ -61,14 +61,9 @@ internal sealed class HandlerCallExecutor(
     /// <summary>Cancels the calls that outlive their member. The caller holds the member's lock.</summary>
     public void CancelAll()
     {
-        foreach (var call in _running)
-        {
-            if (!call.IsCancelled && !definition.IsSingleton)
-                log.Warning(
-                    "Attempt {Attempt} of message {MessageId} is interrupted, because this member has ended. The "
-                    + "message runs again", call.Attempt, call.Item.Id);
-            PostCancellation(call);
-        }
+        if (!definition.IsSingleton && InterruptionText.Of(_running, "this member has ended") is { } text)
+            log.Warning("{Text}", text);
+        foreach (var call in _running) PostCancellation(call);
     }
 
     private static CancellationTokenSource SourceOf(MessageHandlerInvocation call) =>

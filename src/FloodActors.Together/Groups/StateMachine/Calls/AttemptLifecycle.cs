@@ -95,13 +95,16 @@ internal sealed class AttemptLifecycle(
     };
 
     /// <summary>Returns the time of the next attempt, or null if the message needs no delay.</summary>
-    public long? End(MessageHandlerInvocation call, HandlerCallResult result)
+    /// <param name="call">The call, which has ended or is abandoned.</param>
+    /// <param name="result">The call's result.</param>
+    /// <param name="maySucceedLate">Whether this or an earlier call for the message is abandoned and runs.</param>
+    public long? End(MessageHandlerInvocation call, HandlerCallResult result, bool maySucceedLate)
     {
         var item = call.Item;
         if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
         if (item.IsClosed) return null;
         if (context.Cancellations.ContainsKey(item.Id))
-            return call.IsAbandoned ? AwaitAbandonedCall(item) : OnCancelled(item, call);
+            return maySucceedLate ? AwaitAbandonedCall(item) : OnCancelled(item, call);
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
         item.Route ??= call.Route;
         if (context.Types.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
@@ -138,7 +141,7 @@ internal sealed class AttemptLifecycle(
             // With unlimited attempts, the count does not matter. Only a requested or long delay is worth a record.
             if (call.IsRecorded || isFirstFailureHere || Policy.MaxAttempts is not null || isRequested
                 || delay > context.Timeouts.StallMs)
-                attempts.Publish(item.Id, history, delay, lastError);
+                attempts.Publish(item.Id, history, delay, DeadLetterReason.DescribeInLines(reason, result.Error));
             var mayBeOutage = result.Outcome is HandlerCallOutcome.Failed or HandlerCallOutcome.Postponed;
             // An automatic retry of a dead letter has a single attempt.
             var isOnlyAttempt = deadLetters.AutomaticRetryOf(item.Id) is not null;
@@ -281,7 +284,8 @@ internal sealed class AttemptLifecycle(
         {
             RepeatsWarning = item.Route?.UnhandledType is not null && error is UnreadableMessageException,
         });
-        outcomes.DeadLetter(item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected, durationMs);
+        outcomes.DeadLetter(
+            item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected, durationMs);
         return true;
     }
 

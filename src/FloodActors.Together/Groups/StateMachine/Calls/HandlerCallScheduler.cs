@@ -80,7 +80,7 @@ internal sealed class HandlerCallScheduler(
     public bool IsRunning(MessageId id) => _calls.Exists(call => call.Item.Id == id);
 
     /// <summary>Whether any call for a message has not returned, even an abandoned one.</summary>
-    public bool HasCall(MessageId id) => IsRunning(id) || _abandoned.Exists(call => call.Item.Id == id);
+    public bool HasCall(MessageId id) => IsRunning(id) || IsAbandoned(id);
 
     public void Tick()
     {
@@ -150,10 +150,7 @@ internal sealed class HandlerCallScheduler(
     }
 
     /// <summary>Cancels all running calls, when the shutdown deadline has passed.</summary>
-    public void CancelAll()
-    {
-        foreach (var call in _calls) Interrupt(call, "this member is stopping");
-    }
+    public void CancelAll() => InterruptAll("this member is stopping");
 
     /// <summary>Tells the calls of a message that somebody has cancelled it.</summary>
     public void CancelJob(MessageId id)
@@ -192,6 +189,7 @@ internal sealed class HandlerCallScheduler(
         if (now == _supervisedAt && !hasLostOwnership && !Queues.IsRunningClosed && !context.Definition.IsSingleton)
             return;
         _supervisedAt = now;
+        if (hasLostOwnership) InterruptAll("this member has lost its partitions");
         _scratch.AddRange(_calls);
         foreach (var call in _scratch)
         {
@@ -202,7 +200,6 @@ internal sealed class HandlerCallScheduler(
                 && (context.IsPaused || !coordinator.Owned.Contains(partition)
                     || coordinator.IsSuperseded(partition));
             if (mustYield || call.Item.IsClosed) Cancel(call);
-            else if (hasLostOwnership) Interrupt(call, "this member has lost its partitions");
             if (call.AwaitedFlush is not null) continue;
             if (call is { TimedOutAt: null, JobCancelledAt: null }
                 && now - call.ClockStartedAt >= context.Policy.HandlerTimeoutMs)
@@ -220,6 +217,8 @@ internal sealed class HandlerCallScheduler(
         }
         _scratch.Clear();
     }
+
+    private bool IsAbandoned(MessageId id) => _abandoned.Count > 0 && _abandoned.Exists(call => call.Item.Id == id);
 
     private void CountOutcome(MessageHandlerInvocation call, HandlerCallOutcome outcome)
     {
@@ -260,16 +259,12 @@ internal sealed class HandlerCallScheduler(
         context.Driver.Start(call);
     }
 
-    /// <summary>Cancels a call through no fault of its message, and names the message in the log.</summary>
-    private void Interrupt(MessageHandlerInvocation call, string reason)
+    /// <summary>Cancels the calls through no fault of their messages, and names the messages in the log.</summary>
+    private void InterruptAll(string reason)
     {
-        if (call is { IsCancelled: false, AwaitedFlush: null } && !context.Definition.IsSingleton)
-            context.Report(
-                GroupDiagnosticEventKind.Interrupted,
-                $"Attempt {call.Attempt} of message {call.Item.Id} is interrupted after "
-                + $"{(context.Now - call.StartedAt) / 1000} s, because {reason}. The message runs again unless the "
-                + "handler still returns normally");
-        Cancel(call);
+        if (!context.Definition.IsSingleton && InterruptionText.Of(_calls, reason) is { } text)
+            context.Report(GroupDiagnosticEventKind.Interrupted, text);
+        foreach (var call in _calls) Cancel(call);
     }
 
     private void Cancel(MessageHandlerInvocation call)
@@ -291,7 +286,7 @@ internal sealed class HandlerCallScheduler(
     private void End(MessageHandlerInvocation call, HandlerCallResult result)
     {
         _calls.Remove(call);
-        Release(call.Item, lifecycle.End(call, result));
+        Release(call.Item, lifecycle.End(call, result, maySucceedLate: IsAbandoned(call.Item.Id)));
     }
 
     private void Release(WorkItem item, long? retryAt)

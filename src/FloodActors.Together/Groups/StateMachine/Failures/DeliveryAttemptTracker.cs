@@ -60,6 +60,8 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
     /// <summary>An attempt's record keeps this many characters of the error.</summary>
     private const int MaxRecordedErrorLength = 300;
 
+    private const int MaxRecordedDetailLength = 500;
+
     private readonly Dictionary<MessageId, AttemptHistory> _histories = [];
     private readonly int[] _startsToRecord = new int[PartitionSet.Capacity];
     private long _recordBeforePosition;
@@ -120,7 +122,7 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         history.InheritedRetryAt = remainingMs > 0 ? context.Now + remainingMs : null;
         history.NextTryUnixMs = nowUnixMs + (record.DelayMs > 0 ? remainingMs : 0);
         if (record.State == AttemptState.Failed) history.LastError = record.Error;
-        NotePostponement(history, record);
+        NotePostponement(history, record with { Detail = null });
     }
 
     /// <summary>Ends a message's current delay, which any member may have begun.</summary>
@@ -135,15 +137,17 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);
     }
 
-    /// <summary>Records the state of an attempt, and the error of one that has failed.</summary>
-    public void Publish(MessageId id, AttemptHistory history, long delayMs = 0, string? error = null)
+    /// <summary>Records the state of an attempt, with the <see cref="AttemptRecord.Detail"/> of a failure.</summary>
+    public void Publish(MessageId id, AttemptHistory history, long delayMs = 0, string? detail = null)
     {
         var record = new AttemptRecord(id, history.Count, history.State, history.Crashes)
         {
             DelayMs = delayMs, RetryAtUnixMs = delayMs > 0 ? Math.Max(0, context.Driver.UnixTimeMs + delayMs) : 0,
-            Error = error is null ? null : GroupMessageCodec.Truncate(error, MaxRecordedErrorLength),
+            Error = history is { State: AttemptState.Failed, LastError: { } error }
+                ? GroupMessageCodec.Truncate(error, MaxRecordedErrorLength) : null,
         };
-        context.Records.AddAttempt(record);
+        detail = detail is null ? null : GroupMessageCodec.Truncate(detail, MaxRecordedDetailLength);
+        context.Records.AddAttempt(detail == record.Error ? record : record with { Detail = detail });
         NotePostponement(history, record);
     }
 

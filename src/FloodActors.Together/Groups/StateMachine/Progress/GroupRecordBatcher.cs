@@ -9,10 +9,17 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     /// <summary>The most messages in one record.</summary>
     public const int MaxBatch = 500;
 
+    /// <summary>
+    /// A batch ends when its errors have this many characters. JSON can take six bytes for each, and the topic rejects
+    /// a record above 256 KiB for good.
+    /// </summary>
+    private const int MaxErrorChars = 24_000;
+
     private readonly List<MessageId> _completed = [];
     private readonly List<MessageId> _contentIds = [];
     private readonly List<AttemptRecord> _attempts = [];
     private readonly Dictionary<MessageId, MessageOutcome> _outcomes = [];
+    private int _errorChars;
     private long _batchStartedAt;
     private long _lastTicket;
 
@@ -41,7 +48,8 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     {
         if (!HasPending) _batchStartedAt = context.Now;
         _attempts.Add(attempt);
-        if (_attempts.Count >= MaxBatch) SendPending();
+        _errorChars += (attempt.Error?.Length ?? 0) + (attempt.Detail?.Length ?? 0);
+        if (_attempts.Count >= MaxBatch || _errorChars >= MaxErrorChars) SendPending();
     }
 
     public void Send(GroupMessage record)
@@ -76,6 +84,7 @@ internal sealed class GroupRecordBatcher(GroupContext context)
                 ContentIds = [.. _contentIds], Outcomes = new Dictionary<MessageId, MessageOutcome>(_outcomes),
             });
         }
+        _errorChars = 0;
         _outcomes.Clear();
         _attempts.Clear();
         _completed.Clear();

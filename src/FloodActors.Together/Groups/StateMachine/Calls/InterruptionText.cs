@@ -1,0 +1,18 @@
+namespace FloodActors.Together.Groups;
+
+/// <summary>Formats the one log entry that names the messages whose calls a shutdown or a handover cancels.</summary>
+internal static class InterruptionText
+{
+    private const int MaxNamed = 50;
+
+    /// <summary>Returns null if every call has been cancelled before, has not started or is no longer needed.</summary>
+    public static string? Of(IEnumerable<MessageHandlerInvocation> calls, string reason)
+    {
+        var ids = calls.Where(call => call is { IsCancelled: false, AwaitedFlush: null, Item.IsClosed: false })
+            .Select(call => call.Item.Id).ToList();
+        var rest = ids.Count > MaxNamed ? $" and {ids.Count - MaxNamed} more" : "";
+        return ids.Count == 0 ? null
+            : $"The handler is interrupted, because {reason}. Unless it still returns normally, these messages run "
+                + $"again: {string.Join(", ", ids.Take(MaxNamed))}{rest}";
+    }
+}
