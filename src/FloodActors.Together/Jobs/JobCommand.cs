@@ -3,6 +3,7 @@ using System.Text.Json;
 using FloodActors.Jobs;
 using FloodActors.Nodes;
 using FloodActors.Together.Groups;
+using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Jobs;
 
@@ -12,11 +13,14 @@ namespace FloodActors.Together.Jobs;
 /// </summary>
 internal sealed class JobCommand(Flood flood, MessageId id, string? group, CancellationToken cancellation)
 {
-    /// <summary>The longest wait for each of the initial sync, the stores and the members.</summary>
+    /// <summary>The longest wait for each of the initial sync and the members.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>A handler that honours its token ends within this time, so the result can state the outcome.</summary>
     private static readonly TimeSpan HandlerTimeout = TimeSpan.FromSeconds(1);
+
+    /// <summary>A job that has just been committed to an outbox arrives within this time.</summary>
+    private static readonly TimeSpan ArrivalTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
 
@@ -30,7 +34,9 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
 
     public async Task<JobCommandResult> CancelAsync()
     {
-        if (await FindAsync().ConfigureAwait(false) is not { } before) return NotFound();
+        const string Risk = "still run the job";
+        // The request must not wait for a member that has just died, because its successor would start the job.
+        if (await FindAsync(skipsMembers: true).ConfigureAwait(false) is not { } before) return NotFound();
         if (before is { HasEnded: true } or { State: JobState.DeadLettered }) return Unchanged(before);
         var (topic, isScheduled) = (Topic, _found.Status.DueAt is not null);
         // The record also reaches a scheduled job that is being published at this moment.
@@ -39,7 +45,7 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
         var after = await WatchAsync((status, elapsed) => status.HasEnded
             || (status.IsCancellationRequested && Unconfirmed.Behind.Count == 0
                 && (status.State != JobState.Running || elapsed > HandlerTimeout))).ConfigureAwait(false);
-        if (after.State == JobState.Cancelled) return Result(JobCommandOutcome.Applied, "The job is cancelled.", Warn);
+        if (after.State == JobState.Cancelled) return Result(JobCommandOutcome.Applied, "The job is cancelled.", Risk);
         if (after.HasEnded) return Unchanged(after);
         if (!after.IsCancellationRequested) throw NotStored();
         await JobCopies.MarkCancelledAsync(flood, topic, group!, id).ConfigureAwait(false);
@@ -48,16 +54,13 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             after.State == JobState.Running
                 ? $"The job is running on {after.Node}, and has been asked to stop. It is cancelled if its handler "
                     + "throws, and has succeeded if its handler returns."
-                : "The cancellation is stored. The job's owner finishes the job instead of starting it.",
-            Warn);
-
-        static string Warn(string node) => $"The member on {node} is unreachable or runs an earlier release, and may "
-            + "still run the job.";
+                : "The cancellation is stored. A member that has read it does not start the job.",
+            Risk);
     }
 
     public async Task<JobCommandResult> RetryNowAsync()
     {
-        if (await FindAsync().ConfigureAwait(false) is not { } before) return NotFound();
+        if (await FindAsync(skipsMembers: false).ConfigureAwait(false) is not { } before) return NotFound();
         if (before.State is not (JobState.Retrying or JobState.Unknown)) return Unchanged(before);
         await AppendAsync(new DelayEnded(id)).ConfigureAwait(false);
         var after = await WatchAsync((status, _) => status.State == JobState.Unknown || HasDelayEnded(status))
@@ -66,14 +69,14 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             ? Result(JobCommandOutcome.Applied, $"The job's delay has ended. {after.Note}".TrimEnd())
             : Result(
                 JobCommandOutcome.Requested, "The request is stored, and the job's owner has not confirmed it.",
-                node => $"The member on {node} is unreachable or runs an earlier release, and may keep the delay.");
+                "keep the delay");
 
         bool HasDelayEnded(JobGroupStatus status) =>
             status.NextAttemptAt != before.NextAttemptAt || status.NextAttemptAt <= DateTimeOffset.UtcNow;
     }
 
     /// <summary>Returns the job's status in the selected group; null if the job or its groups are unknown.</summary>
-    private async Task<JobGroupStatus?> FindAsync()
+    private async Task<JobGroupStatus?> FindAsync(bool skipsMembers)
     {
         // A node that has just started knows no jobs yet. Its peers may also have gone for good, so limit the wait.
         using (var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation))
@@ -82,8 +85,12 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             await flood.WaitForInitialSyncAsync("a job command", timeout.Token)
                 .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         }
-        _found = await JobStatusReader.ReadAsync(flood, id, cancellation).ConfigureAwait(false);
-        if (_found.Status.Groups.Count == 0) return null;
+        for (var start = Stopwatch.GetTimestamp(); ; await Task.Delay(PollInterval, cancellation).ConfigureAwait(false))
+        {
+            _found = await JobStatusReader.ReadAsync(flood, id, cancellation, skipsMembers).ConfigureAwait(false);
+            if (_found.Status.Groups.Count > 0) break;
+            if (Stopwatch.GetElapsedTime(start) > ArrivalTimeout) return null;
+        }
         if (_found.Status.Groups is [var only]) group ??= only.Group;
         var names = string.Join(", ", _found.Status.Groups.Select(one => $"'{one.Group}'"));
         return Status ?? throw new ArgumentException(
@@ -95,16 +102,17 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
 
     private async Task AppendAsync(GroupMessage request)
     {
-        var hasStore = flood.Settings.StorePath.Length > 0;
-        var stores = await flood.Invoke(node => node.Expected.PeerStores.State).ConfigureAwait(false);
-        var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = StepTimeout };
         var envelope = new GroupMessageDto(
-            GroupDefinition.IdOf(Topic, group!), Member.NewId(), Presence.PresenceService.NameOf(flood),
-            ResumePosition: 0, ViewPosition: -1);
-        var appended = await GroupMessageDto.TopicOf(flood).AppendAsync(
-            GroupMessageCodec.Encode(envelope, request), new AppendOptions { Until = hasStore ? level : null },
-            cancellation).OrThrow().ConfigureAwait(false);
-        if (hasStore && appended is { IsOnDisk: false, PeerDisks: 0 }) throw NotStored();
+            GroupDefinition.IdOf(Topic, group!), Member.NewId(), PresenceService.NameOf(flood), ResumePosition: 0,
+            ViewPosition: -1);
+        if (flood.Settings.StorePath.Length == 0) await IsStoredAsync(null).ConfigureAwait(false);
+        // The short wait is meant for a peer. A slow local disk gets the usual timeout, with a second request.
+        else if (!await IsStoredAsync(Node.JobDurability).ConfigureAwait(false)
+            && !await IsStoredAsync(Saved.OnDisk).ConfigureAwait(false)) throw NotStored();
+
+        async Task<bool> IsStoredAsync(Saved? until) => await GroupMessageDto.TopicOf(flood).AppendAsync(
+            GroupMessageCodec.Encode(envelope, request), new AppendOptions { Until = until }, cancellation)
+            .OrThrow().ConfigureAwait(false) is { IsOnDisk: true } or { PeerDisks: > 0 };
     }
 
     /// <summary>Returns the job's status when it meets a condition, or when the time is up.</summary>
@@ -130,14 +138,14 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
         + $"{JsonSerializer.Serialize(status.State, JobJsonContext.Default.JobState)}."
         + (status.State == JobState.DeadLettered ? " Retry or discard its dead letter." : ""));
 
-    /// <summary>Creates a result. With <paramref name="warn"/>, it names the members that have not confirmed.</summary>
-    private JobCommandResult Result(JobCommandOutcome outcome, string text, Func<string, string>? warn = null)
+    /// <summary>Creates a result. With a <paramref name="risk"/>, it names the unconfirmed members.</summary>
+    private JobCommandResult Result(JobCommandOutcome outcome, string text, string? risk = null)
     {
-        string[] nodes = warn is null ? []
+        string[] nodes = risk is null ? []
             : [.. Unconfirmed.Silent.Union(Unconfirmed.Behind).Order(StringComparer.Ordinal)];
-        var description = UntrustedTextSanitizer.EscapeMessage(
-            string.Join(' ', [text, .. nodes.Select(node => warn!(node))]));
-        return new JobCommandResult(outcome, description) { Status = Status, UnconfirmedMembers = nodes };
+        if (nodes.Length > 0)
+            text += $" Members that are unreachable or run an earlier release may {risk}: {string.Join(", ", nodes)}.";
+        return new(outcome, UntrustedTextSanitizer.EscapeMessage(text)) { Status = Status, UnconfirmedMembers = nodes };
     }
 
     private TimeoutException NotStored() => new(

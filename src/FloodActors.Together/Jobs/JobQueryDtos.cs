@@ -11,7 +11,14 @@ namespace FloodActors.Together.Jobs;
 /// <param name="MaxBytes">The size limit of a <see cref="JobLookup"/>.</param>
 internal sealed record JobQuestion(
     [property: JsonPropertyName("id")] string Id, [property: JsonPropertyName("topic")] string? Topic = null,
-    [property: JsonPropertyName("maxBytes")] int MaxBytes = 0);
+    [property: JsonPropertyName("maxBytes")] int MaxBytes = 0)
+{
+    /// <summary>
+    /// Whether the asker needs only the groups, the outcomes and the dead letters. It then waits for no member.
+    /// </summary>
+    [JsonPropertyName("skipsMembers"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool SkipsMembers { get; init; }
+}
 
 /// <summary>What one member of a group knows about a message.</summary>
 internal sealed record MemberJobReport(

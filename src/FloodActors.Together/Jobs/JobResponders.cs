@@ -99,7 +99,8 @@ internal static class JobResponders
     /// <summary>Returns a status with as many of the latest failures as fit into the answer.</summary>
     private static async Task<JobLookup> LookUpAsync(Flood flood, JobQuestion question)
     {
-        var found = await JobStatusReader.ReadAsync(flood, IdIn(question), default).ConfigureAwait(false);
+        var found = await JobStatusReader.ReadAsync(flood, IdIn(question), default, question.SkipsMembers)
+            .ConfigureAwait(false);
         for (var count = JobHistory.MaxFailures; count > 0 && IsTooLarge();)
         {
             count /= 2;

@@ -14,9 +14,15 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
 {
     private IEnumerable<MemberJobReport> Reports => members.Select(one => one.Report).OfType<MemberJobReport>();
 
-    /// <summary>The nodes of the members that have not said that they have stopped, and cannot be reached.</summary>
-    private IEnumerable<string> Unreachable => progress.Checkpoints.Where(one => one.State != (int)GroupState.Stopped)
-        .Select(one => one.Node).Except(members.Select(one => one.Node));
+    /// <summary>The latest checkpoint of each node whose member has not stopped, and cannot be reached.</summary>
+    private IEnumerable<CheckpointDto> Unreachable => progress.Checkpoints
+        .OrderByDescending(one => (one.Generation, HasStopped(one))).DistinctBy(one => one.Node)
+        .Where(one => !HasStopped(one) && members.All(member => member.Node != one.Node));
+
+    /// <summary>Whether a member or a checkpoint knows of an end whose record this node has not read.</summary>
+    public bool AwaitsRecord(MessageId id, LoggedMessage? message) => !history.Status.HasEnded
+        && (progress.Finished.Contains(id, message?.SequenceId ?? id) || Reports.Any(report =>
+            report.State is JobState.Finished or JobState.DeadLettered && report.State != history.Status.State));
 
     /// <summary>Returns the members that may not know of the latest command for the job.</summary>
     public UnconfirmedMembers FindUnconfirmed()
@@ -24,7 +30,8 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
         // Every release follows a completion record, so only a member that is cut off can still run an ended job.
         var asked = history.Status.HasEnded ? [] : members;
         var behind = asked.Where(one => history.HasCancellation && one.Report is { KnowsCancellation: false });
-        var silent = asked.Where(one => one.Failure is not null).Select(one => one.Node).Concat(Unreachable);
+        var silent = asked.Where(one => one.Failure is not null).Select(one => one.Node)
+            .Concat(Unreachable.Select(one => one.Node));
         return new([.. behind.Select(one => one.Node)], [.. silent]);
     }
 
@@ -47,8 +54,8 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
                 State = JobState.Running, Node = member.Node, Attempt = running.Attempt,
                 StartedAt = JobHistory.TimeOf(running.UnixMs),
             };
-        if (progress.Finished.Contains(id, message?.SequenceId ?? id) || Reports.Any(Is(JobState.Finished)))
-            return bare with { State = JobState.Finished, IsCancellationRequested = false };
+        if (AwaitsRecord(id, message))
+            return bare with { Note = "The job no longer runs, but the record of its end has not reached this node." };
         if (Reports.FirstOrDefault(report => report.IsOwner) is { } owner)
             return owner.State == JobState.Retrying
                 ? bare with { State = JobState.Retrying, NextAttemptAt = JobHistory.TimeOf(owner.UnixMs) }
@@ -61,17 +68,19 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
         {
             DeadLetterReason = null, Note = members.Count == 0 ? "The group has no running member." : null,
         };
-
-        static Func<MemberJobReport, bool> Is(JobState state) => report => report.State == state;
     }
+
+    private static bool HasStopped(CheckpointDto checkpoint) => checkpoint.State == (int)GroupState.Stopped;
 
     /// <summary>Names the members that may run the job although no answer says so; null if there are none.</summary>
     private string? WhyItMayRun()
     {
         var reasons = members.Where(one => one.Failure is not null).Select(one => $"{one.Node} {one.Failure}");
-        // The others have taken over from an unreachable member once they own all partitions.
-        if (Reports.Sum(report => (long)report.Partitions) < PartitionSet.Capacity)
-            reasons = reasons.Concat(Unreachable.Select(node => $"{node} cannot be reached"));
+        // The others have taken over from an unreachable member if they own all partitions, or have stopped since.
+        var replacedBefore = Reports.Sum(report => (long)report.Partitions) >= PartitionSet.Capacity ? long.MaxValue
+            : progress.Checkpoints.Where(HasStopped).Select(one => one.Generation).Append(0).Max();
+        reasons = reasons.Concat(
+            Unreachable.Where(one => one.Generation >= replacedBefore).Select(one => $"{one.Node} cannot be reached"));
         return string.Join(", and ", reasons.Select(reason => $"the member on {reason}")) is { Length: > 0 } text
             ? UntrustedTextSanitizer.EscapeMessage(text) : null;
     }

@@ -6,7 +6,11 @@ using FloodActors.Together.Presence;
 namespace FloodActors.Together.Jobs;
 
 /// <summary>Collects the facts for a job's status. See docs/internals/consumer-groups.md.</summary>
-internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationToken cancellation)
+/// <param name="flood">The flood.</param>
+/// <param name="id">The message's id.</param>
+/// <param name="skipsMembers">See <see cref="JobQuestion.SkipsMembers"/>.</param>
+/// <param name="cancellation">Cancels the wait.</param>
+internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembers, CancellationToken cancellation)
 {
     private const string NotFound = "The message was not found. It may still be in an outbox, may not have arrived, "
         + "or may have left retention.";
@@ -24,10 +28,11 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationTok
     private readonly JobLogSearcher _log = JobLogSearcher.Of(flood);
     private readonly GroupCatalog _catalog = GroupCatalog.Of(flood);
 
-    public static Task<JobLookup> ReadAsync(Flood flood, MessageId id, CancellationToken cancellation)
+    public static Task<JobLookup> ReadAsync(
+        Flood flood, MessageId id, CancellationToken cancellation, bool skipsMembers = false)
     {
         JobResponders.Start(flood);
-        var reader = new JobStatusReader(flood, id, cancellation);
+        var reader = new JobStatusReader(flood, id, skipsMembers, cancellation);
         return (flood.Settings.StorePath.Length > 0 ? reader.ReadAsync() : reader.ForwardAsync())
             .WaitAsync(cancellation);
     }
@@ -72,7 +77,7 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationTok
         var answers = (await MemberSurvey.RunAsync(
             flood, id, topic, histories.Keys.Select(name => GroupDefinition.IdOf(topic, name)).ToHashSet().Contains,
             // Any member may be the next owner, so all must confirm the cancellation of an unfinished job.
-            sofar => open.All(group => sofar.Exists(one => one.GroupId == group.Key
+            sofar => skipsMembers || open.All(group => sofar.Exists(one => one.GroupId == group.Key
                 && (group.Value.HasCancellation
                     ? one.Report?.State == JobState.Finished : one.Report?.IsConclusive == true))),
             cancellation).ConfigureAwait(false)).ToLookup(answer => answer.GroupId);
@@ -83,17 +88,15 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationTok
             var history = message is not null ? logged : await AddCopiesAsync(topic, logged).ConfigureAwait(false);
             var members = answers[GroupDefinition.IdOf(topic, name)].ToList();
             var resolver = new JobStateResolver(history, groups.GetValueOrDefault(name) ?? new(), members);
-            var status = resolver.Resolve(id, message);
-            statuses.Add(status);
+            statuses.Add(resolver.Resolve(id, message));
             unconfirmed[name] = resolver.FindUnconfirmed();
-            awaitsRecord |= !history.Status.HasEnded && (status.State == JobState.Finished
-                || (status.State != JobState.DeadLettered
-                    && members.Exists(one => one.Report?.State == JobState.DeadLettered)));
+            awaitsRecord |= resolver.AwaitsRecord(id, message);
         }
         var whole = new JobStatus
         {
             Topic = topic, PublishedAt = message?.Appended, Groups = statuses,
-            Note = statuses.Count > 0 ? null : "No consumer group of the message's topic has started.",
+            Note = statuses.Count == 0 ? "No consumer group of the message's topic has started."
+                : statuses.Find(status => status.State == JobState.Unknown)?.Note,
         };
         return (new JobLookup(whole, unconfirmed), awaitsRecord);
     }
@@ -144,7 +147,10 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, CancellationTok
         var (failures, notFound) = (new List<string>(), (JobLookup?)null);
         foreach (var node in presence.Present.Where(node => node.ControlsJobs).Take(MaxForwards))
         {
-            var question = new JobQuestion(id.ToString(), MaxBytes: JobResponders.MaxAnswerBytes(presence, node));
+            var question = new JobQuestion(id.ToString(), null, JobResponders.MaxAnswerBytes(presence, node))
+            {
+                SkipsMembers = skipsMembers,
+            };
             var (found, failure) = await JobResponders.AskAsync(
                 flood, node, JobResponders.StatusQuery, question, JobJsonContext.Default.JobQuestion,
                 JobJsonContext.Default.JobLookup, ForwardTimeout, cancellation).ConfigureAwait(false);

@@ -113,6 +113,12 @@ internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessag
 /// </summary>
 internal sealed record CancellationRequested(MessageId Id) : GroupMessage;
 
+/// <summary>
+/// Reports that the author's call ignores a message's cancellation. The message's ordering key moves on, but other
+/// members leave the outcome to the author for as long as they can reach it.
+/// </summary>
+internal sealed record CancellationIgnored(MessageId Id) : GroupMessage;
+
 /// <summary>Ends the current delay of a message that waits for its next attempt. Any node may write it.</summary>
 internal sealed record DelayEnded(MessageId Id) : GroupMessage;
 

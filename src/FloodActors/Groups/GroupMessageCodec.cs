@@ -71,8 +71,9 @@ internal static class GroupMessageCodec
             });
         }
         if (record.Completed is { } completed) Set(DecodeCompletion(Decode(completed), record));
-        if (record.Cancellation is { } cancel) Set(new CancellationRequested(new(cancel.Origin, cancel.Number)));
-        if (record.DelayEnd is { } delayed) Set(new DelayEnded(new(delayed.Origin, delayed.Number)));
+        if (record.Cancellation is { } cancel) Set(new CancellationRequested(cancel.Id));
+        if (record.IgnoredCancellation is { } ignored) Set(new CancellationIgnored(ignored.Id));
+        if (record.DelayEnd is { } delayed) Set(new DelayEnded(delayed.Id));
         if (record.DeadLettered is { } dead)
         {
             Require(dead.Attempts is >= 0 and <= MaxAttempts, "the attempt count is out of range");
@@ -117,6 +118,7 @@ internal static class GroupMessageCodec
         },
         WorkCompleted done => EncodeCompletion(envelope, done),
         CancellationRequested { Id: var id } => envelope with { Cancellation = new(id.High, id.Low) },
+        CancellationIgnored { Id: var id } => envelope with { IgnoredCancellation = new(id.High, id.Low) },
         DelayEnded { Id: var id } => envelope with { DelayEnd = new(id.High, id.Low) },
         WorkDeadLettered dead => envelope with
         {

@@ -66,6 +66,9 @@ internal sealed record GroupMessageDto(
     [JsonPropertyName("cancel")]
     public MessageIdDto? Cancellation { get; init; }
 
+    [JsonPropertyName("ignoresCancel")]
+    public MessageIdDto? IgnoredCancellation { get; init; }
+
     [JsonPropertyName("endDelay")]
     public MessageIdDto? DelayEnd { get; init; }
 
@@ -117,7 +120,11 @@ internal sealed record ViewAckDto(
 
 /// <summary>The two halves of a <see cref="MessageId"/>.</summary>
 internal sealed record MessageIdDto(
-    [property: JsonPropertyName("origin")] ulong Origin, [property: JsonPropertyName("number")] ulong Number);
+    [property: JsonPropertyName("origin")] ulong Origin, [property: JsonPropertyName("number")] ulong Number)
+{
+    [JsonIgnore]
+    public MessageId Id => new(Origin, Number);
+}
 
 /// <summary>The ids of messages or retry requests that share a <see cref="MessageId.High"/>.</summary>
 [method: JsonConstructor]

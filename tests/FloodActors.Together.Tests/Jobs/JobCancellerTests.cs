@@ -57,12 +57,12 @@ public sealed class JobCancellerTests
         Assert.Equal([first, second], Started());
         Assert.Empty(OutcomesOf(first));
         Assert.Equal(JobState.Running, _node.Member.DescribeJob(first).State);
-        Assert.Contains(_node.Problems, problem => problem.Contains("ignore their cancellation"));
+        Assert.Contains(_node.Problems, problem => problem.Contains($"the cancelled job {first}"));
         _node.End(call, returns ? HandlerCallOutcome.Succeeded : HandlerCallOutcome.Failed);
 
-        Assert.Equal(
-            returns ? MessageOutcomeKind.Succeeded : MessageOutcomeKind.Cancelled,
-            Assert.Single(OutcomesOf(first)).Kind);
+        var outcome = Assert.Single(OutcomesOf(first));
+        Assert.Equal(returns ? MessageOutcomeKind.Succeeded : MessageOutcomeKind.Cancelled, outcome.Kind);
+        Assert.NotNull(outcome.DurationMs);
         Assert.Equal([first, second], Started());
     }
 

@@ -74,13 +74,22 @@ public sealed class JobStateTests
     }
 
     [Fact]
-    public void Job_waits_if_every_member_has_stopped_and_is_finished_if_only_a_checkpoint_knows()
+    public void Job_waits_if_the_successor_of_the_crashed_members_has_stopped()
     {
-        _progress.Checkpoints.Add(Checkpoint("b", GroupState.Stopped));
-        Assert.True(Resolve() is { State: JobState.Waiting, Note: "The group has no running member." });
+        _progress.Checkpoints.AddRange([Checkpoint("a", GroupState.Active), Checkpoint("b", GroupState.Active)]);
+        _progress.Checkpoints.Add(Checkpoint("b", GroupState.Stopped) with { Generation = 2 });
 
+        Assert.True(Resolve() is { State: JobState.Waiting, Note: "The group has no running member." });
+        Assert.Equal(["a"], new JobStateResolver(Untried, _progress, []).FindUnconfirmed().Silent);
+    }
+
+    [Fact]
+    public void Outcome_is_not_guessed_before_its_record_has_arrived()
+    {
+        var reported = Resolve(new MemberAnswer("", "a", Idle with { State = JobState.Finished }));
         _progress.Finished.Add(Id);
-        Assert.Equal(JobState.Finished, Resolve().State);
+
+        Assert.All([reported, Resolve()], status => Assert.True(status is { State: JobState.Unknown, Note: not null }));
     }
 
     private static WorkCompleted Completion(MessageOutcomeKind? kind) => kind is null ? new([Id])

@@ -163,4 +163,5 @@ public enum InjectedGroupDefect
     FreeSlotsAreHidden,
     CancellationsAreIgnored,
     StoredCancellationsAreIgnored,
+    AbandonedCallsAreHidden,
 }

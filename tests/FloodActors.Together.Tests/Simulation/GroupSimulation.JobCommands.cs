@@ -95,10 +95,10 @@ internal sealed partial class GroupSimulation
 
     /// <summary>
     /// Whether a member must have waited for the result of a call. That excludes a call that another member has
-    /// abandoned, and one whose member has failed or stopped since.
+    /// abandoned after its timeout, and one whose member has failed or stopped since.
     /// </summary>
     private bool MustAwait(SimProcess member, SimHandlerCall call) => call.Process == member
-        || (call is { Call.IsAbandoned: false, Process.Member.IsStopped: false }
+        || (call is { Call: not { IsAbandoned: true, TimedOutAt: not null }, Process.Member.IsStopped: false }
             && call.Job!.Kind != SimHandlerBehavior.Unreadable
             && IsUndisturbedSince(call.Process, call.StartedAt - SettleMs)
             && IsUndisturbedSince(member, call.StartedAt - SettleMs));

@@ -208,6 +208,7 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
     [InlineData(InjectedGroupDefect.FreeSlotsAreHidden, Faults.WorkSharing | Faults.BusyMembers)]
     [InlineData(InjectedGroupDefect.CancellationsAreIgnored, Faults.JobCommands)]
     [InlineData(InjectedGroupDefect.StoredCancellationsAreIgnored, Faults.JobCommands | Faults.ScaleToZero)]
+    [InlineData(InjectedGroupDefect.AbandonedCallsAreHidden, Faults.JobCommands | Faults.LongJobs | Faults.Deployments)]
     public void Group_simulation_detects_each_injected_defect_within_500_seeds(
         InjectedGroupDefect mutation, Faults faults) =>
         Assert.Contains(

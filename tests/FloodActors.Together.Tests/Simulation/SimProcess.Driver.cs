@@ -32,6 +32,7 @@ internal sealed partial class SimProcess : IGroupDriver
             throw new GroupGuaranteeViolationException($"{this} claims to lack {_world.JobOf(lacking.Id)}");
         if ((IsOldRelease && !IsKnownToOldRelease(record))
             || (record is WorkCompleted && Has(InjectedGroupDefect.CompletionsAreDropped))
+            || (record is CancellationIgnored && Has(InjectedGroupDefect.AbandonedCallsAreHidden))
             || (record is AttemptsRecorded && Has(InjectedGroupDefect.AttemptsAreDropped))) return;
         if (record is WorkCompleted done && Has(InjectedGroupDefect.ContentIdsAreDropped))
             record = done with { ContentIds = [] };

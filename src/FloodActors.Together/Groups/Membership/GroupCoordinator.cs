@@ -118,6 +118,8 @@ internal sealed class GroupCoordinator
     /// <summary>Whether another member could take over this member's partitions.</summary>
     public bool HasReplacement() => _detector.Reachable.Keys.Any(id => id != _context.Self.Id && MayOwnPartitions(id));
 
+    public bool CanReach(ulong member) => _detector.Reachable.ContainsKey(member);
+
     public bool MayOwnPartitions(ulong member) => _detector.Reachable.TryGetValue(member, out var one)
         && one.Rule == _context.Definition.Rule && !_barrier.HasLeft(member) && !_barrier.IsUnresponsive(member);
 

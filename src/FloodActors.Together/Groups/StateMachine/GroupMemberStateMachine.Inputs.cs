@@ -236,6 +236,9 @@ internal sealed partial class GroupMemberStateMachine
             case CancellationRequested request when hasMessages:
                 _canceller.OnRequested(request.Id, position);
                 break;
+            case CancellationIgnored ignored:
+                _canceller.OnIgnored(ignored.Id, author.Id);
+                break;
             case DelayEnded ended when hasMessages:
                 _attempts.EndDelay(ended.Id);
                 break;

@@ -194,7 +194,9 @@ internal sealed class GroupStatusReporter(
                 + $"{stallMs * 3 / 2000} s. Akka may have lost it while a shard moved, and it is retried only after "
                 + "HandlerTimeout. Set that option a few seconds longer than an entity takes to start and reply."),
         new(() => calls.AbandonedCount > 0, 0,
-            () => $"{calls.AbandonedCount} handler calls ignore their cancellation and still run after their time-out. "
+            () => $"{calls.AbandonedCount} handler calls ignore their cancellation and still run"
+                + (calls.IgnoringCancellation is { } call
+                    ? $", such as that of the cancelled job {call.Item.Id}. " : " after their time-out. ")
                 + "Pass the cancellation token to everything that the handler awaits."),
         new(() => calls.Isolated is not null && calls.HasReadyWork, stallMs,
             () => $"Other messages wait until message {calls.Isolated!.Id} has run alone, because a process died while "

@@ -5,7 +5,7 @@ namespace FloodActors.Jobs;
 /// <summary>The state of a job, which is one message in one consumer group.</summary>
 /// <remarks>
 /// <code>
-/// Waiting ──▶ Running ──▶ Succeeded
+/// Waiting ◀─▶ Running ──▶ Succeeded
 ///    │         ▲   │ └──▶ DeadLettered ──▶ Discarded, or Waiting after an operator's retry
 ///    │         │   ▼
 ///    │        Retrying    Waiting, Running and Retrying ──▶ Cancelled
@@ -51,7 +51,7 @@ public enum JobState
     [JsonStringEnumMemberName("passed-over")]
     PassedOver,
 
-    /// <summary>The job has ended, but the log does not say how. Earlier releases record no outcome.</summary>
+    /// <summary>An earlier release has ended the job, and has not recorded how.</summary>
     [JsonStringEnumMemberName("finished")]
     Finished,
 }

@@ -14,6 +14,10 @@ public sealed record JobStatus
     [JsonPropertyName("state")]
     public JobState State => Groups.Select(group => group.State).DefaultIfEmpty().Min();
 
+    /// <summary>Whether the job has an outcome in every group, of which there is at least one.</summary>
+    [JsonPropertyName("hasEnded")]
+    public bool HasEnded => State >= JobState.Succeeded;
+
     /// <summary>The message's topic; null if the message was not found.</summary>
     [JsonPropertyName("topic")]
     public string? Topic { get; init; }
@@ -30,7 +34,7 @@ public sealed record JobStatus
     [JsonPropertyName("groups")]
     public IReadOnlyList<JobGroupStatus> Groups { get; init => field = value ?? []; } = [];
 
-    /// <summary>Says why <see cref="Groups"/> is empty; otherwise null.</summary>
+    /// <summary>Says why the state is unknown; otherwise null.</summary>
     [JsonPropertyName("note")]
     public string? Note { get; init; }
 }
@@ -81,7 +85,7 @@ public sealed record JobGroupStatus(
     [JsonPropertyName("isCancellationRequested")]
     public bool IsCancellationRequested { get; init; }
 
-    /// <summary>Says why the state is unknown, or why a job cannot start; otherwise null.</summary>
+    /// <summary>Says why the state is unknown, or that the group has no running member; otherwise null.</summary>
     [JsonPropertyName("note")]
     public string? Note { get; init; }
 }

@@ -104,7 +104,7 @@ internal sealed class AttemptLifecycle(
         if (result.Outcome == HandlerCallOutcome.Succeeded) return OnSuccess(call);
         if (item.IsClosed) return null;
         if (context.Cancellations.ContainsKey(item.Id))
-            return maySucceedLate ? AwaitAbandonedCall(item) : OnCancelled(item, call);
+            return maySucceedLate ? AwaitAbandonedCall(item) : OnCancelled(item, call, result.Error);
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
         item.Route ??= call.Route;
         if (context.Types.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
@@ -172,11 +172,14 @@ internal sealed class AttemptLifecycle(
     /// <summary>Finishes a cancelled message. That is neither a success nor a failure of the handler.</summary>
     /// <param name="item">The message.</param>
     /// <param name="call">The call that the cancellation has ended; null if the message was waiting.</param>
-    public long? OnCancelled(WorkItem item, MessageHandlerInvocation? call = null)
+    /// <param name="error">The call's exception, which is logged unless it only reports the cancellation.</param>
+    public long? OnCancelled(WorkItem item, MessageHandlerInvocation? call = null, Exception? error = null)
     {
         context.Driver.OnJobCancelled(item.Id, item.Payload);
         outcomes.Complete(item.Id, item.SequenceId, new(MessageOutcomeKind.Cancelled, context.Now - call?.StartedAt));
-        context.Report(GroupDiagnosticEventKind.JobCancelled, $"Message {item.Id} is cancelled");
+        var thrown = error is null or OperationCanceledException ? ""
+            : $". Its handler threw {error.GetType().Name}: {DeadLetterReason.Describe(error)}";
+        context.Report(GroupDiagnosticEventKind.JobCancelled, $"Message {item.Id} is cancelled{thrown}");
         return null;
     }
 

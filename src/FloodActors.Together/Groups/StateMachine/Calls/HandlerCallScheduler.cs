@@ -41,6 +41,9 @@ internal sealed class HandlerCallScheduler(
     /// <summary>Calls that ignored their time-out or their job's cancellation, and still run.</summary>
     public int AbandonedCount => context.Policy.CallsQueueInMailbox ? 0 : _abandoned.Count;
 
+    /// <summary>An abandoned call whose job has been cancelled; null if there is none.</summary>
+    public MessageHandlerInvocation? IgnoringCancellation => _abandoned.Find(call => call.JobCancelledAt is not null);
+
     public MessageHandlerInvocation? Oldest => _calls.Count > 0 ? _calls[0] : null;
 
     public bool HasRoom =>
@@ -79,8 +82,9 @@ internal sealed class HandlerCallScheduler(
 
     public bool IsRunning(MessageId id) => _calls.Exists(call => call.Item.Id == id);
 
-    /// <summary>Whether any call for a message has not returned, even an abandoned one.</summary>
-    public bool HasCall(MessageId id) => IsRunning(id) || IsAbandoned(id);
+    /// <summary>Whether a call for a cancelled message has not returned, here or on a member that says so.</summary>
+    public bool MaySucceed(MessageId id) => IsRunning(id) || IsAbandoned(id)
+        || (context.Cancellations.GetValueOrDefault(id).IgnoredBy is { } member && coordinator.CanReach(member));
 
     public void Tick()
     {
@@ -147,6 +151,9 @@ internal sealed class HandlerCallScheduler(
         }
         _abandoned.Remove(call);
         if (result.Outcome == HandlerCallOutcome.Succeeded) lifecycle.OnLateSuccess(call);
+        // No attempt follows a call that has ignored a cancellation, so this member decides even without the partition.
+        else if (call is { TimedOutAt: null, Item.IsClosed: false } && !MaySucceed(call.Item.Id))
+            lifecycle.OnCancelled(call.Item, call, result.Error);
     }
 
     /// <summary>Cancels all running calls, when the shutdown deadline has passed.</summary>
@@ -166,7 +173,7 @@ internal sealed class HandlerCallScheduler(
     /// <summary>Finishes a cancelled message that is not in flight, unless an abandoned call may yet succeed.</summary>
     public void CancelWaiting(WorkItem item)
     {
-        if (!HasCall(item.Id))
+        if (!MaySucceed(item.Id))
         {
             lifecycle.OnCancelled(item);
             return;
@@ -213,6 +220,7 @@ internal sealed class HandlerCallScheduler(
                 continue;
             call.IsAbandoned = true;
             _abandoned.Add(call);
+            if (call.TimedOutAt is null) context.Records.Send(new CancellationIgnored(call.Item.Id));
             End(call, new HandlerCallResult(HandlerCallOutcome.Failed, call.LastError));
         }
         _scratch.Clear();

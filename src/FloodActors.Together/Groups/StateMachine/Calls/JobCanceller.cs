@@ -3,7 +3,8 @@ namespace FloodActors.Together.Groups;
 /// <summary>A request to cancel a message that is not finished yet.</summary>
 /// <param name="Position">The position of the request in this node's log.</param>
 /// <param name="ReadAt">When this member read the request.</param>
-internal readonly record struct OpenCancellation(long Position, long ReadAt);
+/// <param name="IgnoredBy">The other member whose call ignores the request, if any.</param>
+internal readonly record struct OpenCancellation(long Position, long ReadAt, ulong? IgnoredBy = null);
 
 /// <summary>Serves the requests to cancel a message.</summary>
 /// <remarks>
@@ -28,6 +29,12 @@ internal sealed class JobCanceller(
         _new.Add(id);
     }
 
+    public void OnIgnored(MessageId id, ulong member)
+    {
+        if (context.Cancellations.TryGetValue(id, out var request))
+            context.Cancellations[id] = request with { IgnoredBy = member };
+    }
+
     public void Tick()
     {
         foreach (var id in _new) Serve(id);
@@ -47,7 +54,7 @@ internal sealed class JobCanceller(
         else if (deadLetters.Contains(id))
         {
             // The last attempt has failed while the request was in transit. A retry of the dead letter gets an item.
-            if (deadLetters.RequestsFor(id).Length > 0 || !deadLetters.HasCopyOf(id) || calls.HasCall(id)) return;
+            if (deadLetters.RequestsFor(id).Length > 0 || !deadLetters.HasCopyOf(id) || calls.MaySucceed(id)) return;
             var letter = new WorkItem(id, request.Position, deadLetters.KeyHashOf(id));
             if (coordinator.Owned.Contains(letter.Partition) && !context.Queues.IsRunningElsewhere(letter))
                 lifecycle.OnCancelled(letter);
