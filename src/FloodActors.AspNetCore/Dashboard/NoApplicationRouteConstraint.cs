@@ -10,7 +10,7 @@ namespace FloodActors.AspNetCore;
 /// Keeps a dashboard's route from matching a request that a specific route of the application also matches. A higher
 /// <c>Order</c> cannot do that, because it would also rank the route below a proxy's catch-all.
 /// </summary>
-/// <param name="prefix">The segments that a specific route must spell out, such as <c>/flood/api</c>.</param>
+/// <param name="prefix">The segments before the route's own name, such as <c>/flood/api</c>.</param>
 internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] prefix) : IRouteConstraint
 {
     /// <summary>A constraint needs a key, which need not name a parameter of the route.</summary>
@@ -35,7 +35,7 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         RouteDirection routeDirection) =>
         httpContext is null || !httpContext.RequestServices.GetRequiredService<EndpointDataSource>().Endpoints
             .OfType<RouteEndpoint>().Any(other => IsSpecific(other) && AcceptsMethod(other, httpContext.Request)
-                && AcceptsPath(other.RoutePattern, httpContext));
+                && AcceptsHost(other, httpContext.Request) && AcceptsPath(other.RoutePattern, httpContext));
 
     private static bool IsLiteral(RoutePatternPathSegment segment) => segment.Parts is [RoutePatternLiteralPart];
 
@@ -44,23 +44,40 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         || methods.Contains(request.Method)
         || (metadata.AcceptCorsPreflight && methods.Contains(request.Headers.AccessControlRequestMethod.ToString()));
 
+    /// <summary>A host of <c>RequireHost</c> has the form <c>name</c> or <c>name:port</c>, with wildcards.</summary>
+    private static bool AcceptsHost(Endpoint other, HttpRequest request) =>
+        other.Metadata.GetMetadata<IHostMetadata>() is not { Hosts: { Count: > 0 } hosts }
+        || hosts.Select(host => new HostString(host)).Any(host => HostString.MatchesAny(request.Host.Host, [host.Host])
+            && (host.Port is null || host.Port == (request.Host.Port ?? (request.IsHttps ? 443 : 80))));
+
+    /// <summary>A controller's route requires its name, although the pattern has a parameter there.</summary>
+    private static string? RequiredValueOf(RoutePattern pattern, string parameter) =>
+        pattern.RequiredValues.GetValueOrDefault(parameter) as string;
+
     private static bool AcceptsPath(RoutePattern other, HttpContext context)
     {
         var (values, policies) =
             (new RouteValueDictionary(), context.RequestServices.GetRequiredService<ParameterPolicyFactory>());
         return new TemplateMatcher(new RouteTemplate(other), new(other.Defaults)).TryMatch(context.Request.Path, values)
+            && other.Parameters.All(parameter => RequiredValueOf(other, parameter.Name) is not { } required
+                || required.Equals($"{values[parameter.Name]}", StringComparison.OrdinalIgnoreCase))
             && other.ParameterPolicies.All(ofKey => ofKey.Value
                 .Select(reference => policies.Create(other.GetParameter(ofKey.Key), reference))
                 .OfType<IRouteConstraint>()
                 .All(one => one.Match(context, route: null, ofKey.Key, values, RouteDirection.IncomingRequest)));
     }
 
-    /// <summary>
-    /// Conventional and fallback routes have a positive order. ASP.NET Core itself prefers a route for one host.
-    /// </summary>
-    private bool IsSpecific(RouteEndpoint other) => other is { Order: <= 0, RoutePattern: var pattern }
-        && !pattern.ParameterPolicies.ContainsKey(Key) && !pattern.Parameters.Any(parameter => parameter.IsCatchAll)
-        && other.Metadata.GetMetadata<IHostMetadata>() is null
+    private bool IsSpecific(RouteEndpoint other) => !other.RoutePattern.ParameterPolicies.ContainsKey(Key)
         && other.Metadata.GetMetadata<ISuppressMatchingMetadata>() is not { SuppressMatching: true }
+        && (HasOwnName(other.RoutePattern) || IsBelowPrefix(other));
+
+    /// <summary>Whether a pattern spells out the segment after the prefix, such as <c>jobs</c>.</summary>
+    private bool HasOwnName(RoutePattern other) =>
+        other.PathSegments.ElementAtOrDefault(prefix.Length) is { } segment && (IsLiteral(segment)
+            || (segment.Parts is [RoutePatternParameterPart part] && RequiredValueOf(other, part.Name) is not null));
+
+    /// <summary>Whether a route spells out the prefix, and is no catch-all or fallback route.</summary>
+    private bool IsBelowPrefix(RouteEndpoint other) => other is { Order: <= 0, RoutePattern: var pattern }
+        && !pattern.Parameters.Any(parameter => parameter.IsCatchAll)
         && prefix.Zip(pattern.PathSegments).All(pair => !IsLiteral(pair.First) || IsLiteral(pair.Second));
 }

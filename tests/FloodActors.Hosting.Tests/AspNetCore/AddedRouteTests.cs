@@ -79,6 +79,37 @@ public sealed class AddedRouteTests
     }
 
     [Theory]
+    [InlineData("/flood/api/jobs/{**rest}", 0), InlineData("/flood/api/jobs/{id?}", 1)]
+    [InlineData("/{area}/api/jobs/{id?}", 0), InlineData("/flood/api/{controller}/{action=Index}", 1)]
+    public async Task Route_that_names_the_jobs_wins_over_their_routes_only(string pattern, int order)
+    {
+        // MVC creates one endpoint for each controller, with the controller's name as a required value.
+        var parsed = RoutePatternFactory.Parse(
+            pattern, defaults: null, parameterPolicies: null,
+            pattern.Contains("{controller}") ? new RouteValueDictionary { ["controller"] = "Jobs" } : null);
+        await using var app = await StartAsync("", "/flood", app => app.Map(parsed, () => "").WithOrder(order));
+
+        foreach (var route in await RoutesAsync())
+        {
+            var isJobs = route.Path.StartsWith("/api/jobs", StringComparison.Ordinal);
+            Assert.Equal(isJobs ? "application" : $"/flood{route.Path}", await AnswererAsync(app, "/flood", route));
+        }
+    }
+
+    [Theory]
+    [InlineData("127.0.0.1:*", true), InlineData("127.0.0.1", true), InlineData("*:*", true)]
+    [InlineData("*.example.com", false), InlineData("*:1", false)]
+    public async Task Route_for_one_host_wins_only_on_that_host(string host, bool wins)
+    {
+        await using var app = await StartAsync(
+            "", "/flood", app => app.Map("/flood/api/jobs/{id}", () => "").RequireHost(host));
+
+        Assert.Equal(
+            wins ? "application" : "/flood/api/jobs/status",
+            await AnswererAsync(app, "/flood", ("GET", "/api/jobs/status")));
+    }
+
+    [Theory]
     [InlineData("GET", "/API/Recurring/", "/flood/api/recurring"), InlineData("PUT", "/api/recurring", "application")]
     [InlineData("GET", "/api/recurring/a", "/flood/api/{**name}"), InlineData("GET", "/api", "/flood/api/{**name}")]
     [InlineData("POST", "/api/retrying", "/flood/api/{**name}")]
