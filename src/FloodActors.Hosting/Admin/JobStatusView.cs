@@ -12,7 +12,7 @@ internal static class JobStatusView
         Flood flood, ListQuery query, CancellationToken cancellation)
     {
         var id = query.MessageId ?? throw new ArgumentException("\"id\" is missing. Pass the id of a message.");
-        var status = await flood.GetJobStatusAsync(id, cancellation).ConfigureAwait(false);
+        var status = await new FloodJobClient(flood).GetStatusAsync(id, cancellation).ConfigureAwait(false);
         // The lookup has just found the message, so this reads no log. The position lets a client fetch the message
         // from the history, whose own search is bounded.
         var logged = status.PublishedAt is null || flood.Settings.StorePath.Length == 0

@@ -47,7 +47,8 @@ internal static class OperatorActions
         if (action is CancelJob or RetryJob)
         {
             var (id, name) = (ListQuery.ParseId(Required("id")), fields.GetValueOrDefault("group"));
-            var command = action == CancelJob ? flood.CancelJobAsync(id, name) : flood.RetryJobNowAsync(id, name);
+            var jobs = new FloodJobClient(flood);
+            var command = action == CancelJob ? jobs.CancelAsync(id, name) : jobs.RetryNowAsync(id, name);
             return Describe(await command.ConfigureAwait(false));
         }
         var (group, topic) = (Required("group"), fields.GetValueOrDefault("topic"));

@@ -38,7 +38,7 @@ internal static class RecurringRunView
         async Task<RecurringRunJson> DescribeAsync(FloodMessage message)
         {
             JobLogSearcher.Of(flood).Remember(message);
-            var whole = await flood.GetJobStatusAsync(message.Id, cancellation).ConfigureAwait(false);
+            var whole = await new FloodJobClient(flood).GetStatusAsync(message.Id, cancellation).ConfigureAwait(false);
             var status = whole.Groups.FirstOrDefault(one => one.Group == name)
                 ?? new JobGroupStatus(name, JobState.Unknown) { Note = whole.Note };
             return new RecurringRunJson(

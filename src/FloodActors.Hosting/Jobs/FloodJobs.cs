@@ -32,13 +32,13 @@ internal sealed class FloodJobs(IServiceProvider scope, string floodName) : IFlo
     }
 
     public Task<JobStatus> GetStatusAsync(MessageId id, CancellationToken cancellation = default) =>
-        Flood.GetJobStatusAsync(id, cancellation);
+        new FloodJobClient(Flood).GetStatusAsync(id, cancellation);
 
     public Task<JobCommandResult> CancelAsync(
         MessageId id, string? group = null, CancellationToken cancellation = default) =>
-        Flood.CancelJobAsync(id, group, cancellation);
+        new FloodJobClient(Flood).CancelAsync(id, group, cancellation);
 
     public Task<JobCommandResult> RetryNowAsync(
         MessageId id, string? group = null, CancellationToken cancellation = default) =>
-        Flood.RetryJobNowAsync(id, group, cancellation);
+        new FloodJobClient(Flood).RetryNowAsync(id, group, cancellation);
 }

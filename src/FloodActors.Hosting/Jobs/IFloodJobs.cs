@@ -29,12 +29,12 @@ public interface IFloodJobs
     /// <param name="cancellation">Cancels the wait. The job may still run.</param>
     Task<MessageId> ScheduleAsync<TJob>(TJob job, DateTimeOffset dueAt, CancellationToken cancellation = default);
 
-    /// <inheritdoc cref="FloodJobExtensions.GetJobStatusAsync"/>
+    /// <inheritdoc cref="FloodJobClient.GetStatusAsync"/>
     Task<JobStatus> GetStatusAsync(MessageId id, CancellationToken cancellation = default);
 
-    /// <inheritdoc cref="FloodJobExtensions.CancelJobAsync"/>
+    /// <inheritdoc cref="FloodJobClient.CancelAsync"/>
     Task<JobCommandResult> CancelAsync(MessageId id, string? group = null, CancellationToken cancellation = default);
 
-    /// <inheritdoc cref="FloodJobExtensions.RetryJobNowAsync"/>
+    /// <inheritdoc cref="FloodJobClient.RetryNowAsync"/>
     Task<JobCommandResult> RetryNowAsync(MessageId id, string? group = null, CancellationToken cancellation = default);
 }

@@ -54,7 +54,7 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             after.State == JobState.Running
                 ? $"The job is running on {after.Node}, and has been asked to stop. It is cancelled if its handler "
                     + "throws, and has succeeded if its handler returns."
-                : "The cancellation is stored. A member that has read it does not start the job.",
+                : "The cancellation is stored, and the job will not start again.",
             Risk);
     }
 

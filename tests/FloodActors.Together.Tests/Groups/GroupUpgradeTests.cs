@@ -119,7 +119,7 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
         await web.Flood.PauseGroupAsync("billing");
         var id = await web.Orders.PublishAsync(new Order(OrdersPerProcess, "Ann"));
 
-        var result = await web.Flood.CancelJobAsync(id);
+        var result = await web.Jobs().CancelAsync(id);
         await web.Flood.ResumeGroupAsync("billing");
 
         Assert.True(result is { Outcome: JobCommandOutcome.Requested, UnconfirmedMembers: ["old"] });

@@ -40,6 +40,22 @@ public sealed class RetryingJobTests : InFolder
         await WaitForAsync(observer, list => list is { Total: 60, Jobs.Count: > 0, EndKey: not null, Omissions: [] });
     }
 
+    [Fact]
+    public async Task Only_the_list_of_all_jobs_shows_and_finds_the_inner_error()
+    {
+        await using var node = new TogetherNode("north", Folder).Start();
+        await using var consumer = await node.Orders.ConsumeAsync(
+            "billing",
+            _ => throw new RetryAfterException(TimeSpan.FromHours(1), "Saving failed", new IOException("23505")));
+        await node.Orders.PublishAsync(new Order(1, "Ann"));
+        await WaitForAsync(node, list => list.Jobs is [{ Error: "Saving failed" }]);
+
+        var found = await RetryingJobCollector.CollectAsync(
+            node.Flood, All with { Find = "23505", IncludesRunning = true }, default);
+
+        Assert.Equal("Saving failed ---> 23505", Assert.Single(found.Jobs).Error);
+    }
+
     private static async Task<GroupConsumer> FailOrdersAsync(TogetherNode node, int count)
     {
         var hour = TimeSpan.FromHours(1);

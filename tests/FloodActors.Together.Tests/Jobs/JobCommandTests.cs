@@ -26,13 +26,13 @@ public sealed class JobCommandTests : PostponedJobTestBase
         var behind = await web.Orders.PublishAsync(new Order(2, "a"));
 
         Assert.True(retrying.NextAttemptAt > DateTimeOffset.UtcNow.AddMinutes(30));
-        Assert.Equal(JobState.Waiting, (await web.Flood.GetJobStatusAsync(behind)).State);
-        Assert.Equal(JobCommandOutcome.Unchanged, (await web.Flood.RetryJobNowAsync(behind)).Outcome);
-        Assert.Equal(JobCommandOutcome.Applied, (await web.Flood.CancelJobAsync(behind)).Outcome);
-        Assert.Equal(JobCommandOutcome.Applied, (await web.Flood.RetryJobNowAsync(id)).Outcome);
+        Assert.Equal(JobState.Waiting, (await web.Jobs().GetStatusAsync(behind)).State);
+        Assert.Equal(JobCommandOutcome.Unchanged, (await web.Jobs().RetryNowAsync(behind)).Outcome);
+        Assert.Equal(JobCommandOutcome.Applied, (await web.Jobs().CancelAsync(behind)).Outcome);
+        Assert.Equal(JobCommandOutcome.Applied, (await web.Jobs().RetryNowAsync(id)).Outcome);
         var dead = await WhenAsync(web, id, job => job.State == JobState.DeadLettered);
         Assert.True(dead is { DeadLetterReason: "Failure 2", Node: "worker", Duration: not null, HasEnded: false });
-        Assert.Equal(JobCommandOutcome.Unchanged, (await web.Flood.CancelJobAsync(id)).Outcome);
+        Assert.Equal(JobCommandOutcome.Unchanged, (await web.Jobs().CancelAsync(id)).Outcome);
 
         await Eventually.HoldsAsync(async () => await consumer.DeadLetters.RetryAsync(id) > 0, "the retry starts");
         Assert.True(await WhenAsync(web, id, job => job.State == JobState.Running) is { Node: "worker", Attempt: 1 });
@@ -40,7 +40,7 @@ public sealed class JobCommandTests : PostponedJobTestBase
         var done = await WhenAsync(web, id, job => job.HasEnded);
         Assert.True(done is { State: JobState.Succeeded, Node: "worker", EndedAt: not null, Duration: not null });
         Assert.Equal([(1, "Failure 1"), (2, "Failure 2")], done.Failures.Select(one => (one.Attempt, one.Error)));
-        Assert.Contains("succeeded", (await web.Flood.CancelJobAsync(id)).Description);
+        Assert.Contains("succeeded", (await web.Jobs().CancelAsync(id)).Description);
         Assert.Equal(3, calls);
     }
 
@@ -59,13 +59,13 @@ public sealed class JobCommandTests : PostponedJobTestBase
         }.Start();
         await WhenAsync(tool, id, job => job.State == JobState.Running);
 
-        var unnamed = await Assert.ThrowsAsync<ArgumentException>(() => tool.Flood.CancelJobAsync(id));
-        await Assert.ThrowsAsync<ArgumentException>(() => tool.Flood.CancelJobAsync(id, "biling"));
+        var unnamed = await Assert.ThrowsAsync<ArgumentException>(() => tool.Jobs().CancelAsync(id));
+        await Assert.ThrowsAsync<ArgumentException>(() => tool.Jobs().CancelAsync(id, "biling"));
         Assert.Contains("'billing', 'mail'", unnamed.Message);
-        Assert.Empty((await tool.Flood.CancelJobAsync(id, "billing")).UnconfirmedMembers);
+        Assert.Empty((await tool.Jobs().CancelAsync(id, "billing")).UnconfirmedMembers);
         await WhenAsync(tool, id, job => job.State == JobState.Cancelled);
 
-        Assert.Equal(JobState.Running, (await tool.Flood.GetJobStatusAsync(id)).Groups[1].State);
+        Assert.Equal(JobState.Running, (await tool.Jobs().GetStatusAsync(id)).Groups[1].State);
         await mail.StopAsync(new CancellationToken(canceled: true));
         await Eventually.Holds(() => reasons.Count == 2, "the shutdown interrupts the other call");
         Assert.Equal((true, false), (reasons["billing"], reasons["mail"]));
@@ -90,11 +90,11 @@ public sealed class JobCommandTests : PostponedJobTestBase
         await Eventually.HoldsAsync(async () => await billing.DeadLetters.DiscardAsync(id) > 0, "it is discarded");
 
         await Eventually.HoldsAsync(
-            async () => (await node.Flood.GetJobStatusAsync(id)).Groups
+            async () => (await node.Jobs().GetStatusAsync(id)).Groups
                 is [{ State: JobState.Discarded, DeadLetterReason: "No." }, { State: JobState.PassedOver }],
             "each group has its own state");
-        Assert.True(await node.Flood.GetJobStatusAsync(new(1, 2)) is { State: JobState.Unknown, Note: not null });
-        Assert.Equal(JobCommandOutcome.NotFound, (await node.Flood.CancelJobAsync(new(1, 2))).Outcome);
+        Assert.True(await node.Jobs().GetStatusAsync(new(1, 2)) is { State: JobState.Unknown, Note: not null });
+        Assert.Equal(JobCommandOutcome.NotFound, (await node.Jobs().CancelAsync(new(1, 2))).Outcome);
     }
 
     [Fact]
@@ -110,8 +110,8 @@ public sealed class JobCommandTests : PostponedJobTestBase
 
         await FillStoreAsync(node);
 
-        Assert.Empty((await node.Flood.GetJobStatusAsync(done)).Groups);
-        Assert.True((await node.Flood.GetJobStatusAsync(dead)).Groups is
+        Assert.Empty((await node.Jobs().GetStatusAsync(done)).Groups);
+        Assert.True((await node.Jobs().GetStatusAsync(dead)).Groups is
             [{ State: JobState.DeadLettered, DeadLetterReason: "No." }]);
     }
 
@@ -128,7 +128,7 @@ public sealed class JobCommandTests : PostponedJobTestBase
         await FillStoreAsync(producer);
         await WhenAsync(producer, id, job => job is { State: JobState.Retrying, Note: not null });
 
-        var result = await producer.Flood.CancelJobAsync(id);
+        var result = await producer.Jobs().CancelAsync(id);
         Assert.True(result is { Outcome: JobCommandOutcome.Requested, Status.IsCancellationRequested: true });
         await FillStoreAsync(producer, topic: "$flood.shared");
         await using var replacement = Start("two", producer.Address);
@@ -154,7 +154,7 @@ public sealed class JobCommandTests : PostponedJobTestBase
 
         await worker.Flood.DisconnectAsync(web.Address);
         var unknown = await WhenAsync(web, id, job => job.State == JobState.Unknown);
-        var result = await web.Flood.CancelJobAsync(id);
+        var result = await web.Jobs().CancelAsync(id);
 
         Assert.Contains("the member on worker", unknown.Note);
         Assert.True(result is { Outcome: JobCommandOutcome.Requested, UnconfirmedMembers: ["worker"] });
@@ -191,7 +191,7 @@ public sealed class JobCommandTests : PostponedJobTestBase
         await WhenAsync(tool, started.First(), job => job.State == JobState.Retrying);
 
         other.Pause();
-        var result = await tool.Flood.CancelJobAsync(started.First());
+        var result = await tool.Jobs().CancelAsync(started.First());
         other.Resume();
 
         Assert.True(result is { Outcome: JobCommandOutcome.Applied, Status.State: JobState.Cancelled });
@@ -202,7 +202,7 @@ public sealed class JobCommandTests : PostponedJobTestBase
     {
         JobGroupStatus? job = null;
         await Eventually.HoldsAsync(
-            async () => (await node.Flood.GetJobStatusAsync(id)).Groups is [var first, ..] && holds(job = first),
+            async () => (await node.Jobs().GetStatusAsync(id)).Groups is [var first, ..] && holds(job = first),
             "the job has the expected state");
         return job!;
     }

@@ -7,7 +7,7 @@ namespace FloodActors.Together.Tests;
 public sealed class JobRecordSizeTests : InFolder
 {
     [Theory, InlineData(true), InlineData(false)]
-    public void Burst_of_long_errors_stays_within_the_size_limit_of_the_topic(bool isRequested)
+    public void Burst_of_long_errors_makes_only_small_records(bool isRequested)
     {
         var (text, hour) = (new string('\u044f', 1_000), TimeSpan.FromHours(1));
         var inner = new IOException($"first line\n{text}");
@@ -20,7 +20,7 @@ public sealed class JobRecordSizeTests : InFolder
 
         var records = node.Run(200).Records.OfType<AttemptsRecorded>().ToList();
         Assert.Equal(1_000, records.Sum(record => record.Attempts.Count));
-        Assert.All(records, record => Assert.InRange(SizeOf(record), 0, 256 << 10));
+        Assert.All(records, record => Assert.InRange(SizeOf(record), 0, 32 << 10));
         var attempt = records[0].Attempts[0];
         Assert.Equal(isRequested ? null : text[..300], attempt.Error);
         Assert.StartsWith(isRequested ? "outer ---> first line\n" : text[..500], attempt.Detail);

@@ -50,14 +50,16 @@ internal static class RetryingJobResponder
         GroupRunner runner, RetryingItem job, string key, RetryingQuestion question)
     {
         var (group, message) = (runner.Definition, await runner.PeekAsync(job.Item).ConfigureAwait(false));
-        if (!$"{group.Name}\n{job.Error}".Contains(question.Find, StringComparison.OrdinalIgnoreCase)
+        // The released list of retrying jobs keeps its errors, which omit the inner exceptions.
+        var error = question.IncludesRunning ? job.Detail ?? job.Error : job.Error;
+        if (!$"{group.Name}\n{error}".Contains(question.Find, StringComparison.OrdinalIgnoreCase)
             && (message is null || !MessageSearch.MatchesExceptOrigin(message, question.Find))) return null;
         // Half of the answer leaves room for Base64, the headers and the error.
         var maxBytes = question.Id is null ? ListedPayloadBytes : question.MaxBytes / 2;
         return new RetryingJob(
             key, group.Name, group.Topic!, job.Item.Id.ToString(), PresenceService.NameOf(runner.Flood), job.Attempts,
             job.IsPostponed, DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(job.NextTryUnixMs, 0, MaxUnixMs)),
-            job.Error,
+            error,
             message is not { Body: var body } ? null : new MessageExcerpt(
                 message.Kind, body[..Math.Min(body.Length, maxBytes)].ToArray(), body.Length,
                 message.Headers is { Count: > 0 } headers ? headers : null, message.Trace?.TraceId.ToString()))

@@ -12,6 +12,9 @@ namespace FloodActors.Together.Groups;
 internal sealed record RetryingItem(WorkItem Item, int Attempts, bool IsPostponed, string? Error, long NextTryUnixMs)
 {
     public bool IsRunning { get; init; }
+
+    /// <inheritdoc cref="AttemptHistory.LastDetail"/>
+    public string? Detail { get; init; }
 }
 
 /// <content>The answers to questions about single messages.</content>
@@ -35,7 +38,10 @@ internal sealed partial class GroupMemberStateMachine
                 && !_context.Cancellations.ContainsKey(id))
             {
                 var isPostponed = history is { State: AttemptState.Ended, Postponement: not null };
-                items.Add(new(item, history.Count, isPostponed, history.LastError, history.NextTryUnixMs));
+                items.Add(new(item, history.Count, isPostponed, history.LastError, history.NextTryUnixMs)
+                {
+                    Detail = history.LastDetail,
+                });
             }
         }
         return (items, isComplete ? _coordinator.Owned.Count() : 0);
@@ -47,7 +53,7 @@ internal sealed partial class GroupMemberStateMachine
         .. _calls.Running.DistinctBy(call => call.Item.Id).Select(call =>
             new RetryingItem(call.Item, call.Attempt, false, _attempts.Find(call.Item.Id)?.LastError, StartOf(call))
             {
-                IsRunning = true,
+                IsRunning = true, Detail = _attempts.Find(call.Item.Id)?.LastDetail,
             }),
     ];
 

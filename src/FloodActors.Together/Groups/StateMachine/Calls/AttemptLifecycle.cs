@@ -135,13 +135,14 @@ internal sealed class AttemptLifecycle(
 
         var hasSucceededSince = breaker.Successes > (history.SuccessesBefore ?? call.SuccessesAtStart);
         (history.SuccessesBefore, history.LastError) = (breaker.Successes, reason);
+        DeliveryAttemptTracker.Describe(history, DeadLetterReason.DescribeInLines(reason, result.Error));
         var delay = result.Outcome == HandlerCallOutcome.Postponed ? result.RetryAfterMs : DelayMs(history.Count);
         if (!context.Definition.IsSingleton)
         {
             // With unlimited attempts, the count does not matter. Only a requested or long delay is worth a record.
             if (call.IsRecorded || isFirstFailureHere || Policy.MaxAttempts is not null || isRequested
                 || delay > context.Timeouts.StallMs)
-                attempts.Publish(item.Id, history, delay, DeadLetterReason.DescribeInLines(reason, result.Error));
+                attempts.Publish(item.Id, history, delay, hasFailed: true);
             var mayBeOutage = result.Outcome is HandlerCallOutcome.Failed or HandlerCallOutcome.Postponed;
             // An automatic retry of a dead letter has a single attempt.
             var isOnlyAttempt = deadLetters.AutomaticRetryOf(item.Id) is not null;

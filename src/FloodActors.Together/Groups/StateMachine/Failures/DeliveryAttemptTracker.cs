@@ -31,6 +31,9 @@ internal sealed class AttemptHistory
     /// <summary>Why the last attempt on any member failed. Earlier releases do not record that.</summary>
     public string? LastError { get; set; }
 
+    /// <summary>The <see cref="AttemptRecord.Detail"/> of the last failure on any member.</summary>
+    public string? LastDetail { get; set; }
+
     /// <summary>When the latest delay ends on the wall clock. Only the operator's list uses this time.</summary>
     public long NextTryUnixMs { get; set; }
 
@@ -122,6 +125,7 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         history.InheritedRetryAt = remainingMs > 0 ? context.Now + remainingMs : null;
         history.NextTryUnixMs = nowUnixMs + (record.DelayMs > 0 ? remainingMs : 0);
         if (record.State == AttemptState.Failed) history.LastError = record.Error;
+        if (record.State == AttemptState.Failed || record.Detail is not null) history.LastDetail = record.Detail;
         NotePostponement(history, record with { Detail = null });
     }
 
@@ -137,8 +141,12 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);
     }
 
-    /// <summary>Records the state of an attempt, with the <see cref="AttemptRecord.Detail"/> of a failure.</summary>
-    public void Publish(MessageId id, AttemptHistory history, long delayMs = 0, string? detail = null)
+    /// <summary>Notes the text of a failure that the job's history and the list of jobs show.</summary>
+    public static void Describe(AttemptHistory history, string detail) =>
+        history.LastDetail = GroupMessageCodec.Truncate(detail, MaxRecordedDetailLength);
+
+    /// <summary>Records the state of an attempt, and the detail of one that has just failed.</summary>
+    public void Publish(MessageId id, AttemptHistory history, long delayMs = 0, bool hasFailed = false)
     {
         var record = new AttemptRecord(id, history.Count, history.State, history.Crashes)
         {
@@ -146,8 +154,8 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
             Error = history is { State: AttemptState.Failed, LastError: { } error }
                 ? GroupMessageCodec.Truncate(error, MaxRecordedErrorLength) : null,
         };
-        detail = detail is null ? null : GroupMessageCodec.Truncate(detail, MaxRecordedDetailLength);
-        context.Records.AddAttempt(detail == record.Error ? record : record with { Detail = detail });
+        var hasDetail = hasFailed && history.LastDetail != record.Error;
+        context.Records.AddAttempt(hasDetail ? record with { Detail = history.LastDetail } : record);
         NotePostponement(history, record);
     }
 

@@ -10,10 +10,10 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     public const int MaxBatch = 500;
 
     /// <summary>
-    /// A batch ends when its errors have this many characters. JSON can take six bytes for each, and the topic rejects
-    /// a record above 256 KiB for good.
+    /// A batch ends when its errors have this many characters. JSON can take six bytes for each, and a record is lost
+    /// if it exceeds the topic's limit of 256 KiB, or a peer's <c>max-message-size</c>.
     /// </summary>
-    private const int MaxErrorChars = 24_000;
+    private const int MaxErrorChars = 4_000;
 
     private readonly List<MessageId> _completed = [];
     private readonly List<MessageId> _contentIds = [];

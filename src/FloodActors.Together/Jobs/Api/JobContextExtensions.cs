@@ -1,0 +1,19 @@
+using FloodActors.Together.Groups;
+
+namespace FloodActors.Jobs;
+
+/// <summary>Tells a handler why its token has fired.</summary>
+public static class JobContextExtensions
+{
+    /// <summary>
+    /// Returns whether somebody has cancelled the job, so that it will never start again. The result is false if the
+    /// context's token has fired only for a timeout, a handover or a shutdown, and after the handler has ended.
+    /// </summary>
+    /// <param name="context">The context that the handler has received.</param>
+    /// <typeparam name="T">The type of the topic's values.</typeparam>
+    public static bool IsJobCancelled<T>(this MessageContext<T> context)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        return CancelledJobTokens.Contains(context.Cancellation);
+    }
+}
