@@ -71,7 +71,8 @@ internal static class FloodAskExtensions
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var answer = actor.Ask<T>(question, Timeout.InfiniteTimeSpan, waiting.Token);
-        if (await Task.WhenAny(answer, flood.Completion).ConfigureAwait(false) == answer)
+        // The completion comes first, because the actor can still answer for a moment after the flood has ended.
+        if (await Task.WhenAny(flood.Completion, answer).ConfigureAwait(false) == answer)
             return await answer.ConfigureAwait(false);
         await waiting.CancelAsync().ConfigureAwait(false);
         throw new ObjectDisposedException(flood.Name, (await flood.Completion.ConfigureAwait(false)).Reason);
