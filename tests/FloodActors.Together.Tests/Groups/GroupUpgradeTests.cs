@@ -115,7 +115,8 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
         old.Start(new ProcessStartInfo("dotnet", [program, old.Name, Folder, web.Address, "0"]));
         old.Send("stop-publishing");
         await old.WhenJoinedAsync();
-        await Eventually.HoldsAsync(async () => await web.Flood.GetGroupsAsync() is [_], "the group is known");
+        await Eventually.HoldsAsync(
+            async () => await web.Flood.GetGroupsAsync() is [{ Members: [_] }], "the member is reachable");
         await web.Flood.PauseGroupAsync("billing");
         var id = await web.Orders.PublishAsync(new Order(OrdersPerProcess, "Ann"));
 
