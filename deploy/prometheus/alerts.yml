@@ -217,7 +217,9 @@ groups:
           description: "The stores keep the backlog only within flood.store.keep-unhandled and flood.store.keep-bytes.
             End the pause in the dashboard, or with `flood resume`."
       - alert: FloodGroupDeadLetters
+        # The dead letters of a recurring job need no attention once a later run has succeeded.
         expr: max by (job, flood_name, flood_group, flood_topic) (flood_group_dead_letters) > 0
+          unless max by (job, flood_name, flood_group, flood_topic) (flood_recurring_failing) == 0
         for: 5m
         labels:
           severity: warning

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using FloodActors.Hosting;
 using FloodActors.Hosting.Jobs;
+using FloodActors.Hosting.Recurring;
 using FloodActors.Together.Jobs;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -102,14 +103,16 @@ public static class FloodJobHosting
     }
 
     /// <summary>
-    /// Registers the <see cref="IFloodJobs"/> of the flood with this service key, which is null for the default. The
-    /// service is transient, so that it knows its caller's scope and can still be injected into a singleton.
+    /// Registers the job services of the flood with this service key, which is null for the default.
+    /// <see cref="IFloodJobs"/> is transient, so that it knows its caller's scope and still suits a singleton.
     /// </summary>
     internal static IServiceCollection AddJobService(this IServiceCollection services, string? key)
     {
         services.TryAddSingleton<PublishFilterRunner>();
         services.TryAddSingleton<JobCatalog>();
         services.TryAddKeyedTransient<IFloodJobs>(key, (scope, _) => new FloodJobs(scope, key ?? Flood.DefaultName));
+        services.TryAddKeyedSingleton<IFloodRecurringJobs>(
+            key, (root, _) => new FloodRecurringJobs(root, key ?? Flood.DefaultName));
         return services;
     }
 

@@ -1,6 +1,7 @@
 using System.Diagnostics.CodeAnalysis;
 using FloodActors.Hosting.Jobs;
 using FloodActors.Hosting.Recurring;
+using FloodActors.Jobs;
 using FloodActors.Together.Recurring;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.DependencyInjection.Extensions;
@@ -20,13 +21,14 @@ public static class FloodRecurringJobHosting
     /// </summary>
     /// <remarks>
     /// Runs do not overlap. Of the occurrences that come due during a run, a pause or an outage, only the latest runs.
-    /// A failed run is retried for an hour, or until the next occurrence if that is sooner.
+    /// By default a failed run is attempted 21 times, with delays that add up to an hour, or until the next occurrence
+    /// if that is sooner. <see cref="IFloodRecurringJobs"/> lists, triggers and reschedules the jobs.
     /// </remarks>
     /// <param name="services">The services. They must include a flood with a store.</param>
     /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
     /// <param name="cron">
     /// Five fields, from the minute to the day of the week, or six that begin with the second, or a macro such as
-    /// <c>@daily</c>.
+    /// <c>@daily</c>. With <c>@manual</c>, the job runs only when it is triggered.
     /// </param>
     /// <param name="options">The time zone and other options; null for UTC and the defaults.</param>
     /// <param name="flood">The name of the flood.</param>
@@ -43,7 +45,7 @@ public static class FloodRecurringJobHosting
         options ??= new RecurringJobOptions();
         var publisher = new OccurrencePublisher(name, flood, JobSchedule.Parse(name, cron, options));
         var topic = RecurringJobStore.TopicOf(name);
-        services.TryAddScoped<THandler>();
+        services.AddJobService(flood == Flood.DefaultName ? null : flood).TryAddScoped<THandler>();
         return services.AddSingleton(publisher).AddRegistration(new(typeof(THandler), topic, flood, name, StartAsync)
         {
             Kind = HandlerKind.RecurringJob, Description = $"The recurring job '{name}'",
@@ -53,12 +55,13 @@ public static class FloodRecurringJobHosting
         {
             node.ThrowIfSequenceIds($"The recurring job '{name}'");
             var (startedAt, logger) = (node.ScheduleTime, provider.GetRequiredService<ILogger<JobOccurrence>>());
+            var runs = publisher.Runs = new JobRunRecorder(node, name, logger);
             var handler = new OccurrenceHandler(
-                node, name, publisher.Schedule, typeof(THandler),
+                node, name, publisher.Schedule, options, runs, typeof(THandler),
                 HandlerPipeline.Create<THandler, JobOccurrence>(provider, flood, name, name));
             Task<GroupConsumer>? joining = null;
             var stopMember = await ConsumerGroupStarter.StartAsync(
-                cancellation => joining = handler.JoinAsync(options, cancellation), $"{topic}/{name}",
+                cancellation => joining = handler.JoinAsync(cancellation), $"{topic}/{name}",
                 provider.GetRequiredService<ILogger<GroupConsumer>>()).ConfigureAwait(false);
             var stopTask = await ConsumerGroupStarter.StartSingletonAsync(
                 JoinTaskAsync, topic, provider.GetRequiredService<ILogger<SingletonTask>>()).ConfigureAwait(false);
@@ -68,6 +71,7 @@ public static class FloodRecurringJobHosting
             async Task<SingletonTask> JoinTaskAsync(CancellationToken cancellation)
             {
                 var member = (await joining!.WaitAsync(cancellation).ConfigureAwait(false)).Runner;
+                await publisher.LogScheduleAsync(node, logger).ConfigureAwait(false);
                 return await node.RunSingletonAsync(
                     topic, run => publisher.RunAsync(member, startedAt, logger, run.Cancellation),
                     new SingletonOptions { Quorum = options.Quorum }, cancellation).ConfigureAwait(false);

@@ -23,6 +23,10 @@ await withNodes(180, async () => {
   await row(/^poller \*\/2 \* \* \* \* \* UTC .* succeeded .* on north/).waitFor();
   await row(/^export 0 0 29 2 \* Europe\/Berlin in \d+\sd .* never/).waitFor();
 
+  // An override stands beside the schedule in the code.
+  assert.ok((await fetch(new URL("/wipe/off", url), { method: "POST" })).ok);
+  await row(/^wipe @manual override UTC In the code: 0 3 29 2 \* \(UTC\) Overridden .+ manual only .*never/).waitFor();
+
   // A failed run needs attention until a run succeeds. Its error is text.
   await press(page, "Run export now");
   await answer(page, "Run export now?", "Run now");
@@ -46,10 +50,13 @@ await withNodes(180, async () => {
   assert.match(listing,
     /^export: 0 0 29 2 \* \(Europe\/Berlin\)\n {2}next .+ [+-]\d\d:\d\d\n {2}last .+ on north: failed\n {2}problem /);
   assert.match(listing, /^report: .+\n {2}paused +since .+\n {2}last +never$/m);
+  assert.match(listing,
+    /^wipe: @manual \(UTC\)\n {2}code +0 3 29 2 \* \(UTC\)\n {2}override @manual .+ since .+\n {2}next +only when/m);
   await assert.rejects(flood("trigger", "report"), { code: 1, stderr: /is paused\. Resume it first/ });
   await flood("trigger", "export");
   await row(/^export 0 0 .* succeeded /).waitFor();
   await page.locator("#recurring-badge:empty").waitFor({ state: "attached" });
+  await page.locator("#dead-letters-badge:empty").waitFor({ state: "attached" });
 
   // The runs are listed newest first, and each opens its history.
   await page.getByRole("link", { name: "All runs of export" }).click();

@@ -15,12 +15,14 @@ function readProblems() {
     readGroups().filter(group => group.pause).map(group => problem(groupUrl(group), group.name,
       [pauseText(group.pause), " ", unpausedText(group)], unpausedText(group) ? "bad" : "warn")),
     state.scheduleProblem && problem(urlOf("scheduled"), "Scheduled", state.scheduleProblem),
-    readTroubledJobs().map(job => problem(urlOf("recurring", { find: job.name }), job.name, job.problem)),
+    // The job's group also reports a problem of the schedule.
+    readTroubledJobs().filter(job => !readGroups().some(group => group.problems.some(one => one.endsWith(job.problem))))
+      .map(job => problem(urlOf("recurring", { find: job.name }), job.name, job.problem)),
     state.undecodable.map(one =>
       problem(undecodableUrl(one.map), one.map, `This node cannot decode ${count(one.count, "value")}.`)),
     readSubscriptions().filter(blockageOf)
       .map(one => problem(urlOf("groups", { find: one.subscriber }), one.subscriber, blockageOf(one))),
-    readQueues().map(queue => problem(queue.url, queue.name, count(queue.size, "dead letter"))),
+    readTroubledQueues().map(queue => problem(queue.url, queue.name, count(queue.size, "dead letter"))),
   ].flat(2).filter(Boolean);
 }
 
@@ -71,7 +73,7 @@ function groupSummary(groups) {
 function showSummary() {
   const peers = readPeers(), peersThatAre = health => peers.filter(peer => peer.health === health).length;
   const disconnected = peersThatAre("disconnected"), lagging = peersThatAre("lagging");
-  const deadLetters = sum(readQueues(), queue => queue.size);
+  const deadLetters = sum(readTroubledQueues(), queue => queue.size);
   const unhealthy = readGroups().filter(group => !group.healthy).length;
   const blocked = readSubscriptions().filter(blockageOf).length;
   const paused = readGroups().filter(group => group.pause).length;

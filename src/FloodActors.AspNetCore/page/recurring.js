@@ -6,6 +6,10 @@ const resultTones = { succeeded: "good", running: "good", failed: "bad", interru
 /** Returns the jobs that have failed or have missed a run. */
 const readTroubledJobs = () => troubledJobPoller.read("api/recurring?problems=true")?.jobs ?? [];
 
+/** Returns the dead-letter queues that need attention. That of a recurring job does not after a later success. */
+const readTroubledQueues = () => readQueues().filter(queue => queue.selector.topic !== "flood-recurring." + queue.name
+  || !groupOfQueue(queue)?.members.length || readTroubledJobs().some(job => job.name === queue.name));
+
 function showRecurring() {
   const { job } = route.parameters;
   byId("recurring").querySelector("input").hidden = Boolean(job);
@@ -22,7 +26,7 @@ function recurringListView() {
     key: job.name,
     cells: [
       [link(groupUrl(job), h("b", {}, job.name)), h("div", { class: "bad" }, errorText(job.problem)), removalHint(job)],
-      [h("code", {}, job.cron), h("div", { class: "soft" }, job.timeZone)], nextRunText(job), lastRunText(job),
+      scheduleText(job), nextRunText(job), lastRunText(job),
       job.instances > 0 && [triggerButton(job), pauseButton(job, { size: "small" })],
     ],
   }));
@@ -58,8 +62,21 @@ const runErrorOf = ({ state, note, deadLetterReason, failures }) =>
 const removalHint = ({ name, topic, instances }) => instances === 0 && h("div", { class: "soft" },
   "If the job has been removed: ", h("code", {}, `flood delete-group ${name} --topic ${topic}`));
 
+function scheduleText({ registered, override, changePending }) {
+  const { cron, timeZone } = override ?? registered, remark = (...text) => h("div", { class: "soft" }, ...text);
+  return [
+    h("code", {}, cron), override && [" ", badge("soft", "override")], remark(timeZone),
+    override && remark("In the code: ", h("code", {}, registered.cron), ` (${registered.timeZone})`),
+    override && remark("Overridden " + moment(override.since)),
+    changePending && h("div", { class: "warn" }, "No instance has applied the latest change yet."),
+    override?.unsupportedMembers.length > 0 && h("div", { class: "warn" },
+      `An earlier release ignores the override on ${override.unsupportedMembers.join(", ")}.`),
+  ];
+}
+
 const nextRunText = ({ instances, pause, nextRun }) => instances === 0 ? badge("soft", "no instance")
   : pause ? [badge("warn", "paused"), h("div", { class: "soft" }, pausePeriod(pause))]
+  : !nextRun ? badge("soft", "manual only")
   : [dueText(nextRun), h("div", { class: "soft" }, moment(nextRun))];
 
 const lastRunText = ({ name, lastRun: run }) => !run ? toned("soft", "never") : [

@@ -48,17 +48,28 @@ internal static class RecurringJobVerbs
 
     private static IEnumerable<string> LinesOfJob(JsonElement job)
     {
-        yield return $"{Text(job, "name")}: {Text(job, "cron")} ({Text(job, "timeZone")})";
+        yield return $"{Text(job, "name")}: {ScheduleOf(job)}";
+        if (job.TryGetProperty("override", out var change))
+        {
+            yield return $"  code     {ScheduleOf(job.GetProperty("registered"))}";
+            yield return $"  override {ScheduleOf(change)}, since {ZonedTime(change, "since")}";
+            foreach (var node in change.GetProperty("unsupportedMembers").EnumerateArray())
+                yield return $"  warning  {node} runs an earlier release, which ignores the override";
+        }
+        if (job.TryGetProperty("changePending", out _))
+            yield return "  pending  no instance has applied the latest change of the schedule yet";
         yield return job.GetProperty("instances").GetInt32() == 0
             ? "  next     none, because no running instance has the job. If it has been removed: "
                 + $"flood delete-group {Text(job, "name")} --topic {Text(job, "topic")}"
             : GroupsCommand.PauseOf(job) is { } pause ? $"  paused   {pause}"
-            : $"  next     {ZonedTime(job, "nextRun")}";
+            : $"  next     {ZonedTime(job, "nextRun") ?? "only when it is triggered"}";
         yield return job.TryGetProperty("lastRun", out var run)
             ? $"  last     {ZonedTime(run, "startedAt")} on {Text(run, "node")}: {Text(run, "result")}"
             : "  last     never";
         if (OptionalText(job, "problem") is { } problem) yield return $"  problem  {problem}";
     }
+
+    private static string ScheduleOf(JsonElement value) => $"{Text(value, "cron")} ({Text(value, "timeZone")})";
 
     private static IEnumerable<string> LinesOfRuns(JsonElement page)
     {

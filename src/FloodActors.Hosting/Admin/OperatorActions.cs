@@ -1,4 +1,5 @@
 using System.Text.Json;
+using FloodActors.Hosting.Recurring;
 using FloodActors.Jobs;
 
 namespace FloodActors.Hosting.Admin;
@@ -41,8 +42,12 @@ internal static class OperatorActions
         }
         if (action == Trigger)
         {
-            var dueAt = await RecurringJobView.TriggerAsync(flood, Required("job")).ConfigureAwait(false);
-            return new(json => json.WriteString("dueAt", AdminJson.Time(dueAt)));
+            var run = await RecurringJobCommands.TriggerAsync(flood, Required("job"), default).ConfigureAwait(false);
+            return new(json =>
+            {
+                json.WriteString("dueAt", AdminJson.Time(run.DueAt));
+                json.WriteString("id", run.Id.ToString());
+            });
         }
         if (action is CancelJob or RetryJob)
         {

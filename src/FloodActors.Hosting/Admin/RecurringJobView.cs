@@ -4,7 +4,7 @@ using FloodActors.Together.Recurring;
 
 namespace FloodActors.Hosting.Admin;
 
-/// <summary>Lists the flood's recurring jobs by name, and runs one at an operator's request.</summary>
+/// <summary>Lists the flood's recurring jobs by name.</summary>
 internal static class RecurringJobView
 {
     public static async Task<Action<Utf8JsonWriter>> ReadAsync(
@@ -22,39 +22,33 @@ internal static class RecurringJobView
         };
     }
 
-    /// <summary>Publishes an extra occurrence, and returns its time. It refuses one that would have to wait.</summary>
-    /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
-    /// <exception cref="InvalidOperationException">The job cannot run now.</exception>
-    public static async Task<DateTimeOffset> TriggerAsync(Flood flood, string name)
-    {
-        var job = await FindAsync(flood, name, CancellationToken.None).ConfigureAwait(false);
-        var refusal = !job.HasInstances ? "has no running instance"
-            : job.Group.Pause is not null ? "is paused. Resume it first"
-            : job.Group.Lag > 0 ? "has a run that is in progress or awaits a retry. 'flood jobs' shows it"
-            : null;
-        if (refusal is not null) throw new InvalidOperationException($"The recurring job '{name}' {refusal}.");
-        await new JobOccurrence(name, job.Now).PublishAsync(flood, CancellationToken.None).ConfigureAwait(false);
-        return job.Now;
-    }
-
-    /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
-    public static async Task<RecurringJobStatus> FindAsync(Flood flood, string name, CancellationToken cancellation) =>
-        (await RecurringJobStatus.ListAsync(flood, cancellation).ConfigureAwait(false))
-            .Find(one => one.Group.Name == name) ?? throw new KeyNotFoundException(
-                $"This node knows no recurring job '{TerminalSanitizer.Of(name)}'. 'flood recurring' lists the jobs.");
-
     private static RecurringJobJson Describe(RecurringJobStatus job) => new(
         job.Group.Name, job.Group.Topic!, job.Schedule.Cron, job.Schedule.TimeZone, job.Group.Members.Count,
-        AdminJson.Time(job.Schedule.Next)!,
+        AdminJson.Time(job.NextRun),
         job.LastRun is { } run
-            ? new(AdminJson.Time(run.DueAt)!, AdminJson.Time(run.StartedAt)!, run.Node, job.Result!, run.Error) : null,
+            ? new(
+                AdminJson.Time(run.DueAt)!, AdminJson.Time(run.StartedAt)!, run.Node, job.Result!, run.Error,
+                run.Id?.ToString())
+            : null,
         job.Group.Pause is { } pause ? new(AdminJson.Time(pause.Since), AdminJson.Time(pause.Until)) : null,
-        job.Problem);
+        job.Problem, new(job.Registered.Cron, job.Registered.TimeZone),
+        job.Override is { Schedule: { } schedule, Since: var since }
+            ? new(schedule.Cron, schedule.TimeZone, AdminJson.Time(since)!, job.UnsupportedMembers) : null,
+        job.IsChangePending);
 }
 
 internal sealed record RecurringJobJson(
-    string Name, string Topic, string Cron, string TimeZone, int Instances, string NextRun,
+    string Name, string Topic, string Cron, string TimeZone, int Instances, string? NextRun,
     [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JobRunJson? LastRun,
-    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PauseJson? Pause, string? Problem);
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] PauseJson? Pause, string? Problem,
+    JobScheduleJson Registered,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)] JobOverrideJson? Override,
+    [property: JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)] bool ChangePending);
 
-internal sealed record JobRunJson(string DueAt, string StartedAt, string Node, string Result, string? Error);
+internal sealed record JobRunJson(
+    string DueAt, string StartedAt, string Node, string Result, string? Error, string? Id);
+
+internal sealed record JobScheduleJson(string Cron, string TimeZone);
+
+internal sealed record JobOverrideJson(
+    string Cron, string TimeZone, string Since, IReadOnlyList<string> UnsupportedMembers);

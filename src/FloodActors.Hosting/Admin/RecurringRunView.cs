@@ -17,7 +17,7 @@ internal static class RecurringRunView
     {
         var name = query["job"] ?? throw new ArgumentException("\"job\" is missing. Pass a recurring job's name.");
         var (limit, cursor) = (query.Limit, query.Number("cursor"));
-        await RecurringJobView.FindAsync(flood, name, cancellation).ConfigureAwait(false);
+        await RecurringJobStatus.FindAsync(flood, name, cancellation).ConfigureAwait(false);
         var reader = flood.CreateLogReader(includesCatchUpWindow: true);
         var (first, end) = await reader.GetBoundsAsync(cancellation).ConfigureAwait(false);
         var range = new LogRangeQuery(first, Math.Min(end, cursor ?? end))

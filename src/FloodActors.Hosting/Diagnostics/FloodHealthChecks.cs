@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Discovery;
+using FloodActors.Together.Groups;
 using FloodActors.Together.Recurring;
 using FloodActors.Together.Scheduling;
 using Microsoft.Extensions.DependencyInjection;
@@ -161,9 +162,10 @@ internal static class FloodHealthChecks
     {
         foreach (var subscriber in await flood.SubscribersAsync().WaitAsync(QueryTimeout).ConfigureAwait(false))
         {
-            // What a removed recurring job has left is no problem of this node.
+            // What a removed recurring job has left is no problem of this node, and neither is an outage that is over.
             if (subscriber.Topic == RecurringJobStore.TopicOf(subscriber.Name)
-                && !flood.GetLocalGroups().Any(group => group.Topic == subscriber.Topic)) continue;
+                && GroupRegistry.Find(flood, GroupDefinition.IdOf(subscriber.Topic, subscriber.Name))
+                    is null or { JobStatus.IsFailing: false }) continue;
             if (subscriber.SetAside > 0)
                 return $"the durable subscription '{subscriber.Name}' has {subscriber.SetAside} dead-lettered "
                     + $"messages; list them with: flood dead-letters {subscriber.Name}"

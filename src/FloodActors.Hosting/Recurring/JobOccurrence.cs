@@ -7,8 +7,8 @@ namespace FloodActors.Hosting;
 /// <summary>The message that the handler of a recurring job receives.</summary>
 /// <param name="Job">The name of the job.</param>
 /// <param name="DueAt">
-/// The time of the occurrence, in UTC. It is the same for every attempt, however late. If an operator has started the
-/// run, it is the time of that request.
+/// The time of the occurrence, in UTC. It is the same for every attempt, however late. If the run was triggered, it is
+/// the time of that request.
 /// </param>
 public sealed record JobOccurrence(
     [property: JsonPropertyName("job")] string Job, [property: JsonPropertyName("dueAt")] DateTimeOffset DueAt)
@@ -37,16 +37,17 @@ public sealed record JobOccurrence(
     /// <summary>Publishes the occurrence, unless the node has it. Waits for a disk, and briefly for a copy.</summary>
     /// <exception cref="FloodRejectedException">The node has rejected the message.</exception>
     /// <exception cref="FloodDurabilityException">This node's store has not confirmed the message.</exception>
-    internal async Task PublishAsync(Flood flood, CancellationToken cancellation)
+    internal async Task<MessageId> PublishAsync(Flood flood, CancellationToken cancellation)
     {
         var topic = TopicOf(flood, Job);
         var until = flood.Settings.StorePath.Length == 0 ? (Saved?)null
             : await flood.Invoke(node => node.DueMessageDurability).ConfigureAwait(false);
         var result = await AppendAsync(until).ConfigureAwait(false);
-        if (until is null || result.IsOnDisk || result.PeerDisks > 0) return;
+        if (until is null || result.IsOnDisk || result.PeerDisks > 0) return result.Id;
         // The short wait is meant for a peer. A slow local disk gets the usual timeout.
         result = await AppendAsync(Saved.OnDisk).ConfigureAwait(false);
         FloodDurabilityException.ThrowIfNotReached(result, Saved.OnDisk, topic.Name);
+        return result.Id;
 
         Task<Appended> AppendAsync(Saved? level) =>
             topic.AppendAsync(this, new AppendOptions { Idempotent = true, Until = level }, cancellation).OrThrow();

@@ -1,12 +1,12 @@
-using Cronos;
 using FloodActors.Together.Groups;
+using FloodActors.Together.Recurring;
 
 namespace FloodActors.Hosting.Recurring;
 
 /// <summary>One step of a job's schedule.</summary>
 /// <param name="Schedule">The value to store, after the occurrence has been published.</param>
 /// <param name="Occurrence">The occurrence to publish, if any.</param>
-/// <param name="Warning">Says which occurrences get no run, as the end of a sentence about the job.</param>
+/// <param name="Warning">Says which occurrences are late or get no run, as the end of a sentence about the job.</param>
 internal sealed record ScheduleStep(JobScheduleDto Schedule, DateTimeOffset? Occurrence = null, string? Warning = null);
 
 /// <summary>Decides which occurrences of a recurring job are published. It has no clock, and does no IO.</summary>
@@ -15,65 +15,86 @@ internal sealed class JobSchedule
     /// <summary>A stored occurrence that is further in the future stems from a wrong clock.</summary>
     private static readonly TimeSpan MaxClockDifference = TimeSpan.FromHours(1);
 
-    private readonly string _cron;
-    private readonly CronExpression _expression;
-    private readonly TimeZoneInfo _zone;
+    private readonly string _job;
+    private readonly ZonedCronExpression _registered;
     private readonly TimeSpan? _maxDelay;
+    private readonly JobOverrideDto? _override;
 
-    private JobSchedule(string cron, CronExpression expression, TimeZoneInfo zone, TimeSpan? maxDelay) =>
-        (_cron, _expression, _zone, _maxDelay) = (cron, expression, zone, maxDelay);
+    private JobSchedule(string job, ZonedCronExpression registered, TimeSpan? maxDelay, JobOverrideDto? change)
+    {
+        (_job, _registered, _maxDelay, _override) = (job, registered, maxDelay, change);
+        Expression = change?.Schedule is { } other
+            ? ZonedCronExpression.Parse(job, other.Cron, other.TimeZone) : registered;
+    }
+
+    /// <summary>The expression that applies: the override's if there is one, and otherwise the code's.</summary>
+    public ZonedCronExpression Expression { get; }
+
+    /// <summary>The expression and zone in the code.</summary>
+    public JobDefinitionDto Registered => _registered.Definition;
+
+    public bool IsOverridden => _override?.Schedule is not null;
 
     /// <exception cref="ArgumentException">The expression or the time zone is invalid.</exception>
-    public static JobSchedule Parse(string job, string? cron, RecurringJobOptions options)
+    public static JobSchedule Parse(string job, string? cron, RecurringJobOptions options) =>
+        new(job, ZonedCronExpression.Parse(job, cron, options.TimeZone, nameof(options)), options.MaxDelay, null);
+
+    /// <summary>Returns the schedule under the job's stored override.</summary>
+    /// <exception cref="ArgumentException">This instance cannot use the override, as it lacks the zone.</exception>
+    public JobSchedule With(JobOverrideDto? change) =>
+        change == _override ? this : new(_job, _registered, _maxDelay, change);
+
+    /// <summary>Returns null instead of throwing. The job's task reports an override that it cannot use.</summary>
+    public JobSchedule? TryWith(JobOverrideDto? change)
     {
-        var fields = (cron ?? "").Split((char[]?)null, StringSplitOptions.RemoveEmptyEntries);
-        var text = string.Join(' ', fields);
         try
         {
-            var expression = CronExpression.Parse(
-                text, fields.Length > 5 ? CronFormat.IncludeSeconds : CronFormat.Standard);
-            return expression.GetNextOccurrence(DateTime.UnixEpoch) is null
-                ? throw new FormatException("No date matches it.")
-                : new JobSchedule(text, expression, FindZone(job, options), options.MaxDelay);
+            return With(change);
         }
-        catch (Exception e) when (e is FormatException or MissingSeedException || text.Length == 0)
+        catch (ArgumentException)
         {
-            throw new ArgumentException(
-                $"The recurring job '{job}' has the invalid cron expression '{text}'. "
-                + (text.Length == 0 ? "It is empty." : e.Message)
-                + " Give the minute, hour, day of the month, month and day of the week, as in '30 2 * * MON-FRI'. An "
-                + "optional first field is the second.", nameof(cron), e);
+            return null;
         }
     }
 
-    public DateTimeOffset NextAfter(DateTimeOffset time) =>
-        _expression.GetNextOccurrence(time, _zone)?.ToUniversalTime() ?? DateTimeOffset.MaxValue;
+    public DateTimeOffset NextAfter(DateTimeOffset time) => Expression.NextAfter(time);
 
-    /// <summary>
-    /// Returns the step that makes a stored schedule this instance's, or null if it already is. A new or changed
-    /// definition counts from the start of its instance, and never goes back before what another one has published.
-    /// </summary>
+    /// <summary>Returns when the occurrence that follows a run is due, and so ends the run's retries.</summary>
+    public DateTimeOffset SuccessorOf(DateTimeOffset dueAt) => NextAfter(Max(dueAt, _override?.Since ?? dueAt));
+
+    /// <summary>Returns the step that makes a stored schedule this instance's, or null if it already is.</summary>
     public ScheduleStep? Adopt(JobScheduleDto? stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
-        var start = startedAt < now ? startedAt : now;
-        if (stored is null) return new(StartAfter(start));
+        if (stored is null) return new(StartAfter(Min(startedAt, now)));
         if (stored.Last - now > MaxClockDifference)
             return new(
                 StartAfter(now),
                 Warning: $"has reached {stored.Last:u}, which is in the future. It continues from now, and "
                     + "may repeat a run. Check the clocks of its instances");
-        if ((stored.Cron, stored.TimeZone) == (_cron, _zone.Id))
-            // The instances may have different zone data.
-            return NextAfter(stored.Last) is var next && next == stored.Next ? null : new(stored with { Next = next });
-        return new(
-            StartAfter(stored.Last > start ? stored.Last : start),
-            Warning: stored.Next > now ? null
-                : $"has a new schedule, and omits what the previous one has had due since {stored.Next:u}");
+        // A changed schedule never goes back before what another one has published.
+        if (FindChange(stored, startedAt, now) is { } changedAt)
+            return new(
+                StartAfter(Max(stored.Last, Min(changedAt, now))),
+                Warning: stored.Next > now ? null
+                    : $"has a new schedule, and omits what the previous one has had due since {stored.Next:u}");
+        // The next occurrence is computed again, because the instances may have different zone data.
+        var current = StartAfter(stored.Last) with
+        {
+            OwedSince = stored.OwedSince,
+            WaitsForClock = stored.Last - now > RecurringJobStatus.Grace && NextAfter(now) < stored.Last,
+        };
+        return current == stored ? null : new(current);
     }
 
     /// <summary>Returns the step for a schedule that is due. Only the latest due occurrence runs.</summary>
-    public ScheduleStep Advance(JobScheduleDto stored, JobRunDto? lastRun, DateTimeOffset now)
+    /// <param name="stored">The stored schedule.</param>
+    /// <param name="lastRun">The job's latest attempt.</param>
+    /// <param name="now">The current time.</param>
+    /// <param name="delayedUntil">The time up to which the occurrence counts as delayed; null for none.</param>
+    public ScheduleStep Advance(
+        JobScheduleDto stored, JobRunDto? lastRun, DateTimeOffset now, DateTimeOffset? delayedUntil = null)
     {
+        const string Causes = "it was still running, was paused, or had no working instance";
         var due = FindLatest(stored.Next, now);
         var schedule = StartAfter(due) with { OwedSince = stored.FirstOwed(lastRun) };
         // A predecessor has published the occurrence, and has died before it could say so.
@@ -82,21 +103,30 @@ internal sealed class JobSchedule
             return new(
                 schedule, Warning: $"skips what was due up to {due:u}, because that is longer ago than its MaxDelay");
         return new(
-            schedule, due, due == stored.Next ? null
-                : $"runs once for its occurrences from {stored.Next:u} to {due:u}, because it was still running, was "
-                    + "paused, or had no working instance");
+            schedule, due,
+            due != stored.Next ? $"runs once for its occurrences from {stored.Next:u} to {due:u}, because {Causes}"
+            : delayedUntil - due > RecurringJobStatus.Grace
+                ? $"runs now for its occurrence at {due:u}, because {Causes}. Set MaxDelay to skip a run this late"
+            : null);
     }
 
-    private static TimeZoneInfo FindZone(string job, RecurringJobOptions options)
+    private static DateTimeOffset Min(DateTimeOffset first, DateTimeOffset second) => first < second ? first : second;
+
+    private static DateTimeOffset Max(DateTimeOffset first, DateTimeOffset second) => first > second ? first : second;
+
+    /// <summary>
+    /// Returns the time from which this schedule counts, or null if it continues the stored one. An override counts
+    /// from its call, and a change of the code from the start of its instance.
+    /// </summary>
+    private DateTimeOffset? FindChange(JobScheduleDto stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
-        if (TimeZoneInfo.TryFindSystemTimeZoneById(options.TimeZone, out var zone)) return zone;
-        var advice = TimeZoneInfo.GetSystemTimeZones().Count > 1
-            ? "Use a name from the IANA database, such as 'Europe/Berlin'."
-                + (OperatingSystem.IsWindows() ? " On Windows, such names need InvariantGlobalization to be off." : "")
-            : "The system has no time zone data. Install the package tzdata, or use a container image that has it, "
-                + "such as mcr.microsoft.com/dotnet/aspnet:10.0, or a chiseled or Alpine tag that ends in -extra.";
-        throw new ArgumentException(
-            $"The recurring job '{job}' has the unknown time zone '{options.TimeZone}'. {advice}", nameof(options));
+        // The expressions may be equal, because a job can be turned off and on again while it has no instance.
+        if (_override is { Since: var since } && since != stored.OverriddenAt && since > stored.Last)
+            return IsOverridden || (stored.Registered ?? stored.Definition) == Registered
+                ? since : Max(since, startedAt);
+        if (stored.Definition == Expression.Definition) return null;
+        // This instance may have been running for days beside the one that had the job turned off.
+        return stored.Definition.IsManual ? Max(startedAt, now - RecurringJobStatus.Grace) : startedAt;
     }
 
     /// <summary>
@@ -114,5 +144,9 @@ internal sealed class JobSchedule
         return due;
     }
 
-    private JobScheduleDto StartAfter(DateTimeOffset time) => new(_cron, _zone.Id, time, NextAfter(time));
+    private JobScheduleDto StartAfter(DateTimeOffset time) =>
+        new(Expression.Definition.Cron, Expression.Definition.TimeZone, time, NextAfter(time))
+        {
+            Registered = IsOverridden ? Registered : null, OverriddenAt = _override?.Since,
+        };
 }

@@ -20,39 +20,47 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
 
     public JobSchedule Schedule => schedule;
 
+    /// <summary>Records the runs on this instance. Null until the host has started the job.</summary>
+    public JobRunRecorder? Runs { get; set; }
+
     /// <summary>Returns true if the task has work, and then wakes it, because a test's clock jumps.</summary>
     public async Task<bool> WakeIfDueAsync(Flood flood)
     {
-        var (stored, _) = await new RecurringJobStore(flood, name).ReadAsync().ConfigureAwait(false);
-        if (stored?.Next > flood.ScheduleTime && schedule.Adopt(stored, default, flood.ScheduleTime) is null)
-            return false;
+        if (Runs is { } runs) await runs.Updated.ConfigureAwait(false);
+        var (stored, _, change) = await new RecurringJobStore(flood, name).ReadAsync().ConfigureAwait(false);
+        var now = flood.ScheduleTime;
+        if (stored?.Next > now && schedule.With(change).Adopt(stored, default, now) is null) return false;
         _wakeUps.Writer.TryWrite(true);
         var topic = RecurringJobStore.TopicOf(name);
         return flood.GetLocalGroups().Where(group => (group.Topic ?? group.Name) == topic).All(IsReady);
     }
 
+    /// <summary>Logs the schedule that applies when this instance has joined the job.</summary>
+    public async Task LogScheduleAsync(Flood flood, ILogger logger)
+    {
+        var (_, _, change) = await new RecurringJobStore(flood, name).ReadAsync().ConfigureAwait(false);
+        if (schedule.TryWith(change) is { } current) LogSchedule(current, flood.ScheduleTime, logger);
+    }
+
     /// <param name="member">This instance's member of the job's group.</param>
     /// <param name="startedAt">When this instance started.</param>
-    /// <param name="logger">Gets the warnings about occurrences that have no run.</param>
+    /// <param name="logger">Gets the warnings about occurrences that are late or have no run.</param>
     /// <param name="cancellation">Fires when the task must stop on this instance.</param>
     public async Task RunAsync(
         GroupRunner member, DateTimeOffset startedAt, ILogger logger, CancellationToken cancellation)
     {
         var (flood, store) = (member.Flood, new RecurringJobStore(member.Flood, name));
+        var blockedUntil = startedAt;
         using var timer = new Timer(_ => _wakeUps.Writer.TryWrite(true));
         try
         {
             while (!cancellation.IsCancellationRequested)
             {
-                var (stored, _) = await store.ReadAsync().ConfigureAwait(false);
-                var step = schedule.Adopt(stored, startedAt, flood.ScheduleTime);
-                if (step is null && stored!.Next <= flood.ScheduleTime
-                    && IsReady(await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false)))
-                {
-                    // The last run's result precedes its completion, so it is read after the status.
-                    var (_, lastRun) = await store.ReadAsync().ConfigureAwait(false);
-                    step = schedule.Advance(stored, lastRun, flood.ScheduleTime);
-                }
+                var (stored, _, change) = await store.ReadAsync().ConfigureAwait(false);
+                var current = schedule.With(change);
+                var step = current.Adopt(stored, startedAt, flood.ScheduleTime);
+                if (step is null && stored!.Next <= flood.ScheduleTime)
+                    step = await AdvanceAsync(current, stored).ConfigureAwait(false);
                 if (step is null)
                 {
                     var wait = stored!.Next - flood.ScheduleTime;
@@ -63,6 +71,8 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
                     continue;
                 }
                 if (step.Warning is { } warning) LogOmission(logger, name, warning);
+                if (stored is not null && stored.OverriddenAt != step.Schedule.OverriddenAt)
+                    LogSchedule(current, flood.ScheduleTime, logger);
                 // If this process dies between the two writes, its successor publishes a message with the same id.
                 if (step.Occurrence is { } dueAt)
                     await new JobOccurrence(name, dueAt).PublishAsync(flood, cancellation).ConfigureAwait(false);
@@ -74,10 +84,38 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
             // The next instance continues from the stored schedule.
             await flood.Completion.WaitAsync(cancellation).ConfigureAwait(false);
         }
+
+        async Task<ScheduleStep?> AdvanceAsync(JobSchedule current, JobScheduleDto stored)
+        {
+            if (!IsReady(await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false)))
+            {
+                blockedUntil = flood.ScheduleTime;
+                return null;
+            }
+            // The last run's result precedes its completion, so it is read after the status.
+            var (_, lastRun, _) = await store.ReadAsync().ConfigureAwait(false);
+            var now = flood.ScheduleTime;
+            // A test's clock jumps past the due time, which is no delay.
+            return current.Advance(stored, lastRun, now, flood.TestClock is null ? now : blockedUntil);
+        }
     }
 
     private static bool IsReady(GroupStatus group) => group is { Lag: 0, Pause: null };
 
     [LoggerMessage(LogLevel.Warning, "The recurring job {Job} {Omission}")]
     private static partial void LogOmission(ILogger logger, string job, string omission);
+
+    [LoggerMessage(LogLevel.Information, "The recurring job {Job} has the schedule {Schedule}. {Runs}")]
+    private static partial void LogRuns(ILogger logger, string job, string schedule, string runs);
+
+    [LoggerMessage(LogLevel.Warning, "The cron expression '{Cron}' of the recurring job {Job} {Reading} {Runs}")]
+    private static partial void LogAmbiguity(ILogger logger, string cron, string job, string reading, string runs);
+
+    private void LogSchedule(JobSchedule current, DateTimeOffset now, ILogger logger)
+    {
+        var (definition, runs) = (current.Expression.Definition, current.Expression.DescribeRunsAfter(now));
+        var text = current.IsOverridden ? $"{definition}, which overrides {current.Registered}" : $"{definition}";
+        LogRuns(logger, name, text, runs);
+        if (current.Expression.Ambiguity is { } reading) LogAmbiguity(logger, definition.Cron, name, reading, runs);
+    }
 }

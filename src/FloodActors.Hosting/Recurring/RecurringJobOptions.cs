@@ -14,9 +14,28 @@ public sealed record RecurringJobOptions
     /// </summary>
     public TimeSpan? MaxDelay { get; init => field = OptionCheck.Positive(value); }
 
-    /// <summary>An attempt that takes longer is cancelled, and counts as failed. The default is one hour.</summary>
+    /// <summary>
+    /// An attempt that takes longer is cancelled, and counts as failed. The default is one hour. A run that always
+    /// times out is attempted <see cref="MaxAttempts"/> times, which takes 22 hours with the defaults.
+    /// </summary>
     public TimeSpan HandlerTimeout { get; init => field = OptionCheck.Positive(value, nameof(HandlerTimeout)); } =
         JobDefaults.HandlerTimeout;
+
+    /// <summary>
+    /// A run becomes a dead letter after this many attempts, or sooner if the next occurrence is due before its retry.
+    /// The default is 21. With null, only the next occurrence ends the retries.
+    /// </summary>
+    public int? MaxAttempts { get; init => field = OptionCheck.Positive(value); } = JobDefaults.MaxAttempts;
+
+    /// <summary>The delays between attempts. The default doubles from 1 second to 5 minutes.</summary>
+    public RetryBackoff Backoff { get; init => field = value ?? throw new ArgumentNullException(nameof(value)); } =
+        JobDefaults.Backoff;
+
+    /// <summary>
+    /// The job keeps this many dead letters, and a further one evicts the oldest with a warning. The default is 100,
+    /// because all groups of a flood share the room for 8,000 replicated dead letters.
+    /// </summary>
+    public int MaxDeadLetters { get; init => field = OptionCheck.Positive(value); } = 100;
 
     /// <inheritdoc cref="ConsumerOptions{T}.Quorum"/>
     public IReadOnlyCollection<string> Quorum

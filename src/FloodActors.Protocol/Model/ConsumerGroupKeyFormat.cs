@@ -66,6 +66,9 @@ internal static class ConsumerGroupKeyFormat
     /// <summary>The key of a recurring job's latest attempt.</summary>
     public static string JobRun(string hash) => $"r:{hash}:run";
 
+    /// <summary>The key of the schedule that replaces the one in a recurring job's code.</summary>
+    public static string JobOverride(string hash) => $"o:{hash}:override";
+
     public static bool IsJobSchedule(string key) => key.StartsWith("j:", StringComparison.Ordinal);
 
     public static bool IsCheckpoint(string key) => key.StartsWith("c:", StringComparison.Ordinal);

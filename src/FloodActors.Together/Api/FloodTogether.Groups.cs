@@ -151,9 +151,9 @@ public static partial class FloodTogether
     {
         ThrowIfPattern(topic);
         var definition = Define(topic.Flood, topic.Name, group, options.OrderingKeyVersion, options.Quorum);
+        var policy = handler.Extend(options.ToPolicy());
         return new GroupConsumer(
-            await GroupRunner.StartAsync(topic.Flood, definition, options.ToPolicy(), handler, cancellation)
-                .ConfigureAwait(false));
+            await GroupRunner.StartAsync(topic.Flood, definition, policy, handler, cancellation).ConfigureAwait(false));
     }
 
     private static void ThrowIfPattern<T>(FloodTopic<T> topic)

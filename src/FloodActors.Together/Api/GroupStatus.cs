@@ -95,6 +95,9 @@ public sealed record GroupMemberStatus(string Node)
     /// <summary>The member's running handler calls. For another node the figure can be a few seconds old.</summary>
     public int InFlight { get; init; }
 
+    /// <inheritdoc cref="Together.Presence.GroupMembershipDto.JobSchedule"/>
+    internal string? JobSchedule { get; init; }
+
     /// <summary>The member's successful calls since it started; 0 for a singleton task or an earlier release.</summary>
     internal long Handled { get; init; }
 

@@ -74,6 +74,15 @@ internal sealed record UnconfirmedMembers(
     public static UnconfirmedMembers None { get; } = new([], []);
 }
 
+/// <summary>Asks a member of a recurring job to reserve a triggered run.</summary>
+internal sealed record TriggerQuestion(
+    [property: JsonPropertyName("job")] string Job, [property: JsonPropertyName("dueAt")] DateTimeOffset DueAt);
+
+/// <summary>The answer to a <see cref="TriggerQuestion"/>.</summary>
+/// <param name="IsReserved">Whether the caller may publish the run; null if the node has no member of the job.</param>
+internal sealed record TriggerAnswer([property: JsonPropertyName("reserved")] bool? IsReserved = null);
+
+[JsonSerializable(typeof(TriggerQuestion)), JsonSerializable(typeof(TriggerAnswer))]
 [JsonSerializable(typeof(JobQuestion)), JsonSerializable(typeof(MemberJobReport[]))]
 [JsonSerializable(typeof(JobLookup)), JsonSerializable(typeof(JobState))]
 [JsonSourceGenerationOptions(

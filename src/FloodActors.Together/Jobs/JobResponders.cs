@@ -3,6 +3,7 @@ using System.Text.Json.Serialization.Metadata;
 using FloodActors.Jobs;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Presence;
+using FloodActors.Together.Recurring;
 using FloodActors.Together.ScatterGather;
 using FloodActors.Wire;
 
@@ -83,6 +84,9 @@ internal static class JobResponders
         Register(
             responders, StatusQuery, JobJsonContext.Default.JobQuestion, JobJsonContext.Default.JobLookup,
             question => LookUpAsync(flood, question));
+        Register(
+            responders, TriggerArbiter.Query, JobJsonContext.Default.TriggerQuestion,
+            JobJsonContext.Default.TriggerAnswer, question => TriggerArbiter.AnswerAsync(flood, question));
         (await PresenceService.OfAsync(flood).ConfigureAwait(false)).Describe(own => own with { ControlsJobs = true });
         return responders;
     }

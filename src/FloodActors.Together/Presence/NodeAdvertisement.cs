@@ -111,6 +111,13 @@ internal readonly record struct GroupMembershipDto(
     [JsonPropertyName("pausedSince")]
     public long? PausedSince { get; init; }
 
+    /// <summary>
+    /// The expression and zone in the member's code, if the group is a recurring job. Null for a member of an earlier
+    /// release, which knows no overrides.
+    /// </summary>
+    [JsonPropertyName("jobSchedule")]
+    public string? JobSchedule { get; init; }
+
     [JsonIgnore]
     public bool IsPaused => PausedSince is not (null or 0);
 }

@@ -11,7 +11,27 @@ internal sealed record RecurringJobStatus(
     GroupStatus Group, JobScheduleDto Schedule, JobRunDto? LastRun, DateTimeOffset Now)
 {
     /// <summary>A failover or a restart can delay a run by up to this time, which is no problem.</summary>
-    private static readonly TimeSpan Grace = TimeSpan.FromMinutes(1);
+    public static readonly TimeSpan Grace = TimeSpan.FromMinutes(1);
+
+    /// <summary>The latest change of the job's override; null if there has been none.</summary>
+    public JobOverrideDto? Override { get; init; }
+
+    /// <summary>The schedule in the code of the instance that runs the job's task, or that ran it last.</summary>
+    public JobDefinitionDto Registered => Schedule.Registered ?? Schedule.Definition;
+
+    /// <summary>Whether the job's task has yet to apply the override, or the return to the code's schedule.</summary>
+    public bool IsChangePending => Override?.Schedule is { } wanted
+        ? Schedule.Definition != wanted : Schedule.Registered is not null;
+
+    /// <summary>The nodes whose members ignore the job's override, because they run an earlier release.</summary>
+    public IReadOnlyList<string> UnsupportedMembers => Override?.Schedule is null ? []
+        : [.. Group.Members.Where(one => one is { IsSelf: false, JobSchedule: null }).Select(one => one.Node)];
+
+    /// <summary>The next occurrence; null if the job runs only when it is triggered.</summary>
+    public DateTimeOffset? NextRun => Schedule.Definition.IsManual ? null : Schedule.Next;
+
+    /// <summary>Whether an attempt has failed, and no run has succeeded or been cancelled since.</summary>
+    public bool IsFailing => LastRun?.Error is not null;
 
     /// <summary>Whether an instance has the job. A removed job looks like one whose instances are down.</summary>
     public bool HasInstances => Group.Members.Count > 0;
@@ -34,27 +54,38 @@ internal sealed record RecurringJobStatus(
 
     /// <summary>What needs an operator, as a sentence; otherwise null.</summary>
     public string? Problem =>
-        HasInstances && LastRun?.Error is { } error
-            ? UntrustedTextSanitizer.EscapeMessage($"The job has failed: {error}")
-        : Overdue > Grace ? $"No run has succeeded for the occurrence at {Schedule.FirstOwed(LastRun):u}, or since."
-        : null;
+        HasInstances && UnescapedProblem is { } problem ? UntrustedTextSanitizer.EscapeMessage(problem) : null;
 
     private bool IsBusy => Group.Lag > 0;
 
-    /// <summary>Returns the flood's recurring jobs.</summary>
-    public static async Task<List<RecurringJobStatus>> ListAsync(Flood flood, CancellationToken cancellation)
+    private string? UnescapedProblem => IsFailing ? $"The job has failed: {LastRun!.Error}"
+        : Overdue > Grace ? $"No run has succeeded for the occurrence at {Schedule.FirstOwed(LastRun):u}, or since."
+        : ScheduleProblems.FindWrongClock(Schedule)
+            ?? ScheduleProblems.FindDisagreement(Group.Members.Select(one => (one.Application, one.JobSchedule)));
+
+    /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
+    public static async Task<RecurringJobStatus> FindAsync(Flood flood, string name, CancellationToken cancellation) =>
+        (await ListAsync(flood, cancellation, name).ConfigureAwait(false)).FirstOrDefault()
+            ?? throw new KeyNotFoundException(UntrustedTextSanitizer.EscapeMessage(
+                $"This node knows no recurring job '{name}'. 'flood recurring' lists the jobs."));
+
+    /// <summary>Returns the flood's recurring jobs, or only the one with the given name.</summary>
+    public static async Task<List<RecurringJobStatus>> ListAsync(
+        Flood flood, CancellationToken cancellation, string? only = null)
     {
         var jobs = new List<RecurringJobStatus>();
         IReadOnlyList<GroupStatus>? groups = null;
         foreach (var name in await RecurringJobStore.ListAsync(flood).WaitAsync(cancellation).ConfigureAwait(false))
         {
+            if (name != (only ?? name)) continue;
             groups ??= await flood.GetGroupsAsync(cancellation).ConfigureAwait(false);
             var topic = RecurringJobStore.TopicOf(name);
             var group = groups.FirstOrDefault(one => one.Name == name && one.Topic == topic)
                 ?? new GroupStatus(name, topic) { State = GroupState.NoMembers };
             var values = await new RecurringJobStore(flood, name).ReadAsync().WaitAsync(cancellation)
                 .ConfigureAwait(false);
-            if (values is ({ } schedule, var run)) jobs.Add(new(group, schedule, run, flood.ScheduleTime));
+            if (values is ({ } schedule, var run, var change))
+                jobs.Add(new(group, schedule, run, flood.ScheduleTime) { Override = change });
         }
         return jobs;
     }

@@ -3,13 +3,19 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Recurring;
 
 /// <summary>
-/// Reads and writes the two keyed values of a recurring job. They have no TTL, because a job may run once a year.
+/// Reads and writes the keyed values of a recurring job. They have no TTL, because a job may run once a year.
 /// </summary>
 internal sealed class RecurringJobStore(Flood flood, string job)
 {
     private const string Prefix = "flood-recurring.";
 
     private readonly string _hash = ConsumerGroupKeyFormat.Hash(TopicOf(job), job);
+
+    private string[] Keys => field ??=
+    [
+        ConsumerGroupKeyFormat.JobSchedule(_hash), ConsumerGroupKeyFormat.JobRun(_hash),
+        ConsumerGroupKeyFormat.JobOverride(_hash),
+    ];
 
     /// <summary>Returns the topic of a job's occurrences, which also names the task that publishes them.</summary>
     public static string TopicOf(string job) => Prefix + job;
@@ -20,13 +26,12 @@ internal sealed class RecurringJobStore(Flood flood, string job)
             .Where(value => ConsumerGroupKeyFormat.IsJobSchedule(value.Key!))
             .Select(value => Parse(value)?.Group).OfType<string>();
 
-    public async Task<(JobScheduleDto? Schedule, JobRunDto? LastRun)> ReadAsync()
+    public async Task<(JobScheduleDto? Schedule, JobRunDto? LastRun, JobOverrideDto? Override)> ReadAsync()
     {
-        var (schedule, run) = await flood.Invoke(node => (
-            node.State.Keys.LatestOf(GroupMessageDto.Topic, ConsumerGroupKeyFormat.JobSchedule(_hash)),
-            node.State.Keys.LatestOf(GroupMessageDto.Topic, ConsumerGroupKeyFormat.JobRun(_hash))))
+        var values = await flood
+            .Invoke(node => Array.ConvertAll(Keys, key => node.State.Keys.LatestOf(GroupMessageDto.Topic, key)))
             .ConfigureAwait(false);
-        return (Parse(schedule)?.JobSchedule, Parse(run)?.JobRun);
+        return (Parse(values[0])?.JobSchedule, Parse(values[1])?.JobRun, Parse(values[2])?.JobOverride);
     }
 
     public Task WriteAsync(JobScheduleDto schedule) =>
@@ -35,14 +40,18 @@ internal sealed class RecurringJobStore(Flood flood, string job)
     public Task WriteAsync(JobRunDto run) =>
         WriteAsync(ConsumerGroupKeyFormat.JobRun(_hash), new GroupValueDto(job) { JobRun = run });
 
+    /// <inheritdoc cref="OperatorValueWriter.WriteAsync"/>
+    public Task WriteAsync(JobOverrideDto change) => OperatorValueWriter.WriteAsync(
+        flood, ConsumerGroupKeyFormat.JobOverride(_hash),
+        new GroupValueDto(job) { Topic = TopicOf(job), JobOverride = change }, lifetime: null,
+        $"The schedule of '{job}' is changed");
+
     /// <summary>Removes the job's values, and those that its task has left. Returns false if there are none.</summary>
     public async Task<bool> DeleteAsync()
     {
         var task = ConsumerGroupKeyFormat.Hash(null, TopicOf(job));
         var keys = (await GroupValueDto.ReadAllAsync(flood).ConfigureAwait(false)).Select(value => value.Key!)
-            .Where(key => ConsumerGroupKeyFormat.HashIn(key) == task
-                || key == ConsumerGroupKeyFormat.JobSchedule(_hash) || key == ConsumerGroupKeyFormat.JobRun(_hash))
-            .ToList();
+            .Where(key => ConsumerGroupKeyFormat.HashIn(key) == task || Keys.Contains(key)).ToList();
         foreach (var key in keys) await GroupValueDto.TopicOf(flood).RemoveAsync(key).OrThrow().ConfigureAwait(false);
         return keys.Count > 0;
     }

@@ -18,6 +18,9 @@ internal sealed class IsolationSetup(TimeProvider? clock, HashSet<string> floods
     /// </summary>
     public TimeProvider? Clock { get; } = clock == TimeProvider.System ? null : clock;
 
+    /// <summary>Keeps the configured store, so that the library's tests can restart a node with a fake clock.</summary>
+    public bool KeepsStore { get; init; }
+
     public static IsolationSetup? Of(ActorSystem system) => system.Settings.Setup.Get<IsolationSetup>().Value;
 
     public static bool IsIn(ActorSystem system) => Of(system) is not null;
@@ -28,7 +31,7 @@ internal sealed class IsolationSetup(TimeProvider? clock, HashSet<string> floods
         EscapingLogger.For(system, typeof(Flood)).Info(
             "Flood '{Flood}' is isolated: it dials no peers, and discards its messages when it stops", name);
         settings = settings with { Peers = [], Seeds = [] };
-        if (settings.StorePath.Length == 0 && !floodsThatNeedStores.Contains(name)) return settings;
+        if (KeepsStore || (settings.StorePath.Length == 0 && !floodsThatNeedStores.Contains(name))) return settings;
         var folder = Directory.CreateTempSubdirectory("flood-isolated-");
         system.RegisterOnTermination(() => folder.Delete(recursive: true));
         return settings with { StorePath = Path.Combine(folder.FullName, "flood.db") };

@@ -38,6 +38,9 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
     [JsonPropertyName("jobRun")]
     public JobRunDto? JobRun { get; init; }
 
+    [JsonPropertyName("jobOverride")]
+    public JobOverrideDto? JobOverride { get; init; }
+
     public static FloodTopic<GroupValueDto> TopicOf(Flood flood) =>
         flood.Topic(GroupMessageDto.Topic, GroupMessageJsonContext.Default.GroupValueDto);
 
@@ -76,7 +79,8 @@ internal sealed record GroupValueDto([property: JsonPropertyName("group")] strin
             value.Pause is null || key == ConsumerGroupKeyFormat.Pause(hash), "the key does not match the pause");
         GroupMessageCodec.Require(
             (value.JobSchedule is null || key == ConsumerGroupKeyFormat.JobSchedule(hash))
-                && (value.JobRun is null || key == ConsumerGroupKeyFormat.JobRun(hash)),
+                && (value.JobRun is null || key == ConsumerGroupKeyFormat.JobRun(hash))
+                && (value.JobOverride is null || key == ConsumerGroupKeyFormat.JobOverride(hash)),
             "the key does not match the recurring job");
         return value;
     }

@@ -2,8 +2,28 @@ using System.Text.Json.Serialization;
 
 namespace FloodActors.Together.Groups;
 
+/// <summary>A cron expression and its time zone.</summary>
+internal sealed record JobDefinitionDto(
+    [property: JsonPropertyName("cron")] string Cron, [property: JsonPropertyName("timeZone")] string TimeZone)
+{
+    /// <summary>The expression of a job that runs only when it is triggered.</summary>
+    public const string Manual = "@manual";
+
+    [JsonIgnore]
+    public bool IsManual => Cron == Manual;
+
+    public override string ToString() => $"{Cron} ({TimeZone})";
+}
+
+/// <summary>The latest change of a recurring job's override. Any node may write it.</summary>
+/// <param name="Since">The time of the change, by the clock of the node that made it.</param>
+/// <param name="Schedule">Replaces the schedule in the code. Null once the job has returned to that schedule.</param>
+internal sealed record JobOverrideDto(
+    [property: JsonPropertyName("since")] DateTimeOffset Since,
+    [property: JsonPropertyName("schedule")] JobDefinitionDto? Schedule = null);
+
 /// <summary>The schedule of a recurring job, and how far it has got. Only the job's singleton task writes it.</summary>
-/// <param name="Cron">The cron expression of the instance that runs the task.</param>
+/// <param name="Cron">The cron expression that the task follows.</param>
 /// <param name="TimeZone">The expression's time zone.</param>
 /// <param name="Last">No occurrence up to this time is published again.</param>
 /// <param name="Next">The first occurrence after <paramref name="Last"/>, so that a reader needs no zone data.</param>
@@ -18,6 +38,21 @@ internal sealed record JobScheduleDto(
     /// </summary>
     [JsonPropertyName("owedSince")]
     public DateTimeOffset? OwedSince { get; init; }
+
+    /// <summary>The schedule in the code of the task's instance, while an override replaces it.</summary>
+    [JsonPropertyName("registered")]
+    public JobDefinitionDto? Registered { get; init; }
+
+    /// <summary>The <see cref="JobOverrideDto.Since"/> of the latest change that the task has applied.</summary>
+    [JsonPropertyName("overriddenAt")]
+    public DateTimeOffset? OverriddenAt { get; init; }
+
+    /// <summary>Whether the task omits occurrences, because its clock is behind <see cref="Last"/>.</summary>
+    [JsonPropertyName("waitsForClock"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
+    public bool WaitsForClock { get; init; }
+
+    [JsonIgnore]
+    public JobDefinitionDto Definition => new(Cron, TimeZone);
 
     /// <summary>Returns the first occurrence that no successful run has followed. It may be in the future.</summary>
     public DateTimeOffset FirstOwed(JobRunDto? run) => run?.Succeeded >= Last ? Next : OwedSince ?? Next;
@@ -40,6 +75,9 @@ internal sealed record JobRunDto(
     /// <summary>The two halves of the message's id, so that deleting the job can finish that message.</summary>
     [JsonPropertyName("message")]
     public IReadOnlyList<ulong>? Message { get; init; }
+
+    [JsonIgnore]
+    public MessageId? Id => Message is [var high, var low] ? new MessageId(high, low) : null;
 
     /// <summary>The job's latest error, until an attempt succeeds.</summary>
     [JsonPropertyName("error")]

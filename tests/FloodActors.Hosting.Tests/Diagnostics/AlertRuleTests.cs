@@ -141,6 +141,14 @@ public sealed class AlertRuleTests : InFolder
         ],
         alert, "mail");
 
+    [ToolFact("promtool")]
+    public Task Dead_letters_of_a_recurring_job_fire_only_while_it_fails() => AssertFires(
+        [
+            .. SeriesOf("FloodGroupDeadLetters", "shop"), new("flood_recurring_failing", Billing, Zero),
+            .. SeriesOf("FloodGroupDeadLetters", "mail"), new("flood_recurring_failing", Billing, One, "mail"),
+        ],
+        "FloodGroupDeadLetters", "mail");
+
     private static Series Pause(string job, string group, string values = "60x30", string flood = "flood") =>
         new("flood_group_paused_seconds", group, values, job, Replica: "c", flood);
 

@@ -58,6 +58,48 @@ public sealed class JobScheduleTests
     }
 
     [Fact]
+    public void Instance_that_has_run_beside_one_with_the_job_turned_off_counts_from_its_takeover()
+    {
+        var off = Start(Parse("@manual"), "01-01 00:00");
+
+        Assert.Equal(At("01-06 02:00"), Nightly.Adopt(off, At("01-01 00:00"), At("01-05 12:00"))!.Schedule.Next);
+        Assert.Equal(At("01-05 02:00"), Nightly.Adopt(off, At("01-01 00:00"), At("01-05 02:00:30"))!.Schedule.Next);
+    }
+
+    /// <summary>An earlier release stores its code's schedule, and drops the fields that it does not know.</summary>
+    [Theory, InlineData("0 9 * * *", "01-06 09:00"), InlineData(null, "01-04 02:00")]
+    public void Override_that_an_earlier_release_has_ignored_counts_from_the_upgrade(string? cron, string next)
+    {
+        var schedule = Nightly.With(new(At("01-01 00:00"), cron is null ? null : new(cron, "UTC")));
+
+        var step = schedule.Adopt(Start(Nightly, "01-03 02:00"), At("01-05 12:00"), At("01-05 12:00"))!;
+
+        Assert.Equal(At(next), step.Schedule.Next);
+    }
+
+    [Theory, InlineData(-48), InlineData(48)]
+    public void Override_from_a_wrong_clock_is_applied_once_and_causes_no_run_for_the_past(int hours)
+    {
+        var (now, stored) = (At("01-05 12:00"), Start(Nightly, "01-05 02:00"));
+        var schedule = Nightly.With(new(now.AddHours(hours), new("0 1 * * *", "UTC")));
+
+        stored = schedule.Adopt(stored, At("01-01 00:00"), now)!.Schedule;
+
+        Assert.Equal(At("01-06 01:00"), stored.Next);
+        Assert.Null(schedule.Adopt(stored, At("01-01 00:00"), now.AddSeconds(1)));
+    }
+
+    [Theory, InlineData("01-01 12:49:30", false), InlineData("01-01 12:48", true)]
+    public void Schedule_waits_for_the_clock_only_if_that_is_behind_by_over_a_minute(string now, bool waits)
+    {
+        var schedule = Parse("*/5 * * * * *");
+
+        var step = schedule.Adopt(Start(schedule, "01-01 12:50"), default, At(now));
+
+        Assert.Equal(waits, step?.Schedule.WaitsForClock == true);
+    }
+
+    [Fact]
     public void Occurrence_that_has_run_is_not_published_again()
     {
         var step = Nightly.Advance(Start(Nightly, "01-01 00:00"), Run("01-01 02:00"), At("01-01 02:01"));

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using System.Text.Json;
+using Akka.Hosting;
 using FloodActors.Hosting.Admin;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -17,7 +18,10 @@ public abstract class RecurringJobTest : InFolder, IAsyncLifetime
 
     protected string Topic => $"flood-recurring.{Name}";
 
-    private protected LogCollector Log { get; } = new();
+    private protected LogCollector Log { get; set; } = new();
+
+    /// <summary>The application of the hosts that start from now on; null for the test runner's.</summary>
+    protected string? Application { get; set; }
 
     protected ConcurrentQueue<MessageContext<JobOccurrence>> Calls { get; } = [];
 
@@ -42,10 +46,34 @@ public abstract class RecurringJobTest : InFolder, IAsyncLifetime
     protected Task TriggerAsync(IHost host) => OperatorActions.RunAsync(
         FloodOf(host), OperatorActions.Trigger, JsonSerializer.SerializeToUtf8Bytes(new { job = Name }));
 
-    protected async Task<IHost> StartAsync(Action<IServiceCollection>? register, params (string, string)[] settings)
+    /// <summary>Starts a host with a store on a port of its own. It registers the job unless cron is null.</summary>
+    protected Task<IHost> StartNodeAsync(
+        string name, string? peer, string? cron, RecurringJobOptions? options = null) => StartAsync(
+        cron is null ? null : services => services.AddFloodRecurringJob<Report>(Name, cron, options),
+        [
+            ("Store:Path", Path.Combine(Folder, $"{name}.db")), ("NodeName", name), ("Port", "0"),
+            ("PeerTimeout", "2m"),
+            .. peer is null ? [] : new[] { ("Peers:0", peer) },
+        ]);
+
+    /// <summary>Starts a host with a fake clock. It has the store of the test's previous such host.</summary>
+    protected Task<IHost> StartWithClockAsync(TimeProvider clock, string? cron, RecurringJobOptions? options) =>
+        StartAsync(
+            cron is null ? null : services => services.AddFloodRecurringJob<Report>(Name, cron, options),
+            akka => akka.AddSetup(new IsolationSetup(clock, []) { KeepsStore = true }),
+            [("Port", "0"), ("Store:Path", Path.Combine(Folder, "flood.db"))]);
+
+    protected Task<IHost> StartAsync(Action<IServiceCollection>? register, params (string, string)[] settings) =>
+        StartAsync(register, configureAkka: null, settings);
+
+    private async Task<IHost> StartAsync(
+        Action<IServiceCollection>? register, Action<AkkaConfigurationBuilder>? configureAkka,
+        (string, string)[] settings)
     {
         var builder = TestHostBuilder.Create(Log);
-        builder.Services.AddSingleton(this).AddFloodNode(TestHostHelpers.Configuration(settings));
+        builder.Environment.ApplicationName = Application ?? builder.Environment.ApplicationName;
+        builder.Services.AddSingleton(this)
+            .AddFloodNode(TestHostHelpers.Configuration(settings), configureAkka: configureAkka);
         builder.Services.AddHealthChecks();
         register?.Invoke(builder.Services);
         var host = builder.Build();
@@ -62,13 +90,15 @@ public abstract class RecurringJobTest : InFolder, IAsyncLifetime
     }
 
     /// <summary>Returns the job's <c>flood.recurring.overdue</c> on each instance that reports it.</summary>
-    protected List<long> MeasureOverdue()
+    protected List<long> MeasureOverdue() => Measure("flood.recurring.overdue");
+
+    protected List<long> Measure(string metric)
     {
         var values = new List<long>();
         using var meters = new MeterListener();
         meters.InstrumentPublished = (instrument, _) =>
         {
-            if (instrument.Name == "flood.recurring.overdue") meters.EnableMeasurementEvents(instrument);
+            if (instrument.Name == metric) meters.EnableMeasurementEvents(instrument);
         };
         meters.SetMeasurementEventCallback<long>((_, value, tags, _) =>
         {

@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using FloodActors.Compatibility;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
-using Microsoft.Extensions.Hosting;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -159,13 +158,4 @@ public sealed class ReplicatedRecurringJobTests : RecurringJobTest
         await Eventually.HoldsAsync(async () => await ResultAsync(second) == "succeeded", "the run is repeated");
         Assert.Equal([null], errors);
     }
-
-    private Task<IHost> StartNodeAsync(
-        string name, string? peer, string? cron, RecurringJobOptions? options = null) => StartAsync(
-        cron is null ? null : services => services.AddFloodRecurringJob<Report>(Name, cron, options),
-        [
-            ("Store:Path", Path.Combine(Folder, $"{name}.db")), ("NodeName", name), ("Port", "0"),
-            ("PeerTimeout", "2m"),
-            .. peer is null ? [] : new[] { ("Peers:0", peer) },
-        ]);
 }

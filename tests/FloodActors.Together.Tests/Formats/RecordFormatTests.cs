@@ -28,6 +28,8 @@ public sealed class RecordFormatTests
         ["job-questions"] = JobJsonContext.Default.JobQuestion,
         ["job-members"] = JobJsonContext.Default.MemberJobReportArray,
         ["job-status"] = JobJsonContext.Default.JobLookup,
+        ["trigger-questions"] = JobJsonContext.Default.TriggerQuestion,
+        ["trigger-answers"] = JobJsonContext.Default.TriggerAnswer,
     };
 
     public static TheoryData<string> Topics => [.. s_formats.Keys];

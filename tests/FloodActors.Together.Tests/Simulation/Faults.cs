@@ -132,6 +132,12 @@ public enum Faults : long
 
     /// <summary>Any node cancels jobs in any state, and ends the delays of others.</summary>
     JobCommands = 1L << 35,
+
+    /// <summary>
+    /// A configuration, not a fault: as in a recurring job, a message is superseded some time after it was published,
+    /// and the group keeps only a few dead letters.
+    /// </summary>
+    RecurringPolicy = 1L << 36,
 }
 
 /// <summary>A defect that the simulator injects between a member and its node, to prove that the checks find it.

@@ -27,6 +27,7 @@ internal sealed partial class GroupSimulation
             Fail($"{call} starts although {late.Name}, which worked last, is not back");
         foreach (var other in _running) CheckNoOverlap(call, other);
         if (call.Job is not { } job) return;
+        CheckSupersededJobIsNotRetried(call);
         if (MustKnowOfCancellation(call.Process, job)) Fail($"{call} starts although the job is cancelled");
         if (job.Calls.Find(earlier => earlier.HasSucceeded) is { } success) CheckRepeatIsExcused(call, success);
         if (!Has(Faults.Overflow) && !job.WasDeadLettered && job.Kind != SimHandlerBehavior.Unreadable
@@ -195,7 +196,7 @@ internal sealed partial class GroupSimulation
         foreach (var process in Members)
         {
             var listed = process.Member!.DeadLetterIds.ToHashSet();
-            if (_jobs.Values.FirstOrDefault(job => job is { HasEnded: false, MayBeLost: false }
+            if (_jobs.Values.FirstOrDefault(job => job is { HasEnded: false, MayBeLost: false, WasDiscarded: false }
                 && !listed.Contains(job.Id)) is { } lost)
                 Fail($"{lost} was neither handled nor is it dead-lettered on {process}");
         }

@@ -81,6 +81,7 @@ internal sealed partial class GroupSimulation
                 Fail($"{author} reports a success of {job} that it did not have");
             if (outcome.Kind == MessageOutcomeKind.Cancelled && !job.WasCancelled)
                 Fail($"{author} reports a cancellation of {job} that it did not make");
+            if (outcome.Kind == MessageOutcomeKind.Discarded && !IsRepaired) OnEvicted(author, job);
         }
     }
 

@@ -132,6 +132,7 @@ internal sealed partial class GroupSimulation
         RunUntil(HasDrained, "the group did not drain");
         if (Has(Faults.LenientRetries)) CheckOutageLeavesNoDeadLetters();
         CheckNothingIsLost();
+        CheckDeadLettersAreBounded();
         IsRepaired = true;
         foreach (var node in _nodes) node.IsBroken = false;
         RunUntil(RepairDeadLetters, "the dead letters were not cleared");
@@ -185,6 +186,7 @@ internal sealed partial class GroupSimulation
             HandlerTimeoutMs = Has(Faults.Hangs) ? HandlerTimeoutMs : Has(Faults.LongJobs) ? 4 * LongJobMs : null,
             Backoff = new RetryBackoff { Max = TimeSpan.FromSeconds(4) },
         };
+        if (Has(Faults.RecurringPolicy)) return WithRecurringRules(policy);
         if (Has(Faults.BadBatch)) return policy with { PauseAfterFailures = 6 };
         if (Has(Faults.LenientRetries))
             return policy with { MaxAttempts = Random.Next(1, 5), RetriesDeadLettersAfterSuccess = true };

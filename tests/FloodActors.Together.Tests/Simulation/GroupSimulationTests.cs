@@ -76,6 +76,8 @@ public sealed class GroupSimulationTests(ITestOutputHelper output)
         Faults.JobCommands | Faults.LenientRetries | Faults.Outages | Faults.Deployments,
         Faults.JobCommands | Failures | Handlers,
         Faults.JobCommands | Faults.Quorum | Faults.BusyMembers | Failures,
+        Faults.RecurringPolicy | Faults.Deployments | Faults.Hangs | Faults.Outages,
+        Faults.RecurringPolicy | Faults.JobCommands | Operations | Failures | Faults.Outages,
     ];
 
     [Theory]

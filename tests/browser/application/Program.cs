@@ -9,6 +9,7 @@ using Akka.Hosting;
 using FloodActors;
 using FloodActors.AspNetCore;
 using FloodActors.Hosting;
+using FloodActors.Jobs;
 using Microsoft.AspNetCore.Builder;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -58,5 +59,6 @@ WebApplication Build()
     if (hasJobs) Exports.AddTo(builder.Services);
     var web = builder.Build();
     web.MapFlood("/flood", options => options.MaxFollowers = store is null ? 1 : 8).AllowAnonymous();
+    if (hasRecurringJobs) web.MapPost("/wipe/off", (IFloodRecurringJobs jobs) => jobs.TurnOffAsync("wipe"));
     return web;
 }

@@ -10,7 +10,8 @@ internal sealed class RecurringJobs : IFloodHandler<JobOccurrence>
     public static void AddTo(IServiceCollection services) => services
         .AddFloodRecurringJob<RecurringJobs>("export", "0 0 29 2 *", new() { TimeZone = "Europe/Berlin" })
         .AddFloodRecurringJob<RecurringJobs>("report", "30 2 29 2 *")
-        .AddFloodRecurringJob<RecurringJobs>("poller", "*/2 * * * * *");
+        .AddFloodRecurringJob<RecurringJobs>("poller", "*/2 * * * * *")
+        .AddFloodRecurringJob<RecurringJobs>("wipe", "0 3 29 2 *");
 
     public Task HandleAsync(MessageContext<JobOccurrence> context) =>
         context.Value.Job == "export" && Interlocked.Increment(ref s_exports) == 1

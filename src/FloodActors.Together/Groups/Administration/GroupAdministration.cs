@@ -49,8 +49,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         var job = topic == RecurringJobStore.TopicOf(group) ? new RecurringJobStore(flood, group) : null;
         // A job that is added again must not resume the run that it had left unfinished.
         MessageId[] lastRun =
-            job is not null && await job.ReadAsync().ConfigureAwait(false) is (_, { Message: [var high, var low] })
-                ? [new(high, low)] : [];
+            job is not null && await job.ReadAsync().ConfigureAwait(false) is (_, { Id: { } id }, _) ? [id] : [];
         var wasJob = job is not null && await job.DeleteAsync().ConfigureAwait(false);
         if (state is { Checkpoints.Count: 0, DeadLetterIds.Count: 0, Pause: null }) return wasJob;
         var copies = await flood.IsGroupAsync(group, topic).ConfigureAwait(false)

@@ -1,4 +1,3 @@
-using FloodActors.Nodes;
 using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Groups;
@@ -11,7 +10,7 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
 {
     private const int MaxListedGroups = 20;
 
-    /// <summary>The longest wait for each of the initial sync, the stores and the members.</summary>
+    /// <summary>The longest wait for each of the initial sync and the members.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>True to pause the groups, and false to resume them.</summary>
@@ -90,22 +89,10 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
     /// <summary>
     /// Writes the pause's key. Resuming also writes a value, because a removal cannot wait for the stores.
     /// </summary>
-    private async Task WriteAsync(string hash, GroupValueDto value)
-    {
-        var hasStore = flood.Settings.StorePath.Length > 0;
-        var stores = await flood.Invoke(node => node.Expected.PeerStores.State).ConfigureAwait(false);
-        var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = StepTimeout };
-        var options = new AppendOptions
-        {
-            Key = ConsumerGroupKeyFormat.Pause(hash), Until = hasStore ? level : null,
-            Lifetime = Pauses ? Duration : GroupAdministration.CheckpointLifetime(flood.Settings),
-        };
-        var appended = await GroupValueDto.TopicOf(flood).AppendAsync(value, options).OrThrow().ConfigureAwait(false);
-        if (hasStore && appended is { IsOnDisk: false, PeerDisks: 0 })
-            throw new TimeoutException(
-                $"'{name}' is {(Pauses ? "paused" : "resumed")}, but a restart may undo that, because no store has "
-                + "confirmed the change. Check this node's store, and try again.");
-    }
+    private Task WriteAsync(string hash, GroupValueDto value) => OperatorValueWriter.WriteAsync(
+        flood, ConsumerGroupKeyFormat.Pause(hash), value,
+        Pauses ? Duration : GroupAdministration.CheckpointLifetime(flood.Settings),
+        $"'{name}' is {(Pauses ? "paused" : "resumed")}");
 
     /// <summary>Returns the reachable members when none is behind, or when the time is up.</summary>
     private async Task<List<(string Node, GroupMembershipDto Member)>> AwaitMembersAsync(

@@ -72,13 +72,14 @@ internal sealed class NonMemberGroupSnapshot(string? topic, string name, GroupPr
             from membership in node.Shares
             where membership.Name == Id
             orderby node.Name
-            select (Node: node.Name, node.Application, membership.IsPaused,
+            select (Node: node.Name, node.Application, membership.IsPaused, membership.JobSchedule,
                 Checkpoint: progress.Checkpoints.Find(one => one.Member == membership.Id)))
             .ToList();
         var live = advertised.Select(one => one.Checkpoint).OfType<CheckpointDto>().ToList();
         var members = advertised.ConvertAll(one => new GroupMemberStatus(one.Node)
         {
             Application = one.Application,
+            JobSchedule = one.JobSchedule,
             State = StateOf((GroupState?)one.Checkpoint?.State, one.IsPaused),
             Partitions = one.Checkpoint?.Partitions ?? 0,
             InFlight = one.Checkpoint?.InFlight ?? 0,

@@ -10,6 +10,9 @@ internal readonly record struct ReachableMember(Member Member, string Rule, bool
     /// <inheritdoc cref="FloodNode.Application"/>
     public string? Application { get; init; }
 
+    /// <inheritdoc cref="Presence.GroupMembershipDto.JobSchedule"/>
+    public string? JobSchedule { get; init; }
+
     /// <summary>
     /// Whether the member may have stopped long ago, because this node has no link to the process that advertised it.
     /// Stores keep advertisements, and after a restart their links can briefly form a path to a stopped node.

@@ -74,6 +74,10 @@ internal sealed class MemberValueReader(
         {
             gate.Enter(member => member.OnPause(GroupPause.Of(value.Pause)));
         }
+        else if (value.JobSchedule is { } schedule)
+        {
+            gate.Enter(member => member.OnJobSchedule(schedule));
+        }
         else if (value.Deleted is { } progress && !definition.IsSingleton)
         {
             var finished = MessageIdRangeSet.Decode(progress);
@@ -91,7 +95,10 @@ internal sealed class MemberValueReader(
         else if (value.DeadLetter is { } dead && !definition.IsSingleton)
         {
             var payload = MessageCopyStore.Import(flood, dead);
-            var letter = new ReplicatedDeadLetter(dead.Id, dead.SequenceId, dead.IsSuspected);
+            var letter = new ReplicatedDeadLetter(dead.Id, dead.SequenceId, dead.IsSuspected)
+            {
+                SinceUnixMs = dead.Since.ToUnixTimeMilliseconds(),
+            };
             gate.Enter(member => member.OnDeadLetterValue(letter, dead.Reason, dead.Attempts, payload));
         }
     }

@@ -55,7 +55,7 @@ internal sealed class GroupDriver(
         : own with { ListsRetrying = true, ControlsJobs = true, Shares = [.. WithoutSelf(own).Shares,
             new GroupMembershipDto(definition.Id, self.Id, rule, isActive)
             {
-                PausedSince = gate.Member.Pause?.Since.ToUnixTimeMilliseconds() ?? 0,
+                PausedSince = gate.Member.Pause?.Since.ToUnixTimeMilliseconds() ?? 0, JobSchedule = handler.JobSchedule,
             }] });
 
     public void WriteCheckpoint(byte[] finished, GroupStatus status)
@@ -100,12 +100,17 @@ internal sealed class GroupDriver(
 
     public void OnJobCancelled(MessageId id, object? payload) => handler.OnJobCancelled(id, (FloodMessage?)payload);
 
+    public void OnJobFailed(MessageId id, object? payload, string reason) =>
+        handler.OnJobFailed(id, (FloodMessage?)payload, reason);
+
     public void Report(GroupDiagnosticEvent report)
     {
         if (report.Kind == GroupDiagnosticEventKind.DeadLettered) telemetry.OnDeadLettered();
+        if (report.Kind == GroupDiagnosticEventKind.DeadLetterEvicted) telemetry.OnDeadLetterEvicted();
         if (report.RepeatsWarning) return;
         if (report.Kind is GroupDiagnosticEventKind.ProblemStarted or GroupDiagnosticEventKind.RelocationRefused
-            or GroupDiagnosticEventKind.TypesDiffer or GroupDiagnosticEventKind.Interrupted)
+            or GroupDiagnosticEventKind.TypesDiffer or GroupDiagnosticEventKind.Interrupted
+            or GroupDiagnosticEventKind.DeadLetterEvicted)
             log.Warning("{Text}", report.Text);
         else if (report.Kind == GroupDiagnosticEventKind.ProblemEnded) log.Info("Resolved: {Text}", report.Text);
         else if (report.Kind is GroupDiagnosticEventKind.Yielded or GroupDiagnosticEventKind.PauseChanged

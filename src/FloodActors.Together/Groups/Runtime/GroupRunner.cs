@@ -331,6 +331,7 @@ internal sealed class GroupRunner
                     members.Add(new(new Member(one.Id, node.Name), one.Rule, one.IsAtWork, one.IsPaused)
                     {
                         Application = node.Application, MayBeStale = !_presence.IsFromLinkedProcess(node),
+                        JobSchedule = one.JobSchedule,
                     });
                 }
             }

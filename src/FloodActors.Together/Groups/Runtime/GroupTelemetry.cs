@@ -23,6 +23,7 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
 
     private readonly long[] _calls = new long[Outcomes.Length];
     private long _deadLettered;
+    private long _evicted;
     private long _keyedValues;
 
     static GroupTelemetry()
@@ -39,7 +40,17 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
                 where job is not null
                 select new Measurement<long>((long)job.Overdue.TotalSeconds, runner.Telemetry._tags),
             "s", "The time since the first occurrence of a recurring job that no successful run has followed.");
+        Meter.CreateObservableGauge(
+            "flood.recurring.failing",
+            () => from runner in GroupRegistry.All
+                let job = runner.JobStatus
+                where job is not null
+                select new Measurement<long>(job.IsFailing ? 1 : 0, runner.Telemetry._tags),
+            "{job}", "1 from a failed attempt of a recurring job until a run succeeds or is cancelled; otherwise 0.");
         Counter("dead_lettered", "Messages that this member has dead-lettered.", member => member._deadLettered);
+        Counter(
+            "dead_letters_evicted", "Dead letters of a recurring job that this member has discarded for newer ones.",
+            member => member._evicted);
         Counter(
             "ignored_keyed_values",
             "Values that were appended to the group's topic with a key. A group does not handle them: publish without "
@@ -86,6 +97,8 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
     }
 
     public void OnDeadLettered() => Interlocked.Increment(ref _deadLettered);
+
+    public void OnDeadLetterEvicted() => Interlocked.Increment(ref _evicted);
 
     public void OnKeyedValue() => Interlocked.Increment(ref _keyedValues);
 

@@ -45,8 +45,9 @@ internal sealed partial class GroupMemberStateMachine
     /// <summary>
     /// Loads an entry from the dead-letter table in this node's store. Called at startup, before the log is read.
     /// </summary>
-    public void RestoreDeadLetterCopy(MessageId id, string reason, int attempts, long? position, ulong? keyHash) =>
-        _deadLetters.Restore(id, reason, attempts, position, keyHash);
+    public void RestoreDeadLetterCopy(
+        MessageId id, string reason, int attempts, long? position, ulong? keyHash, long? sinceUnixMs = null) =>
+        _deadLetters.Restore(id, reason, attempts, position, keyHash, sinceUnixMs);
 
     /// <summary>Receives the next message of the node's log, whatever its topic.</summary>
     public void OnLogEntry(in LogEntry entry)
@@ -154,6 +155,9 @@ internal sealed partial class GroupMemberStateMachine
             GroupDiagnosticEventKind.PauseChanged,
             pause is null ? "The pause has ended" : $"An operator has paused the work until {end}");
     }
+
+    /// <summary>Receives the stored schedule of a group that is a recurring job.</summary>
+    public void OnJobSchedule(JobScheduleDto schedule) => _status.JobSchedule = schedule;
 
     public void OnCheckpoint(
         ulong member, MessageId version, MessageIdRangeSet finished, long generation, MemberReport report)

@@ -1,4 +1,5 @@
 using FloodActors.Storage;
+using FloodActors.Together.Recurring;
 
 namespace FloodActors.Together.Groups;
 
@@ -29,6 +30,9 @@ internal sealed class GroupStatusReporter(
 
     public bool IsStopped { get; set; }
 
+    /// <summary>The stored schedule, if the group is a recurring job.</summary>
+    public JobScheduleDto? JobSchedule { get; set; }
+
     private HealthCheck[] Checks => field ??= CreateChecks(context.Timeouts.StallMs, context.Queues);
 
     private bool IsWorking => coordinator is { HasJoined: true, HasLeft: false };
@@ -44,6 +48,9 @@ internal sealed class GroupStatusReporter(
 
     private bool HasOtherRule => coordinator.View is { } view && view.Rule != context.Definition.Rule
         && detector.Reachable.Values.Any(one => one.Rule == view.Rule);
+
+    private string? ScheduleDisagreement => JobSchedule is null ? null : ScheduleProblems.FindDisagreement(
+        detector.Reachable.Values.Select(one => (one.Application, one.JobSchedule)));
 
     private bool HasFailedForLong => calls.FailingForMs >= context.Timeouts.StallMs;
 
@@ -122,6 +129,7 @@ internal sealed class GroupStatusReporter(
             {
                 IsSelf = isSelf,
                 Application = advertised.Application,
+                JobSchedule = advertised.JobSchedule,
                 State = isSelf ? state
                     : advertised.IsPaused ? GroupState.PausedByOperator
                     : view?.Contains(member.Id) == true ? GroupState.Active
@@ -208,6 +216,8 @@ internal sealed class GroupStatusReporter(
             () => "Messages wait for a member that also receives their type, but no such member takes work. Check "
                 + "that the updated instances start, and that they have the same OrderingKeyVersion and Quorum."),
         new(() => context.Types.Conflict is not null, 0, () => context.Types.Conflict!),
+        new(() => ScheduleDisagreement is not null, 0, () => ScheduleDisagreement!),
+        new(() => JobSchedule?.WaitsForClock == true, 0, () => ScheduleProblems.FindWrongClock(JobSchedule)!),
         new(() => intake.IsWindowExhausted && !context.IsPaused, 0,
             () => $"No further messages are read, because {queues.Count} messages wait behind blocked ordering "
                 + "keys or members."),

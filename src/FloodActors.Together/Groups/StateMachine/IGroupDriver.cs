@@ -94,6 +94,14 @@ internal interface IGroupDriver
     {
     }
 
+    /// <summary>
+    /// Called when this member abandons a call after its timeout, or dead-letters a message. The handler may not have
+    /// seen that failure. The payload is null unless it is in memory.
+    /// </summary>
+    void OnJobFailed(MessageId id, object? payload, string reason)
+    {
+    }
+
     void Report(GroupDiagnosticEvent report);
 }
 
@@ -114,7 +122,11 @@ internal sealed record DeadLetterWriteRequest(
 /// <param name="Id">The message.</param>
 /// <param name="SequenceId">The message's origin and number; equal to <paramref name="Id"/> if unknown.</param>
 /// <param name="IsSuspected">Whether an outage may be the cause, so that the message is retried automatically.</param>
-internal readonly record struct ReplicatedDeadLetter(MessageId Id, MessageId SequenceId, bool IsSuspected = false);
+internal readonly record struct ReplicatedDeadLetter(MessageId Id, MessageId SequenceId, bool IsSuspected = false)
+{
+    /// <summary>When the message was first dead-lettered. Only a received value has this time.</summary>
+    public long? SinceUnixMs { get; init; }
+}
 
 /// <summary>A failure or health change in a consumer group, which the driver logs or counts in a metric.</summary>
 internal sealed record GroupDiagnosticEvent(GroupDiagnosticEventKind Kind, string Text, Exception? Error = null)
@@ -127,6 +139,7 @@ internal enum GroupDiagnosticEventKind
 {
     AttemptFailed,
     DeadLettered,
+    DeadLetterEvicted,
     MessageLost,
     PauseChanged,
     ProblemStarted,

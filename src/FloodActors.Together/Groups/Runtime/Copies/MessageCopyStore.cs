@@ -91,7 +91,7 @@ internal sealed partial class MessageCopyStore(
             member.RestoreDeadLetterCopy(
                 message.Id, copy.StoredReason, copy.Attempts,
                 message.Position < SyntheticPositions ? message.Position : null,
-                handler.KeyHashOf(message, handler.RouteOf(message)));
+                handler.KeyHashOf(message, handler.RouteOf(message)), copy.Since.ToUnixTimeMilliseconds());
         }
     }
 

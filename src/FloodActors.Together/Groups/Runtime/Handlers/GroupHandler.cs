@@ -35,6 +35,12 @@ internal abstract class GroupHandler : IDisposable
     /// <inheritdoc cref="IGroupDriver.Types"/>
     public virtual TypeSet Types => TypeSet.Empty;
 
+    /// <inheritdoc cref="Presence.GroupMembershipDto.JobSchedule"/>
+    public virtual string? JobSchedule => null;
+
+    /// <summary>Adds the handler's own rules to the policy that the member's options describe.</summary>
+    public virtual DeliveryPolicy Extend(DeliveryPolicy policy) => policy;
+
     /// <summary>Called once, before the first message.</summary>
     public virtual void OnStarting(string group, ILoggingAdapter log)
     {
@@ -59,6 +65,11 @@ internal abstract class GroupHandler : IDisposable
     /// <param name="id">The message's id.</param>
     /// <param name="message">The message; null if it is not in memory.</param>
     public virtual void OnJobCancelled(MessageId id, FloodMessage? message)
+    {
+    }
+
+    /// <inheritdoc cref="IGroupDriver.OnJobFailed"/>
+    public virtual void OnJobFailed(MessageId id, FloodMessage? message, string reason)
     {
     }
 

@@ -111,8 +111,18 @@ internal sealed class AttemptLifecycle(
         if (result.Outcome == HandlerCallOutcome.Sibling) return OnSibling(item);
         if (result.Outcome == HandlerCallOutcome.StoreFailed || (call.IsCancelled && call.TimedOutAt is null))
             return OnInconclusive(call, result);
-        return result.CountsAsAttempt ? OnFailure(call, result) : OnPostponed(call, result.RetryAfterMs);
+        if (!result.CountsAsAttempt) return OnPostponed(call, result.RetryAfterMs);
+        if (call.IsAbandoned && !context.Definition.IsSingleton)
+            context.Driver.OnJobFailed(
+                item.Id, item.Payload, $"{ReasonOf(call, result)} It has ignored its cancellation token.");
+        // A superseded message ends like a rejected one. Its last failure therefore does not open the circuit.
+        return OnFailure(
+            call, IsSuperseded(call, result) ? result with { Outcome = HandlerCallOutcome.Rejected } : result);
     }
+
+    private bool IsSuperseded(MessageHandlerInvocation call, HandlerCallResult result) =>
+        Policy.TimeUntilSuperseded?.Invoke(call)?.TotalMilliseconds
+            <= (result.Outcome == HandlerCallOutcome.Postponed ? result.RetryAfterMs : DelayMs(call.Attempt));
 
     /// <summary>Spends an attempt, and then dead-letters the message or delays its next attempt.</summary>
     private long? OnFailure(MessageHandlerInvocation call, HandlerCallResult result)
@@ -278,6 +288,7 @@ internal sealed class AttemptLifecycle(
     public bool TryDeadLetter(
         WorkItem item, string reason, int count, Exception? error, bool mayBeOutage, long? durationMs = null)
     {
+        if (!item.IsDeadLetterRetry && Policy.KeptDeadLetters is { } kept) Evict(kept);
         if (deadLetters.IsFull && !item.IsDeadLetterRetry) return false;
         _deadLetteredSinceSuccess++;
         var retry = deadLetters.AutomaticRetryOf(item.Id);
@@ -291,6 +302,19 @@ internal sealed class AttemptLifecycle(
         outcomes.DeadLetter(
             item.Id, DeadLetterReason.Encode(reason, error), Math.Max(count, 1), isSuspected, durationMs);
         return true;
+    }
+
+    /// <summary>Discards the oldest dead letters, so that the queue has room for one more.</summary>
+    private void Evict(int kept)
+    {
+        foreach (var id in deadLetters.FindOldestBeyond(kept - 1))
+        {
+            context.Report(
+                GroupDiagnosticEventKind.DeadLetterEvicted,
+                $"The dead letter {id} is discarded, because the job keeps only its newest {kept}. Raise "
+                + "MaxDeadLetters to keep more");
+            outcomes.Complete(id, id, new(MessageOutcomeKind.Discarded));
+        }
     }
 
     private void Suspect(WorkItem item, string storedReason, int count)

@@ -20,6 +20,18 @@ internal sealed record DeliveryPolicy
 
     public RetryBackoff Backoff { get; init; } = RetryBackoff.Default;
 
+    /// <summary>
+    /// Returns the time until a later message supersedes that of a failed call, as the next occurrence of a recurring
+    /// job does. The message is dead-lettered unless its retry is due sooner. Null means that none supersedes it.
+    /// </summary>
+    public Func<MessageHandlerInvocation, TimeSpan?>? TimeUntilSuperseded { get; init; }
+
+    /// <summary>
+    /// The number of dead letters that the group keeps; a new one evicts the oldest. If this is null, no dead letter is
+    /// evicted, and failing messages block their ordering keys once the queue is full.
+    /// </summary>
+    public int? KeptDeadLetters { get; init; }
+
     public long? HandlerTimeoutMs { get; init; }
 
     /// <summary>

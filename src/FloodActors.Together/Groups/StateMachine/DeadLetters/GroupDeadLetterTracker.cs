@@ -30,8 +30,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     /// <summary>The number of dead-lettered messages that have a copy in this node's store.</summary>
     public int Count { get; private set; }
 
-    public bool IsFull =>
-        _entries.Count >= context.Timeouts.MaxDeadLetters && DeadCount >= context.Timeouts.MaxDeadLetters;
+    /// <summary>Whether no further message can be dead-lettered. A queue that evicts is never full.</summary>
+    public bool IsFull => context.Policy.KeptDeadLetters is null
+        && _entries.Count >= context.Timeouts.MaxDeadLetters && DeadCount >= context.Timeouts.MaxDeadLetters;
 
     /// <summary>
     /// The number of dead-lettered messages that are still not replicated after a refusal and another attempt. An
@@ -67,12 +68,23 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     public bool HasCopyOf(MessageId id) => _entries.TryGetValue(id, out var entry) && entry.HasCopy;
 
     /// <summary>
+    /// Returns the oldest dead letters, so that the given number remain. It spares those that are about to be retried.
+    /// </summary>
+    public List<MessageId> FindOldestBeyond(int count) => DeadCount <= count ? [] :
+    [
+        .. _entries.Values.Where(entry => entry.IsDead).OrderBy(entry => (entry.SinceUnixMs, entry.Position))
+            .Take(DeadCount - count).Select(entry => entry.Id).Where(id => !_requestsByMessage.ContainsKey(id)),
+    ];
+
+    /// <summary>
     /// Loads an entry from the node's local dead-letter table. The entry may be a message that is still being retried,
     /// or a dead letter that an older release never replicated.
     /// </summary>
-    public void Restore(MessageId id, string reason, int attempts, long? position, ulong? keyHash)
+    public void Restore(
+        MessageId id, string reason, int attempts, long? position, ulong? keyHash, long? sinceUnixMs = null)
     {
         var entry = GetOrAdd(id);
+        entry.SinceUnixMs = sinceUnixMs ?? entry.SinceUnixMs;
         (entry.Reason, entry.Attempts, entry.Position, entry.KeyHash) = (reason, attempts, position, keyHash);
         (entry.HasCopy, entry.IsCopyCurrent, entry.NeedsClassification) = (true, true, true);
     }
@@ -125,6 +137,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
             return;
         }
         var entry = GetOrAdd(id);
+        entry.SinceUnixMs = value.SinceUnixMs ?? entry.SinceUnixMs;
         // Only an up-to-date replicated value decides whether the dead letter is retried automatically. A value that
         // counts fewer attempts than this member knows was written before the latest failure.
         if (!entry.IsValueStale && attempts >= entry.Attempts)
@@ -241,7 +254,7 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     private TrackedDeadLetter GetOrAdd(MessageId id)
     {
         if (!_entries.TryGetValue(id, out var entry))
-            _entries[id] = entry = new TrackedDeadLetter(id, context.Now, Head);
+            _entries[id] = entry = new(id, context.Now, Head) { SinceUnixMs = context.Driver.UnixTimeMs };
         _unsettled.Add(entry);
         return entry;
     }
@@ -303,6 +316,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
         public long CreatedAt { get; } = createdAt;
 
         public long SeenAtPosition { get; } = seenAtPosition;
+
+        /// <summary>When the message was first dead-lettered, or else when this member learnt of that.</summary>
+        public long SinceUnixMs { get; set; }
 
         public string Reason { get; set; } = "";
 

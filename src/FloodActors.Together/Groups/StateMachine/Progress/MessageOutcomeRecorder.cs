@@ -1,3 +1,5 @@
+using FloodActors.Storage;
+
 namespace FloodActors.Together.Groups;
 
 /// <summary>
@@ -51,6 +53,7 @@ internal sealed class MessageOutcomeRecorder(
         {
             DurationMs = durationMs,
         };
+        context.Driver.OnJobFailed(id, context.Queues.Find(id)?.Payload, DeadLetterReason.WithoutException(reason));
         context.Records.Send(record);
         OnDeadLettered(record, isOwn: true);
     }

@@ -1,0 +1,113 @@
+using FloodActors.Together.Groups;
+using FloodActors.Together.Recurring;
+
+namespace FloodActors.Jobs;
+
+/// <summary>A snapshot of a recurring job.</summary>
+/// <param name="Name">The name of the job.</param>
+/// <param name="Registered">The schedule in the job's code.</param>
+public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Registered)
+{
+    /// <summary>The schedule that replaces <see cref="Registered"/>; null if there is none.</summary>
+    public RecurringJobSchedule? Override { get; init; }
+
+    /// <summary>
+    /// Whether the job does not follow the latest change of its override yet, for example because no instance runs.
+    /// </summary>
+    public bool IsChangePending { get; init; }
+
+    /// <summary>The nodes that ignore the <see cref="Override"/>, because they run an earlier release.</summary>
+    public IReadOnlyList<string> UnsupportedMembers { get; init; } = [];
+
+    /// <summary>
+    /// The next occurrence, in UTC; null if the job is off or has no running instance. The time is in the past while
+    /// the occurrence waits for a run or a pause to end.
+    /// </summary>
+    public DateTimeOffset? NextRun { get; init; }
+
+    /// <summary>The latest attempt; null before the first.</summary>
+    public RecurringJobRun? LastRun { get; init; }
+
+    /// <summary>The number of running instances that have registered the job.</summary>
+    public int Instances { get; init; }
+
+    /// <summary>The operator's pause; null if there is none.</summary>
+    public GroupPause? Pause { get; init; }
+
+    /// <summary>What needs an operator, as a sentence; otherwise null. It can quote the handler's exception.</summary>
+    public string? Problem { get; init; }
+
+    internal static RecurringJobInfo Of(RecurringJobStatus job) => new(job.Group.Name, ScheduleOf(job.Registered))
+    {
+        Override = job.Override?.Schedule is { } schedule ? ScheduleOf(schedule) : null,
+        IsChangePending = job.IsChangePending, UnsupportedMembers = job.UnsupportedMembers,
+        NextRun = job.HasInstances ? job.NextRun : null,
+        LastRun = job.LastRun is { } run
+            ? new(run.Id.GetValueOrDefault(), run.DueAt, ResultOf(job.Result))
+            {
+                StartedAt = run.StartedAt, Node = run.Node, Error = run.Error,
+            }
+            : null,
+        Instances = job.Group.Members.Count, Pause = job.Group.Pause, Problem = job.Problem,
+    };
+
+    private static RecurringJobSchedule ScheduleOf(JobDefinitionDto stored) => new(stored.Cron, stored.TimeZone);
+
+    private static RecurringRunResult ResultOf(string? name) =>
+        Enum.TryParse<RecurringRunResult>(name, ignoreCase: true, out var result) ? result : RecurringRunResult.Unknown;
+}
+
+/// <summary>The schedule of a recurring job.</summary>
+/// <param name="Cron">The cron expression, or <see cref="Manual"/>.</param>
+/// <param name="TimeZone">The expression's time zone.</param>
+public sealed record RecurringJobSchedule(string Cron, string TimeZone)
+{
+    /// <summary>The expression of a job that runs only when it is triggered.</summary>
+    public const string Manual = JobDefinitionDto.Manual;
+}
+
+/// <summary>The latest attempt to run a recurring job.</summary>
+/// <param name="Id">The run's id. <see cref="IFloodJobs.GetStatusAsync"/> returns its state and history.</param>
+/// <param name="DueAt">The time of the occurrence, in UTC.</param>
+/// <param name="Result">The result of the attempt.</param>
+public sealed record RecurringJobRun(MessageId Id, DateTimeOffset DueAt, RecurringRunResult Result)
+{
+    /// <summary>When the attempt began.</summary>
+    public DateTimeOffset StartedAt { get; init; }
+
+    /// <summary>The name of the node that made the attempt.</summary>
+    public string Node { get; init; } = "";
+
+    /// <summary>The job's latest error, until a run succeeds or is cancelled.</summary>
+    public string? Error { get; init; }
+}
+
+/// <summary>
+/// The result of a recurring job's latest attempt. Unlike a <see cref="JobState"/>, it outlives the log's retention.
+/// </summary>
+public enum RecurringRunResult
+{
+    /// <summary>A later release has recorded a result that this one does not know.</summary>
+    Unknown,
+
+    /// <summary>The attempt has not ended.</summary>
+    Running,
+
+    /// <summary>The handler has returned.</summary>
+    Succeeded,
+
+    /// <summary>The attempt has failed, and another one will follow.</summary>
+    Retrying,
+
+    /// <summary>The handler has postponed the run, without spending an attempt.</summary>
+    Postponed,
+
+    /// <summary>The attempt has failed, and was the run's last, or the job has no running instance.</summary>
+    Failed,
+
+    /// <summary>Somebody has cancelled the run.</summary>
+    Cancelled,
+
+    /// <summary>The attempt's instance has stopped or died. The run is repeated.</summary>
+    Interrupted,
+}

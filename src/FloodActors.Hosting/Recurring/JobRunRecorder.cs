@@ -1,0 +1,106 @@
+using FloodActors.Together.Groups;
+using FloodActors.Together.Presence;
+using FloodActors.Together.Recurring;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.Hosting.Recurring;
+
+/// <summary>
+/// Stores the latest attempt of a recurring job, which the job's status shows. Each update reads the stored record
+/// after the previous update has been written, so the updates of one member apply in the order of their calls.
+/// </summary>
+internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger logger)
+{
+    private const int MaxErrorLength = 500;
+
+    private readonly RecurringJobStore _store = new(flood, job);
+    private readonly Lock _gate = new();
+
+    /// <summary>Completes when every update that has been requested so far is written.</summary>
+    public Task Updated { get; private set; } = Task.CompletedTask;
+
+    /// <summary>Records the start of an attempt, and returns the record.</summary>
+    public async Task<JobRunDto> StartAsync(MessageId id, DateTimeOffset dueAt)
+    {
+        var run = Create(id, dueAt, previous: null);
+        await UpdateAsync(previous => run = Create(id, dueAt, previous)).ConfigureAwait(false);
+        return run;
+    }
+
+    /// <summary>Records the result of an attempt, unless the group has moved on without its call.</summary>
+    public Task EndAsync(MessageHandlerInvocation call, JobRunDto run, string result, string? error = null)
+    {
+        var (isAbandoned, isClosed) = (call.IsAbandoned, call.Item.IsClosed);
+        return UpdateAsync(latest =>
+        {
+            var isOwn = latest?.Id == run.Id;
+            // The group accepts a late success, but that must not hide a later run.
+            var isObsolete = result == JobRunDto.Success ? (isAbandoned || isClosed) && !isOwn
+                : isAbandoned || (isClosed && !(isOwn && latest!.Result == JobRunDto.Running));
+            return isObsolete ? null : End(run, result, error);
+        });
+    }
+
+    /// <summary>A cancelled occurrence is no longer owed, so that it causes no alert.</summary>
+    public void OnCancelled(MessageId id, DateTimeOffset? dueAt) => UpdateAsync(latest =>
+        latest?.Id == id ? End(latest, JobRunDto.Cancellation)
+        // The occurrence has never started. If its time is unknown, it is the dead letter of an earlier run.
+        : dueAt is { } time ? End(Create(id, time, latest), JobRunDto.Cancellation) : null);
+
+    /// <summary>Records a failure that the group has decided, unless the attempt has recorded it already.</summary>
+    public void OnFailed(MessageId id, DateTimeOffset? dueAt, string reason) => UpdateAsync(latest =>
+        latest?.Id != id ? End(Create(id, dueAt ?? flood.ScheduleTime, latest), JobRunDto.Failure, reason)
+        : latest.Result != JobRunDto.Failure ? End(latest, JobRunDto.Failure, reason) : null);
+
+    private static JobRunDto End(JobRunDto run, string result, string? error = null) =>
+        result is JobRunDto.Success or JobRunDto.Cancellation
+            ? run with
+            {
+                Result = result, Error = null, Succeeded = run.Succeeded > run.DueAt ? run.Succeeded : run.DueAt,
+            }
+            : run with
+            {
+                Result = result, Error = error is null ? run.Error : GroupMessageCodec.Truncate(error, MaxErrorLength),
+            };
+
+    [LoggerMessage(LogLevel.Warning, "The status of the recurring job {Job} will not show a result: {Reason}")]
+    private static partial void LogNotRecorded(ILogger logger, string job, string reason);
+
+    private JobRunDto Create(MessageId id, DateTimeOffset dueAt, JobRunDto? previous)
+    {
+        var now = flood.ScheduleTime;
+        return new JobRunDto(dueAt, PresenceService.NameOf(flood), now, JobRunDto.Running)
+        {
+            Message = [id.High, id.Low],
+            Error = previous?.Result == JobRunDto.Running
+                ? "An attempt did not end, because its process died or was cut off." : previous?.Error,
+            // A success that a wrong clock has dated in the future must not cover the occurrences until then.
+            Succeeded = previous?.Succeeded > now ? now : previous?.Succeeded,
+        };
+    }
+
+    /// <summary>Replaces the stored record with the function's result, unless that is null.</summary>
+    private Task UpdateAsync(Func<JobRunDto?, JobRunDto?> change)
+    {
+        lock (_gate)
+        {
+            var earlier = Updated;
+            return Updated = BackgroundWork.RunAsync(flood, "record a run", () => WriteAfterAsync(earlier, change));
+        }
+    }
+
+    /// <summary>A record that cannot be written must neither prevent a run nor repeat it.</summary>
+    private async Task WriteAfterAsync(Task earlier, Func<JobRunDto?, JobRunDto?> change)
+    {
+        await earlier.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+        try
+        {
+            var (_, latest, _) = await _store.ReadAsync().ConfigureAwait(false);
+            if (change(latest) is { } run) await _store.WriteAsync(run).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is FloodRejectedException or ObjectDisposedException)
+        {
+            LogNotRecorded(logger, job, e.Message);
+        }
+    }
+}

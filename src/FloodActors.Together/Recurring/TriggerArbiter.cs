@@ -1,0 +1,67 @@
+using FloodActors.Jobs;
+using FloodActors.Together.Groups;
+using FloodActors.Together.Jobs;
+using FloodActors.Together.Presence;
+
+namespace FloodActors.Together.Recurring;
+
+/// <summary>Admits a triggered run of a recurring job only while the job has no other unfinished run.</summary>
+/// <remarks>
+/// All nodes ask the same member, because a node without a member sees the group's lag seconds late. That member only
+/// reserves the run. The caller publishes it, so that the validators judge the right publisher.
+/// </remarks>
+internal sealed class TriggerArbiter
+{
+    public const string Query = "$flood.trigger";
+
+    /// <summary>A reservation ends when its run starts, or after this time if the caller has failed.</summary>
+    private const long ReservationMs = 5_000;
+
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
+
+    // The latest reservation of each job that this node has had a member of.
+    private readonly Dictionary<string, (DateTimeOffset DueAt, long EndsAtMs)> _reservations = [];
+
+    /// <summary>Asks the job's arbiter. If no member answers, this node decides from what it knows.</summary>
+    public static async Task<bool> TryReserveAsync(
+        Flood flood, RecurringJobStatus job, DateTimeOffset dueAt, CancellationToken cancellation)
+    {
+        var presence = await PresenceService.OfAsync(flood).WaitAsync(cancellation).ConfigureAwait(false);
+        var id = GroupDefinition.IdOf(job.Group.Topic, job.Group.Name);
+        var arbiter = presence.Present
+            .Where(node => node.Shares.Any(member => member.Name == id && member.JobSchedule is not null))
+            .MinBy(node => (node.Since, node.Address));
+        var question = new TriggerQuestion(job.Group.Name, dueAt);
+        var (answer, _) = arbiter is null || arbiter.Address == presence.Address ? default
+            : await JobResponders.AskAsync(
+                flood, arbiter, Query, question, JobJsonContext.Default.TriggerQuestion,
+                JobJsonContext.Default.TriggerAnswer, Timeout, cancellation).ConfigureAwait(false);
+        answer ??= await AnswerAsync(flood, question, cancellation).ConfigureAwait(false);
+        return answer.IsReserved ?? job.Group.Lag == 0;
+    }
+
+    /// <summary>Reserves the run if this node's member of the job has no unfinished one.</summary>
+    public static async Task<TriggerAnswer> AnswerAsync(
+        Flood flood, TriggerQuestion question, CancellationToken cancellation = default)
+    {
+        var id = GroupDefinition.IdOf(RecurringJobStore.TopicOf(question.Job), question.Job);
+        if (GroupRegistry.Find(flood, id) is not { Status.State: not GroupState.Stopped } member) return new();
+        var (_, lastRun, _) = await new RecurringJobStore(flood, question.Job).ReadAsync().ConfigureAwait(false);
+        // A run is listed as succeeded just before its message is finished, and its observer may trigger the next one.
+        var isEnding = lastRun is { Result: JobRunDto.Success, Id: { } last }
+            && member.DescribeJob(last)?.State is JobState.Waiting or JobState.Running or JobState.Retrying;
+        var status = await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
+        return new(status.Lag <= (isEnding ? 1 : 0) && flood.StateOf<TriggerArbiter>().TryReserve(question, lastRun));
+    }
+
+    private bool TryReserve(TriggerQuestion question, JobRunDto? lastRun)
+    {
+        lock (_reservations)
+        {
+            if (_reservations.TryGetValue(question.Job, out var earlier) && !(lastRun?.DueAt >= earlier.DueAt)
+                && Environment.TickCount64 < earlier.EndsAtMs) return false;
+            _reservations[question.Job] = (question.DueAt, Environment.TickCount64 + ReservationMs);
+            return true;
+        }
+    }
+}
