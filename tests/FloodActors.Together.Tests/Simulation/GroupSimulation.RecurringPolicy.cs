@@ -27,7 +27,8 @@ internal sealed partial class GroupSimulation
     private void OnEvicted(SimProcess author, SimWorkMessage job)
     {
         if (!job.WasDeadLettered) Fail($"{author} evicts {job}, which is no dead letter");
-        if (_jobs.Values.Count(one => one.WasDeadLettered) <= KeptDeadLetters)
+        // The eviction precedes the record of the dead letter that needs the room.
+        if (_jobs.Values.Count(one => one.WasDeadLettered) < KeptDeadLetters)
             Fail($"{author} evicts {job}, although the queue has room");
         job.WasDiscarded = true;
     }
