@@ -31,15 +31,22 @@ internal sealed class FloodRecurringJobs(IServiceProvider root, string floodName
     }
 
     public Task<RecurringJobInfo> OverrideAsync(
-        string name, string cron, string? timeZone = null, CancellationToken cancellation = default) => ChangeAsync(
-        name, job => ZonedCronExpression.Parse(name, cron, timeZone ?? job.Registered.TimeZone).Definition,
-        cancellation);
+        string name, string cron, string? timeZone = null, CancellationToken cancellation = default) =>
+        ChangeAsync(name, job => Parse(name, cron, timeZone ?? job.Registered.TimeZone), cancellation);
 
     public Task<RecurringJobInfo> TurnOffAsync(string name, CancellationToken cancellation = default) =>
         OverrideAsync(name, JobDefinitionDto.Manual, timeZone: null, cancellation);
 
     public Task<RecurringJobInfo> RemoveOverrideAsync(string name, CancellationToken cancellation = default) =>
         ChangeAsync(name, _ => null, cancellation);
+
+    /// <summary>Also refuses an ambiguous expression, because the user who typed it would not see a warning.</summary>
+    private static JobDefinitionDto Parse(string name, string cron, string timeZone)
+    {
+        var expression = ZonedCronExpression.Parse(name, cron, timeZone);
+        return expression.Ambiguity is not { } reading ? expression.Definition
+            : throw new ArgumentException($"The cron expression '{cron}' {reading}", nameof(cron));
+    }
 
     private async Task<RecurringJobInfo> ChangeAsync(
         string name, Func<RecurringJobStatus, JobDefinitionDto?> scheduleOf, CancellationToken cancellation)

@@ -33,11 +33,12 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         var (isAbandoned, isClosed) = (call.IsAbandoned, call.Item.IsClosed);
         return UpdateAsync(latest =>
         {
-            var isOwn = latest?.Id == run.Id;
-            // The group accepts a late success, but that must not hide a later run.
-            var isObsolete = result == JobRunDto.Success ? (isAbandoned || isClosed) && !isOwn
-                : isAbandoned || (isClosed && !(isOwn && latest!.Result == JobRunDto.Running));
-            return isObsolete ? null : End(run, result, error);
+            var (isOwn, ended) = (latest?.Id == run.Id, End(run, result, error));
+            if (latest is null || !(isAbandoned || isClosed)) return ended;
+            // The group accepts a late success. Its occurrence is no longer owed, but it must not hide a later run.
+            if (result == JobRunDto.Success)
+                return isOwn ? ended : latest.Succeeded > run.DueAt ? null : latest with { Succeeded = run.DueAt };
+            return !isAbandoned && isOwn && latest.Result == JobRunDto.Running ? ended : null;
         });
     }
 

@@ -22,7 +22,7 @@ internal static class RecurringJobCommands
             ? last.AddTicks(1) : job.Now;
         var refusal = !job.HasInstances ? "has no running instance"
             : job.Group.Pause is not null ? "is paused. Resume it first"
-            : !await TriggerArbiter.TryReserveAsync(flood, job, dueAt, cancellation).ConfigureAwait(false)
+            : !await TriggerArbiter.TryReserveAsync(flood, job, cancellation).ConfigureAwait(false)
                 ? "has a run that is in progress or awaits a retry. 'flood jobs' shows it"
             : null;
         if (refusal is not null) throw new InvalidOperationException($"The recurring job '{name}' {refusal}.");

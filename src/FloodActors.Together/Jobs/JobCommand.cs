@@ -54,7 +54,8 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             after.State == JobState.Running
                 ? $"The job is running on {after.Node}, and has been asked to stop. It is cancelled if its handler "
                     + "throws, and has succeeded if its handler returns."
-                : "The cancellation is stored, and the job will not start again.",
+                : Unconfirmed is { Silent: [], Behind: [] }
+                    ? "The cancellation is stored, and the job will not start again." : "The cancellation is stored.",
             Risk);
     }
 

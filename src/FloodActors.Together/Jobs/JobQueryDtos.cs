@@ -75,8 +75,7 @@ internal sealed record UnconfirmedMembers(
 }
 
 /// <summary>Asks a member of a recurring job to reserve a triggered run.</summary>
-internal sealed record TriggerQuestion(
-    [property: JsonPropertyName("job")] string Job, [property: JsonPropertyName("dueAt")] DateTimeOffset DueAt);
+internal sealed record TriggerQuestion([property: JsonPropertyName("job")] string Job);
 
 /// <summary>The answer to a <see cref="TriggerQuestion"/>.</summary>
 /// <param name="IsReserved">Whether the caller may publish the run; null if the node has no member of the job.</param>

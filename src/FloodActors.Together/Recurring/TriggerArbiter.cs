@@ -14,24 +14,24 @@ internal sealed class TriggerArbiter
 {
     public const string Query = "$flood.trigger";
 
-    /// <summary>A reservation ends when its run starts, or after this time if the caller has failed.</summary>
+    /// <summary>A reservation ends when an attempt starts, or after this time if the caller has failed.</summary>
     private const long ReservationMs = 5_000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    // The latest reservation of each job that this node has had a member of.
-    private readonly Dictionary<string, (DateTimeOffset DueAt, long EndsAtMs)> _reservations = [];
+    // The latest reservation of each job that this node has had a member of, with the attempt that preceded it.
+    private readonly Dictionary<string, ((MessageId?, DateTimeOffset?) LastAttempt, long EndsAtMs)> _reservations = [];
 
     /// <summary>Asks the job's arbiter. If no member answers, this node decides from what it knows.</summary>
     public static async Task<bool> TryReserveAsync(
-        Flood flood, RecurringJobStatus job, DateTimeOffset dueAt, CancellationToken cancellation)
+        Flood flood, RecurringJobStatus job, CancellationToken cancellation)
     {
         var presence = await PresenceService.OfAsync(flood).WaitAsync(cancellation).ConfigureAwait(false);
         var id = GroupDefinition.IdOf(job.Group.Topic, job.Group.Name);
         var arbiter = presence.Present
             .Where(node => node.Shares.Any(member => member.Name == id && member.JobSchedule is not null))
             .MinBy(node => (node.Since, node.Address));
-        var question = new TriggerQuestion(job.Group.Name, dueAt);
+        var question = new TriggerQuestion(job.Group.Name);
         var (answer, _) = arbiter is null || arbiter.Address == presence.Address ? default
             : await JobResponders.AskAsync(
                 flood, arbiter, Query, question, JobJsonContext.Default.TriggerQuestion,
@@ -51,16 +51,18 @@ internal sealed class TriggerArbiter
         var isEnding = lastRun is { Result: JobRunDto.Success, Id: { } last }
             && member.DescribeJob(last)?.State is JobState.Waiting or JobState.Running or JobState.Retrying;
         var status = await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
-        return new(status.Lag <= (isEnding ? 1 : 0) && flood.StateOf<TriggerArbiter>().TryReserve(question, lastRun));
+        return new(
+            status.Lag <= (isEnding ? 1 : 0) && flood.StateOf<TriggerArbiter>().TryReserve(question.Job, lastRun));
     }
 
-    private bool TryReserve(TriggerQuestion question, JobRunDto? lastRun)
+    private bool TryReserve(string job, JobRunDto? lastRun)
     {
         lock (_reservations)
         {
-            if (_reservations.TryGetValue(question.Job, out var earlier) && !(lastRun?.DueAt >= earlier.DueAt)
-                && Environment.TickCount64 < earlier.EndsAtMs) return false;
-            _reservations[question.Job] = (question.DueAt, Environment.TickCount64 + ReservationMs);
+            var (now, last) = (Environment.TickCount64, (lastRun?.Id, lastRun?.StartedAt));
+            if (_reservations.TryGetValue(job, out var held) && held.LastAttempt == last && now < held.EndsAtMs)
+                return false;
+            _reservations[job] = (last, now + ReservationMs);
             return true;
         }
     }

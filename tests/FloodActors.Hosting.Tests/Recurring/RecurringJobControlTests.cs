@@ -9,6 +9,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests <see cref="IFloodRecurringJobs"/>, and the options that control a recurring job.</summary>
+[Trait("Tier", "Integration")]
 public sealed class RecurringJobControlTests : RecurringJobTest
 {
     private const string Nightly = "0 2 * * *", Rarely = "0 0 29 2 *", EverySecond = "* * * * * *";
@@ -127,7 +128,7 @@ public sealed class RecurringJobControlTests : RecurringJobTest
     }
 
     [Theory, InlineData("0 25 * * *", null, "cron"), InlineData("", null, "cron")]
-    [InlineData(Nightly, "Europe/Berlim", "timeZone")]
+    [InlineData("0 12 * * ? *", null, "cron"), InlineData(Nightly, "Europe/Berlim", "timeZone")]
     public async Task Wrong_override_is_refused_and_changes_nothing(string cron, string? zone, string parameter)
     {
         var jobs = JobsOf(await StartIsolatedAsync(Nightly));
@@ -200,7 +201,7 @@ public sealed class RecurringJobControlTests : RecurringJobTest
         Assert.Equal(4, Calls.Count);
     }
 
-    [Fact, Trait("Tier", "Integration")]
+    [Fact]
     public async Task Another_service_controls_the_job_and_deleting_the_job_removes_its_override()
     {
         var worker = await StartNodeAsync("worker", peer: null, Rarely);

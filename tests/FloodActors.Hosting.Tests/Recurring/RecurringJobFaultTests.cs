@@ -1,3 +1,4 @@
+using FloodActors.Together.Recurring;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
@@ -7,6 +8,7 @@ using Microsoft.Extensions.Time.Testing;
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests that a recurring job recovers from faults, and tells the operator the truth about them.</summary>
+[Trait("Tier", "Integration")]
 public sealed class RecurringJobFaultTests : RecurringJobTest
 {
     private const string Rarely = "0 0 29 2 *";
@@ -16,7 +18,7 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
 
     private readonly FakeTimeProvider _clock = new(Noon);
 
-    [Fact, Trait("Tier", "Integration")]
+    [Fact]
     public async Task Long_outage_leaves_only_the_newest_dead_letters_and_counts_the_others()
     {
         Work = _ => throw new HttpRequestException("401");
@@ -105,7 +107,7 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
         await Eventually.Holds(() => Measure("flood.group.problems") is [0], "the problem ends");
     }
 
-    [Fact, Trait("Tier", "Integration")]
+    [Fact]
     public async Task Run_that_ignores_its_timeout_is_reported_as_such_and_its_end_does_not_hide_a_later_success()
     {
         var (release, problem) = (new TaskCompletionSource(), (string?)null);
@@ -124,6 +126,44 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
         Assert.Equal("succeeded", await ResultAsync(host));
     }
 
+    [Theory, InlineData(1), InlineData(2)]
+    public async Task Late_success_of_a_call_that_has_ignored_its_timeout_is_not_owed(int maxAttempts)
+    {
+        var (first, others) = (new TaskCompletionSource(), new TaskCompletionSource());
+        Work = _ => Calls.Count == 1 ? first.Task : others.Task;
+        var host = await StartIsolatedAsync(
+            "* * * * *", new() { HandlerTimeout = TimeSpan.FromSeconds(1), MaxAttempts = maxAttempts });
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        await Eventually.Holds(() => Calls.Count == 1, "the run begins");
+        _clock.Advance(TimeSpan.FromMinutes(1));
+        await Eventually.Holds(() => Calls.Count >= 2, "the first call is abandoned");
+        // The next occurrence does not end the retries of a call that may still succeed.
+        Assert.Equal(maxAttempts, Calls.ElementAt(1).Attempt);
+
+        first.SetResult();
+
+        await Eventually.HoldsAsync(
+            async () => (await new RecurringJobStore(FloodOf(host), Name).ReadAsync()).LastRun?.Succeeded
+                == Noon.AddMinutes(1),
+            "the success counts");
+        others.SetResult();
+    }
+
+    [Fact]
+    public async Task Trigger_is_accepted_after_the_retry_of_an_older_dead_letter()
+    {
+        Work = _ => Calls.Count == 1 ? throw new DeadLetterException("401") : Task.CompletedTask;
+        var host = await StartIsolatedAsync("0 2 * * *");
+        await AdvanceAsync(host, TimeSpan.FromDays(1));
+        await TriggerAsync(host);
+        await host.Services.WhenFloodIdleAsync();
+        await FloodOf(host).GroupDeadLetters(Topic, Name).RetryAsync();
+        await Eventually.Holds(() => Calls.Count == 3, "the dead letter is retried");
+        await AdvanceAsync(host, TimeSpan.FromSeconds(1));
+
+        Assert.True(await TryTriggerAsync(host));
+    }
+
     [Fact]
     public async Task Run_that_is_dead_lettered_without_a_call_is_reported_as_failed()
     {
@@ -136,7 +176,7 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
         Assert.Equal(HealthStatus.Degraded, (await TestHostHelpers.Health(host)).Live);
     }
 
-    [Theory, Trait("Tier", "Integration")]
+    [Theory]
     [InlineData("Mail", "0 1 29 2 *", true), InlineData("Shop", "0 1 29 2 *", false), InlineData("Mail", Rarely, false)]
     public async Task Problem_lasts_while_two_applications_register_different_schedules(
         string application, string cron, bool isProblem)
@@ -158,7 +198,7 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
         await Eventually.Holds(() => Measure("flood.group.problems") is [0], "the problem ends");
     }
 
-    [Fact, Trait("Tier", "Integration")]
+    [Fact]
     public async Task Only_one_trigger_succeeds_until_its_run_has_ended_whichever_nodes_are_asked()
     {
         var worker = await StartNodeAsync("worker", peer: null, Rarely);

@@ -124,6 +124,7 @@ public sealed class GroupUpgradeTests(GroupUpgradeTests.EarlierReleaseConsumerFi
         await web.Flood.ResumeGroupAsync("billing");
 
         Assert.True(result is { Outcome: JobCommandOutcome.Requested, UnconfirmedMembers: ["old"] });
+        Assert.DoesNotContain("will not start again", result.Description);
         Assert.Contains("old runs an earlier release", result.Status!.Note);
         var ended = await JobCommandTests.WhenAsync(web, id, job => job.HasEnded);
         Assert.True(ended is { State: JobState.Finished, Node: "old" });

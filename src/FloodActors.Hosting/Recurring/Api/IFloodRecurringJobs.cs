@@ -2,7 +2,8 @@ namespace FloodActors.Jobs;
 
 /// <summary>
 /// Lists, triggers and reschedules the recurring jobs that any service of the flood has registered. A named flood has
-/// a keyed service. Just after the start, a call waits up to 10 seconds until the node knows the jobs.
+/// a keyed service. Just after the start, a call waits up to 10 seconds for this service's own jobs and for the node's
+/// initial sync. Another service's job is unknown until that service has started for the first time.
 /// </summary>
 public interface IFloodRecurringJobs
 {
@@ -31,7 +32,9 @@ public interface IFloodRecurringJobs
     /// <param name="timeZone">The expression's time zone; null for the one that the job's code has now.</param>
     /// <param name="cancellation">Cancels the wait. The change may still apply.</param>
     /// <returns>The job, when it follows the change or has had 5 seconds to do so.</returns>
-    /// <exception cref="ArgumentException">The expression or the time zone is invalid.</exception>
+    /// <exception cref="ArgumentException">
+    /// The expression or the time zone is invalid, or the expression has another meaning in Quartz or AWS.
+    /// </exception>
     /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
     /// <exception cref="TimeoutException">The change applies, but no store has confirmed it.</exception>

@@ -1,3 +1,4 @@
+using System.Text.Json.Serialization;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Recurring;
 
@@ -16,7 +17,7 @@ public sealed record RecurringJobInfo(string Name, RecurringJobSchedule Register
     /// </summary>
     public bool IsChangePending { get; init; }
 
-    /// <summary>The nodes that ignore the <see cref="Override"/>, because they run an earlier release.</summary>
+    /// <summary>The nodes that ignore the <see cref="Override"/>, as their FloodActors is too old.</summary>
     public IReadOnlyList<string> UnsupportedMembers { get; init; } = [];
 
     /// <summary>
@@ -85,29 +86,38 @@ public sealed record RecurringJobRun(MessageId Id, DateTimeOffset DueAt, Recurri
 /// <summary>
 /// The result of a recurring job's latest attempt. Unlike a <see cref="JobState"/>, it outlives the log's retention.
 /// </summary>
+[JsonConverter(typeof(JsonStringEnumConverter<RecurringRunResult>))]
 public enum RecurringRunResult
 {
     /// <summary>A later release has recorded a result that this one does not know.</summary>
+    [JsonStringEnumMemberName("unknown")]
     Unknown,
 
     /// <summary>The attempt has not ended.</summary>
+    [JsonStringEnumMemberName("running")]
     Running,
 
     /// <summary>The handler has returned.</summary>
+    [JsonStringEnumMemberName("succeeded")]
     Succeeded,
 
     /// <summary>The attempt has failed, and another one will follow.</summary>
+    [JsonStringEnumMemberName("retrying")]
     Retrying,
 
     /// <summary>The handler has postponed the run, without spending an attempt.</summary>
+    [JsonStringEnumMemberName("postponed")]
     Postponed,
 
     /// <summary>The attempt has failed, and was the run's last, or the job has no running instance.</summary>
+    [JsonStringEnumMemberName("failed")]
     Failed,
 
     /// <summary>Somebody has cancelled the run.</summary>
+    [JsonStringEnumMemberName("cancelled")]
     Cancelled,
 
     /// <summary>The attempt's instance has stopped or died. The run is repeated.</summary>
+    [JsonStringEnumMemberName("interrupted")]
     Interrupted,
 }

@@ -106,7 +106,7 @@ internal sealed class GroupDriver(
     public void Report(GroupDiagnosticEvent report)
     {
         if (report.Kind == GroupDiagnosticEventKind.DeadLettered) telemetry.OnDeadLettered();
-        if (report.Kind == GroupDiagnosticEventKind.DeadLetterEvicted) telemetry.OnDeadLetterEvicted();
+        if (report.Kind == GroupDiagnosticEventKind.DeadLetterEvicted) telemetry.OnEvicted(report.Count);
         if (report.RepeatsWarning) return;
         if (report.Kind is GroupDiagnosticEventKind.ProblemStarted or GroupDiagnosticEventKind.RelocationRefused
             or GroupDiagnosticEventKind.TypesDiffer or GroupDiagnosticEventKind.Interrupted

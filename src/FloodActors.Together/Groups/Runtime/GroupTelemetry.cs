@@ -98,7 +98,7 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
 
     public void OnDeadLettered() => Interlocked.Increment(ref _deadLettered);
 
-    public void OnDeadLetterEvicted() => Interlocked.Increment(ref _evicted);
+    public void OnEvicted(int count) => Interlocked.Add(ref _evicted, count);
 
     public void OnKeyedValue() => Interlocked.Increment(ref _keyedValues);
 

@@ -133,6 +133,9 @@ internal sealed record GroupDiagnosticEvent(GroupDiagnosticEventKind Kind, strin
 {
     /// <summary>True if the handler has already warned of the cause, so that the event is not logged.</summary>
     public bool RepeatsWarning { get; init; }
+
+    /// <summary>The number of messages that the event concerns.</summary>
+    public int Count { get; init; } = 1;
 }
 
 internal enum GroupDiagnosticEventKind

@@ -120,8 +120,9 @@ internal sealed class AttemptLifecycle(
             call, IsSuperseded(call, result) ? result with { Outcome = HandlerCallOutcome.Rejected } : result);
     }
 
+    /// <summary>An abandoned call may still succeed, and the later message would only run beside it.</summary>
     private bool IsSuperseded(MessageHandlerInvocation call, HandlerCallResult result) =>
-        Policy.TimeUntilSuperseded?.Invoke(call)?.TotalMilliseconds
+        !call.IsAbandoned && Policy.TimeUntilSuperseded?.Invoke(call)?.TotalMilliseconds
             <= (result.Outcome == HandlerCallOutcome.Postponed ? result.RetryAfterMs : DelayMs(call.Attempt));
 
     /// <summary>Spends an attempt, and then dead-letters the message or delays its next attempt.</summary>
@@ -307,14 +308,11 @@ internal sealed class AttemptLifecycle(
     /// <summary>Discards the oldest dead letters, so that the queue has room for one more.</summary>
     private void Evict(int kept)
     {
-        foreach (var id in deadLetters.FindOldestBeyond(kept - 1))
-        {
-            context.Report(
-                GroupDiagnosticEventKind.DeadLetterEvicted,
-                $"The dead letter {id} is discarded, because the job keeps only its newest {kept}. Raise "
-                + "MaxDeadLetters to keep more");
-            outcomes.Complete(id, id, new(MessageOutcomeKind.Discarded));
-        }
+        if (deadLetters.FindOldestBeyond(kept - 1) is not [var oldest, ..] evicted) return;
+        var text = $"The job keeps only its newest {kept} dead letters, so it discards {evicted.Count}, beginning "
+            + $"with message {oldest}. Raise MaxDeadLetters to keep more";
+        context.Driver.Report(new(GroupDiagnosticEventKind.DeadLetterEvicted, text) { Count = evicted.Count });
+        foreach (var id in evicted) outcomes.Complete(id, id, new(MessageOutcomeKind.Discarded));
     }
 
     private void Suspect(WorkItem item, string storedReason, int count)
