@@ -20,7 +20,7 @@ internal sealed class TriggerArbiter
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
     // The latest reservation of each job that this node has had a member of, with the attempt that preceded it.
-    private readonly Dictionary<string, ((MessageId?, DateTimeOffset?) LastAttempt, long EndsAtMs)> _reservations = [];
+    private readonly Dictionary<string, (JobRunDto? LastAttempt, long EndsAtMs)> _reservations = [];
 
     /// <summary>Asks the job's arbiter. If no member answers, this node decides from what it knows.</summary>
     public static async Task<bool> TryReserveAsync(
@@ -59,7 +59,8 @@ internal sealed class TriggerArbiter
     {
         lock (_reservations)
         {
-            var (now, last) = (Environment.TickCount64, (lastRun?.Id, lastRun?.StartedAt));
+            // The message's id is a list, which records would compare by reference. The due time stands for it.
+            var (now, last) = (Environment.TickCount64, lastRun is null ? null : lastRun with { Message = null });
             if (_reservations.TryGetValue(job, out var held) && held.LastAttempt == last && now < held.EndsAtMs)
                 return false;
             _reservations[job] = (last, now + ReservationMs);
