@@ -37,17 +37,17 @@ public sealed record JobOccurrence(
     /// <summary>Publishes the occurrence, unless the node has it. Waits for a disk, and briefly for a copy.</summary>
     /// <exception cref="FloodRejectedException">The node has rejected the message.</exception>
     /// <exception cref="FloodDurabilityException">This node's store has not confirmed the message.</exception>
-    internal async Task<MessageId> PublishAsync(Flood flood, CancellationToken cancellation)
+    internal async Task<Appended> PublishAsync(Flood flood, CancellationToken cancellation)
     {
         var topic = TopicOf(flood, Job);
         var until = flood.Settings.StorePath.Length == 0 ? (Saved?)null
             : await flood.Invoke(node => node.DueMessageDurability).ConfigureAwait(false);
         var result = await AppendAsync(until).ConfigureAwait(false);
-        if (until is null || result.IsOnDisk || result.PeerDisks > 0) return result.Id;
+        if (until is null || result.IsOnDisk || result.PeerDisks > 0) return result;
         // The short wait is meant for a peer. A slow local disk gets the usual timeout.
-        result = await AppendAsync(Saved.OnDisk).ConfigureAwait(false);
-        FloodDurabilityException.ThrowIfNotReached(result, Saved.OnDisk, topic.Name);
-        return result.Id;
+        var repeated = await AppendAsync(Saved.OnDisk).ConfigureAwait(false);
+        FloodDurabilityException.ThrowIfNotReached(repeated, Saved.OnDisk, topic.Name);
+        return result;
 
         Task<Appended> AppendAsync(Saved? level) =>
             topic.AppendAsync(this, new AppendOptions { Idempotent = true, Until = level }, cancellation).OrThrow();

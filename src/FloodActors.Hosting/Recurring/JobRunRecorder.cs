@@ -35,9 +35,8 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         {
             var (isOwn, ended) = (latest?.Id == run.Id, End(run, result, error));
             if (latest is null || !(isAbandoned || isClosed)) return ended;
-            // The group accepts a late success. Its occurrence is no longer owed, but it must not hide a later run.
-            if (result == JobRunDto.Success)
-                return isOwn ? ended : latest.Succeeded > run.DueAt ? null : latest with { Succeeded = run.DueAt };
+            // The group accepts a late success, but that must not hide a later run.
+            if (result == JobRunDto.Success) return isOwn ? ended : null;
             return !isAbandoned && isOwn && latest.Result == JobRunDto.Running ? ended : null;
         });
     }

@@ -77,6 +77,8 @@ internal sealed class JobSchedule
                 StartAfter(Max(stored.Last, Min(changedAt, now))),
                 Warning: stored.Next > now ? null
                     : $"has a new schedule, and omits what the previous one has had due since {stored.Next:u}");
+        // An earlier release ignores the override. If it takes over, it must not catch up on the time that is past.
+        if (stored.Definition.IsManual && _registered.NextAfter(stored.Last) <= now) return new(StartAfter(now));
         // The next occurrence is computed again, because the instances may have different zone data.
         var current = StartAfter(stored.Last) with
         {

@@ -17,16 +17,18 @@ internal static class RecurringJobCommands
         Flood flood, string name, CancellationToken cancellation)
     {
         var job = await RecurringJobStatus.FindAsync(flood, name, cancellation).ConfigureAwait(false);
-        // Two runs with one due time would be one message. That happens while a test's clock stands still.
-        var dueAt = job.LastRun?.DueAt is { } last && last >= job.Now && last - job.Now < TimeSpan.FromMilliseconds(1)
-            ? last.AddTicks(1) : job.Now;
         var refusal = !job.HasInstances ? "has no running instance"
             : job.Group.Pause is not null ? "is paused. Resume it first"
             : !await TriggerArbiter.TryReserveAsync(flood, job, cancellation).ConfigureAwait(false)
                 ? "has a run that is in progress or awaits a retry. 'flood jobs' shows it"
             : null;
         if (refusal is not null) throw new InvalidOperationException($"The recurring job '{name}' {refusal}.");
-        return (await new JobOccurrence(name, dueAt).PublishAsync(flood, cancellation).ConfigureAwait(false), dueAt);
+        // Two runs with one due time would be one message. That happens while a test's clock stands still.
+        for (var dueAt = job.Now; ; dueAt = dueAt.AddTicks(1))
+        {
+            var run = await new JobOccurrence(name, dueAt).PublishAsync(flood, cancellation).ConfigureAwait(false);
+            if (run.IsNew) return (run.Id, dueAt);
+        }
     }
 
     /// <summary>Writes a job's override, and waits until the job's task has applied it, or the time is up.</summary>

@@ -126,19 +126,17 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
         Assert.Equal("succeeded", await ResultAsync(host));
     }
 
-    [Theory, InlineData(1), InlineData(2)]
-    public async Task Late_success_of_a_call_that_has_ignored_its_timeout_is_not_owed(int maxAttempts)
+    [Fact]
+    public async Task Call_that_ignores_its_timeout_is_retried_past_the_next_occurrence_and_its_late_success_counts()
     {
         var (first, others) = (new TaskCompletionSource(), new TaskCompletionSource());
         Work = _ => Calls.Count == 1 ? first.Task : others.Task;
-        var host = await StartIsolatedAsync(
-            "* * * * *", new() { HandlerTimeout = TimeSpan.FromSeconds(1), MaxAttempts = maxAttempts });
+        var host = await StartIsolatedAsync("* * * * *", new() { HandlerTimeout = TimeSpan.FromSeconds(1) });
         _clock.Advance(TimeSpan.FromMinutes(1));
         await Eventually.Holds(() => Calls.Count == 1, "the run begins");
         _clock.Advance(TimeSpan.FromMinutes(1));
         await Eventually.Holds(() => Calls.Count >= 2, "the first call is abandoned");
-        // The next occurrence does not end the retries of a call that may still succeed.
-        Assert.Equal(maxAttempts, Calls.ElementAt(1).Attempt);
+        Assert.Equal(2, Calls.ElementAt(1).Attempt);
 
         first.SetResult();
 
@@ -159,9 +157,12 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
         await host.Services.WhenFloodIdleAsync();
         await FloodOf(host).GroupDeadLetters(Topic, Name).RetryAsync();
         await Eventually.Holds(() => Calls.Count == 3, "the dead letter is retried");
-        await AdvanceAsync(host, TimeSpan.FromSeconds(1));
+        await host.Services.WhenFloodIdleAsync();
 
         Assert.True(await TryTriggerAsync(host));
+
+        await host.Services.WhenFloodIdleAsync();
+        Assert.Equal(4, Calls.Count);
     }
 
     [Fact]
