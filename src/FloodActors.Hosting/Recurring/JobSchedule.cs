@@ -73,10 +73,10 @@ internal sealed class JobSchedule
                     + "may repeat a run. Check the clocks of its instances");
         // A changed schedule never goes back before what another one has published.
         if (FindChange(stored, startedAt, now) is { } changedAt)
-            return new(
-                StartAfter(Max(stored.Last, Min(changedAt, now))),
-                Warning: stored.Next > now ? null
-                    : $"has a new schedule, and omits what the previous one has had due since {stored.Next:u}");
+        {
+            var start = Max(stored.Last, Min(changedAt, now));
+            return new(StartAfter(start), Warning: DescribeOmission(stored, start, now));
+        }
         // An earlier release ignores the override. If it takes over, it must not catch up on the time that is past.
         if (stored.Definition.IsManual && _registered.NextAfter(stored.Last) <= now) return new(StartAfter(now));
         // The next occurrence is computed again, because the instances may have different zone data.
@@ -130,6 +130,14 @@ internal sealed class JobSchedule
         // This instance may have been running for days beside the one that had the job turned off.
         return stored.Definition.IsManual ? Max(startedAt, now - RecurringJobStatus.Grace) : startedAt;
     }
+
+    /// <summary>Says which occurrences get no run if this schedule replaces the stored one; otherwise null.</summary>
+    private string? DescribeOmission(JobScheduleDto stored, DateTimeOffset start, DateTimeOffset now) =>
+        stored.Next <= now ? $"has a new schedule, and omits what the previous one has had due since {stored.Next:u}"
+        : stored.Definition.IsManual && _override is { Since: var since } && since != stored.OverriddenAt
+            && NextAfter(since) <= start
+            ? $"was turned on at {since:u}, but has learnt of that late, and omits its occurrences up to {start:u}"
+        : null;
 
     /// <summary>
     /// Bisects the time after a due occurrence. Cronos's own search backwards gives another time for an occurrence

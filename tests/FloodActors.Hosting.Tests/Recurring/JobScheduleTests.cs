@@ -79,6 +79,16 @@ public sealed class JobScheduleTests
         Assert.Equal(At("01-06 02:00"), Nightly.NextAfter(stored.Last > start ? stored.Last : start));
     }
 
+    [Theory, InlineData("01-05 01:00", true), InlineData("01-05 03:00", false)]
+    public void Job_that_learns_late_of_being_turned_on_warns_of_what_it_has_omitted(string turnedOnAt, bool warns)
+    {
+        var stored = Start(Nightly.With(new(At("01-01 00:00"), new("@manual", "UTC"))), "01-05 02:00");
+
+        var step = Nightly.With(new(At(turnedOnAt))).Adopt(stored, At("01-01 00:00"), At("01-05 12:00"))!;
+
+        Assert.Equal((At("01-06 02:00"), warns), (step.Schedule.Next, step.Warning is not null));
+    }
+
     /// <summary>An earlier release stores its code's schedule, and drops the fields that it does not know.</summary>
     [Theory, InlineData("0 9 * * *", "01-06 09:00"), InlineData(null, "01-04 02:00")]
     public void Override_that_an_earlier_release_has_ignored_counts_from_the_upgrade(string? cron, string next)
