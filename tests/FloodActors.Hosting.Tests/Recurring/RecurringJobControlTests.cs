@@ -204,9 +204,8 @@ public sealed class RecurringJobControlTests : RecurringJobTest
     [Fact]
     public async Task Another_service_controls_the_job_and_deleting_the_job_removes_its_override()
     {
-        var worker = await StartNodeAsync("worker", peer: null, Rarely);
-        Assert.Single(await JobsOf(worker).ListAsync());
-        var web = await StartNodeAsync("web", TestHostHelpers.AddressOf(worker), cron: null);
+        var web = await StartNodeAsync("web", peer: null, cron: null);
+        var worker = await StartNodeAsync("worker", TestHostHelpers.AddressOf(web), Rarely);
         await Eventually.HoldsAsync(async () => await JobsOf(web).ListAsync() is [{ Instances: 1 }], "it is listed");
 
         await JobsOf(web).OverrideAsync(Name, EverySecond);
