@@ -44,7 +44,7 @@ internal sealed class JobSchedule
     public JobSchedule With(JobOverrideDto? change) =>
         change == _override ? this : new(_job, _registered, _maxDelay, change);
 
-    /// <summary>Returns null instead of throwing. The job's task reports an override that it cannot use.</summary>
+    /// <summary>Like <see cref="With"/>, but returns null for an unusable override, which the task reports.</summary>
     public JobSchedule? TryWith(JobOverrideDto? change)
     {
         try
@@ -62,7 +62,7 @@ internal sealed class JobSchedule
     /// <summary>Returns when the occurrence that follows a run is due, and so ends the run's retries.</summary>
     public DateTimeOffset SuccessorOf(DateTimeOffset dueAt) => NextAfter(Max(dueAt, _override?.Since ?? dueAt));
 
-    /// <summary>Returns the step that makes a stored schedule this instance's, or null if it already is.</summary>
+    /// <summary>Returns the step that updates the stored schedule to this one; null if it is up to date.</summary>
     public ScheduleStep? Adopt(JobScheduleDto? stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
         if (stored is null) return new(StartAfter(Min(startedAt, now)));
@@ -77,7 +77,8 @@ internal sealed class JobSchedule
             var start = Max(stored.Last, Min(changedAt, now));
             return new(StartAfter(start), Warning: DescribeOmission(stored, start, now));
         }
-        // An earlier release ignores the override. If it takes over, it must not catch up on the time that is past.
+        // Advance the stored time while the job is off. An instance of an earlier release ignores the override, and
+        // would otherwise run a missed occurrence when it takes over the task.
         if (stored.Definition.IsManual && _registered.NextAfter(stored.Last) <= now) return new(StartAfter(now));
         // The next occurrence is computed again, because the instances may have different zone data.
         var current = StartAfter(stored.Last) with
@@ -123,25 +124,27 @@ internal sealed class JobSchedule
     private DateTimeOffset? FindChange(JobScheduleDto stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
         // The expressions may be equal, because a job can be turned off and on again while it has no instance.
-        if (_override is { Since: var since } && since != stored.OverriddenAt && since > stored.Last)
-            return IsOverridden || (stored.Registered ?? stored.Definition) == Registered
-                ? since : Max(since, startedAt);
+        if (FindUnappliedOverride(stored) is { } since && since > stored.Last)
+            return IsOverridden || stored.InCode == Registered ? since : Max(since, startedAt);
         if (stored.Definition == Expression.Definition) return null;
         // This instance may have been running for days beside the one that had the job turned off.
         return stored.Definition.IsManual ? Max(startedAt, now - RecurringJobStatus.Grace) : startedAt;
     }
 
+    /// <summary>Returns the time of the override's latest change, unless the stored schedule includes it.</summary>
+    private DateTimeOffset? FindUnappliedOverride(JobScheduleDto stored) =>
+        _override?.Since == stored.OverriddenAt ? null : _override?.Since;
+
     /// <summary>Says which occurrences get no run if this schedule replaces the stored one; otherwise null.</summary>
     private string? DescribeOmission(JobScheduleDto stored, DateTimeOffset start, DateTimeOffset now) =>
         stored.Next <= now ? $"has a new schedule, and omits what the previous one has had due since {stored.Next:u}"
-        : stored.Definition.IsManual && _override is { Since: var since } && since != stored.OverriddenAt
-            && NextAfter(since) <= start
+        : stored.Definition.IsManual && FindUnappliedOverride(stored) is { } since && NextAfter(since) <= start
             ? $"was turned on at {since:u}, but has learnt of that late, and omits its occurrences up to {start:u}"
         : null;
 
     /// <summary>
-    /// Bisects the time after a due occurrence. Cronos's own search backwards gives another time for an occurrence
-    /// that daylight saving skips, and so would give it a second message id.
+    /// Finds the latest due occurrence by bisection. Only <see cref="NextAfter"/> computes times, so a late instance
+    /// gives an occurrence the same time, and thus the same message id, as a punctual instance.
     /// </summary>
     private DateTimeOffset FindLatest(DateTimeOffset due, DateTimeOffset now)
     {

@@ -10,7 +10,7 @@ internal static class RecurringJobCommands
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
 
-    /// <summary>Publishes an extra occurrence. It refuses one that would have to wait.</summary>
+    /// <summary>Publishes an extra occurrence, unless the job could not start that run now.</summary>
     /// <exception cref="KeyNotFoundException">The job is unknown.</exception>
     /// <exception cref="InvalidOperationException">The job cannot run now.</exception>
     public static async Task<(MessageId Id, DateTimeOffset DueAt)> TriggerAsync(
@@ -23,7 +23,7 @@ internal static class RecurringJobCommands
                 ? "has a run that is in progress or awaits a retry. 'flood jobs' shows it"
             : null;
         if (refusal is not null) throw new InvalidOperationException($"The recurring job '{name}' {refusal}.");
-        // Two runs with one due time would be one message. That happens while a test's clock stands still.
+        // Runs with equal due times have the same message id. A test's stopped clock gives triggers equal times.
         for (var dueAt = job.Now; ; dueAt = dueAt.AddTicks(1))
         {
             var run = await new JobOccurrence(name, dueAt).PublishAsync(flood, cancellation).ConfigureAwait(false);

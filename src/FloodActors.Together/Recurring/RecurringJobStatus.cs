@@ -17,7 +17,7 @@ internal sealed record RecurringJobStatus(
     public JobOverrideDto? Override { get; init; }
 
     /// <summary>The schedule in the code of the instance that runs the job's task, or that ran it last.</summary>
-    public JobDefinitionDto Registered => Schedule.Registered ?? Schedule.Definition;
+    public JobDefinitionDto Registered => Schedule.InCode;
 
     /// <summary>Whether the job's task has yet to apply the override, or the return to the code's schedule.</summary>
     public bool IsChangePending => Override?.Schedule is { } wanted

@@ -54,6 +54,10 @@ internal sealed record JobScheduleDto(
     [JsonIgnore]
     public JobDefinitionDto Definition => new(Cron, TimeZone);
 
+    /// <summary>The schedule in the code of the task's instance, with or without an override.</summary>
+    [JsonIgnore]
+    public JobDefinitionDto InCode => Registered ?? Definition;
+
     /// <summary>Returns the first occurrence that no successful run has followed. It may be in the future.</summary>
     public DateTimeOffset FirstOwed(JobRunDto? run) => run?.Succeeded >= Last ? Next : OwedSince ?? Next;
 }

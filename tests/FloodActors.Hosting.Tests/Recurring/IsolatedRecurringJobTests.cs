@@ -7,22 +7,18 @@ using FloodActors.Together.Recurring;
 using Guides;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Time.Testing;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Tests recurring jobs as an application does: on an isolated node, with a fake clock.</summary>
 public sealed class IsolatedRecurringJobTests : RecurringJobTest
 {
-    private static readonly DateTimeOffset Noon = new(2027, 1, 1, 12, 0, 0, TimeSpan.Zero);
     private static readonly DateTimeOffset FirstNight = Noon.AddHours(14);
-
-    private readonly FakeTimeProvider _clock = new(Noon);
 
     private IEnumerable<DateTimeOffset> Runs => Calls.Select(call => call.Value.DueAt);
 
     [Fact]
-    public async Task Job_runs_once_when_the_clock_passes_each_occurrence_in_its_zone()
+    public async Task Job_runs_once_when_theClock_passes_each_occurrence_in_its_zone()
     {
         var host = await StartAsync(options: new() { TimeZone = "Asia/Tokyo" });
         await AdvanceAsync(host, TimeSpan.FromHours(4.9));
@@ -79,7 +75,7 @@ public sealed class IsolatedRecurringJobTests : RecurringJobTest
         Assert.Equal("""{"job":"report","dueAt":"2027-01-02T02:00:00+00:00"}""", $"{Calls.First().Message.AsJson()}");
 
         void AddJob(IServiceCollection services) =>
-            services.AddSingleton<TimeProvider>(_clock).AddFloodRecurringJob<Report>("report", "0 2 * * *");
+            services.AddSingleton<TimeProvider>(Clock).AddFloodRecurringJob<Report>("report", "0 2 * * *");
     }
 
     [Fact]
@@ -90,7 +86,7 @@ public sealed class IsolatedRecurringJobTests : RecurringJobTest
         var host = await StartAsync();
         for (var day = 0; day < 4; day++)
         {
-            _clock.Advance(TimeSpan.FromDays(1));
+            Clock.Advance(TimeSpan.FromDays(1));
             await Eventually.Holds(() => !Calls.IsEmpty, "the first run begins");
             // The wait wakes the job's task, which must publish nothing.
             await Assert.ThrowsAsync<TimeoutException>(
@@ -129,24 +125,24 @@ public sealed class IsolatedRecurringJobTests : RecurringJobTest
         Work = context =>
         {
             // The test skips the backoff, so the handler lets that time pass.
-            if (context.Attempt > 1) _clock.Advance(TimeSpan.FromSeconds(Math.Min(300, 1 << (context.Attempt - 2))));
+            if (context.Attempt > 1) Clock.Advance(TimeSpan.FromSeconds(Math.Min(300, 1 << (context.Attempt - 2))));
             throw new InvalidOperationException("Cannot save.", new IOException("The disk is full."));
         };
         var host = await StartAsync(cron);
 
-        _clock.SetUtcNow(FirstNight);
+        Clock.SetUtcNow(FirstNight);
         await host.Services.WhenFloodIdleAsync(skipBackoff: true);
 
         var letter = Assert.Single(await FloodOf(host).GroupDeadLetters(Topic, Name).ListAsync());
         Assert.Equal((attempts, attempts, "failed"), (letter.Attempts, Calls.Count, await ResultAsync(host)));
-        Assert.Equal((long)(_clock.GetUtcNow() - FirstNight).TotalSeconds, Assert.Single(MeasureOverdue()));
+        Assert.Equal((long)(Clock.GetUtcNow() - FirstNight).TotalSeconds, Assert.Single(MeasureOverdue()));
         Assert.Contains("disk is full", Assert.Single(await ListAsync(host, "problems=true")).Text("problem"));
 
         Work = _ => Task.CompletedTask;
         await TriggerAsync(host);
         await host.Services.WhenFloodIdleAsync();
 
-        Assert.Equal((_clock.GetUtcNow(), 0), (Runs.Last(), Assert.Single(MeasureOverdue())));
+        Assert.Equal((Clock.GetUtcNow(), 0), (Runs.Last(), Assert.Single(MeasureOverdue())));
         Assert.Empty(await ListAsync(host, "problems=true"));
     }
 
@@ -177,7 +173,7 @@ public sealed class IsolatedRecurringJobTests : RecurringJobTest
         Work = context =>
         {
             if (Calls.Count > 1) return Task.CompletedTask;
-            _clock.Advance(TimeSpan.FromDays(1));
+            Clock.Advance(TimeSpan.FromDays(1));
             return Task.Delay(Timeout.Infinite, context.Cancellation);
         };
         var host = await StartAsync(options: new() { HandlerTimeout = TimeSpan.FromSeconds(2) });
@@ -227,15 +223,9 @@ public sealed class IsolatedRecurringJobTests : RecurringJobTest
     }
 
     private Task<IHost> StartAsync(string cron = "0 2 * * *", RecurringJobOptions? options = null) => StartAsync(
-        services => services.AddSingleton<TimeProvider>(_clock).AddFloodRecurringJob<Report>(Name, cron, options),
+        services => services.AddSingleton<TimeProvider>(Clock).AddFloodRecurringJob<Report>(Name, cron, options),
         ("Isolated", "true"));
 
     private async Task<string> RefusalToTriggerAsync(IHost host) =>
         (await Assert.ThrowsAsync<InvalidOperationException>(() => TriggerAsync(host))).Message;
-
-    private Task AdvanceAsync(IHost host, TimeSpan time)
-    {
-        _clock.Advance(time);
-        return host.Services.WhenFloodIdleAsync();
-    }
 }

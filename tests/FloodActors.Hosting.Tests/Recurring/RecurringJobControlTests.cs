@@ -4,7 +4,6 @@ using FloodActors.Together.Recurring;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
-using Microsoft.Extensions.Time.Testing;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -14,16 +13,12 @@ public sealed class RecurringJobControlTests : RecurringJobTest
 {
     private const string Nightly = "0 2 * * *", Rarely = "0 0 29 2 *", EverySecond = "* * * * * *";
 
-    private static readonly DateTimeOffset Noon = new(2027, 1, 1, 12, 0, 0, TimeSpan.Zero);
-
-    private readonly FakeTimeProvider _clock = new(Noon);
-
     private IEnumerable<double> HoursOfRuns => Calls.Select(call => (call.Value.DueAt - Noon).TotalHours);
 
     [Fact]
     public async Task Manual_job_runs_for_each_trigger_and_is_listed_with_the_id_of_its_run()
     {
-        var host = await StartIsolatedAsync("@Manual");
+        var host = await StartWithClockAsync("@Manual");
         var ids = new List<MessageId>();
         for (var run = 0; run < 3; run++)
         {
@@ -43,7 +38,7 @@ public sealed class RecurringJobControlTests : RecurringJobTest
     [Fact]
     public async Task Override_counts_from_the_call_survives_a_deployment_and_ends_with_its_removal()
     {
-        var host = await StartIsolatedAsync(Nightly, new() { TimeZone = "Asia/Tokyo" });
+        var host = await StartWithClockAsync(Nightly, new() { TimeZone = "Asia/Tokyo" });
         await AdvanceAsync(host, TimeSpan.FromHours(2));
 
         // The occurrence of 22:00 in Tokyo has passed an hour ago.
@@ -52,8 +47,8 @@ public sealed class RecurringJobControlTests : RecurringJobTest
         Assert.Equal((new(Nightly, "Asia/Tokyo"), new("0 22 * * *", "Asia/Tokyo")), (job.Registered, job.Override));
         Assert.Equal((Noon.AddHours(25), false), (job.NextRun, job.IsChangePending));
         await StopAsync(host);
-        _clock.Advance(TimeSpan.FromDays(1));
-        host = await StartIsolatedAsync("0 3 * * *");
+        Clock.Advance(TimeSpan.FromDays(1));
+        host = await StartWithClockAsync("0 3 * * *");
         await host.Services.WhenFloodIdleAsync();
         Assert.Equal([25], HoursOfRuns);
         Assert.Equal(new("0 3 * * *", "UTC"), Assert.Single(await JobsOf(host).ListAsync()).Registered);
@@ -68,7 +63,7 @@ public sealed class RecurringJobControlTests : RecurringJobTest
     [Theory, InlineData(true), InlineData(false)]
     public async Task Job_that_was_turned_off_is_not_overdue_and_does_not_catch_up(bool byOverride)
     {
-        var host = await StartIsolatedAsync(Nightly);
+        var host = await StartWithClockAsync(Nightly);
         await host.Services.WhenFloodIdleAsync();
         await (byOverride ? JobsOf(host).TurnOffAsync(Name) : DeployAsync(RecurringJobSchedule.Manual));
         await AdvanceAsync(host, TimeSpan.FromDays(5));
@@ -85,25 +80,25 @@ public sealed class RecurringJobControlTests : RecurringJobTest
         async Task DeployAsync(string cron)
         {
             await StopAsync(host);
-            await (host = await StartIsolatedAsync(cron)).Services.WhenFloodIdleAsync();
+            await (host = await StartWithClockAsync(cron)).Services.WhenFloodIdleAsync();
         }
     }
 
     [Theory, InlineData(Nightly), InlineData("0 3 * * *")]
     public async Task Job_that_was_turned_off_and_on_without_an_instance_does_not_catch_up(string deployedCron)
     {
-        var host = await StartIsolatedAsync(Nightly);
+        var host = await StartWithClockAsync(Nightly);
         await host.Services.WhenFloodIdleAsync();
         await StopAsync(host);
-        host = await StartIsolatedAsync(cron: null);
+        host = await StartWithClockAsync(cron: null);
         Assert.True(await JobsOf(host).TurnOffAsync(Name) is { IsChangePending: true, Instances: 0 });
-        _clock.Advance(TimeSpan.FromDays(5));
+        Clock.Advance(TimeSpan.FromDays(5));
         await JobsOf(host).RemoveOverrideAsync(Name);
         await StopAsync(host);
         // A changed expression counts only from its deployment.
-        if (deployedCron != Nightly) _clock.Advance(TimeSpan.FromDays(1));
+        if (deployedCron != Nightly) Clock.Advance(TimeSpan.FromDays(1));
 
-        await (await StartIsolatedAsync(deployedCron)).Services.WhenFloodIdleAsync();
+        await (await StartWithClockAsync(deployedCron)).Services.WhenFloodIdleAsync();
 
         Assert.Empty(Calls);
     }
@@ -111,7 +106,7 @@ public sealed class RecurringJobControlTests : RecurringJobTest
     [Fact]
     public async Task Repeated_override_or_removal_keeps_an_occurrence_that_is_due()
     {
-        var host = await StartIsolatedAsync(Nightly);
+        var host = await StartWithClockAsync(Nightly);
         Func<Task>[] calls =
             [() => JobsOf(host).OverrideAsync(Name, "0 1 * * *"), () => JobsOf(host).RemoveOverrideAsync(Name)];
         foreach (var call in calls)
@@ -131,7 +126,7 @@ public sealed class RecurringJobControlTests : RecurringJobTest
     [InlineData("0 12 * * ? *", null, "cron"), InlineData(Nightly, "Europe/Berlim", "timeZone")]
     public async Task Wrong_override_is_refused_and_changes_nothing(string cron, string? zone, string parameter)
     {
-        var jobs = JobsOf(await StartIsolatedAsync(Nightly));
+        var jobs = JobsOf(await StartWithClockAsync(Nightly));
 
         await Assert.ThrowsAsync<ArgumentException>(parameter, () => jobs.OverrideAsync(Name, cron, zone));
         await Assert.ThrowsAsync<KeyNotFoundException>(() => jobs.OverrideAsync("unknown", Nightly));
@@ -142,13 +137,13 @@ public sealed class RecurringJobControlTests : RecurringJobTest
     [Fact]
     public async Task Instance_that_lacks_the_zone_of_an_override_says_so_and_does_not_fall_back()
     {
-        var host = await StartIsolatedAsync(Nightly);
+        var host = await StartWithClockAsync(Nightly);
         await host.Services.WhenFloodIdleAsync();
 
         await new RecurringJobStore(FloodOf(host), Name)
             .WriteAsync(new JobOverrideDto(Noon, new(Nightly, "Mars/Gale")));
         await Log.ExpectAsync("unknown time zone 'Mars/Gale'");
-        _clock.Advance(TimeSpan.FromDays(1));
+        Clock.Advance(TimeSpan.FromDays(1));
 
         Assert.True(await JobsOf(host).ListAsync() is [{ IsChangePending: true, Problem: not null, LastRun: null }]);
         await JobsOf(host).OverrideAsync(Name, "0 13 * * *");
@@ -162,9 +157,9 @@ public sealed class RecurringJobControlTests : RecurringJobTest
         Work = _ => throw new IOException("The disk is full.");
         var section = TestHostHelpers.Configuration(
             ("MaxAttempts", attempts), ("Backoff:Initial", delay), ("Backoff:Max", delay));
-        var host = await StartIsolatedAsync(Nightly, section.Get<RecurringJobOptions>());
+        var host = await StartWithClockAsync(Nightly, section.Get<RecurringJobOptions>());
 
-        _clock.Advance(TimeSpan.FromHours(14));
+        Clock.Advance(TimeSpan.FromHours(14));
         await host.Services.WhenFloodIdleAsync(skipBackoff: true);
 
         Assert.Equal(expected, Assert.Single(await FloodOf(host).GroupDeadLetters(Topic, Name).ListAsync()).Attempts);
@@ -188,7 +183,7 @@ public sealed class RecurringJobControlTests : RecurringJobTest
         Work = _ => throw new DeadLetterException("401");
         for (var day = 0; day < 4; day++)
         {
-            var host = await StartIsolatedAsync(Nightly, new() { MaxDeadLetters = 2 });
+            var host = await StartWithClockAsync(Nightly, new() { MaxDeadLetters = 2 });
             await AdvanceAsync(host, TimeSpan.FromDays(1));
             var queue = FloodOf(host).GroupDeadLetters(Topic, Name);
             await Eventually.HoldsAsync(
@@ -223,13 +218,4 @@ public sealed class RecurringJobControlTests : RecurringJobTest
     }
 
     private static IFloodRecurringJobs JobsOf(IHost host) => host.Services.GetRequiredService<IFloodRecurringJobs>();
-
-    private Task<IHost> StartIsolatedAsync(string? cron, RecurringJobOptions? options = null) =>
-        StartWithClockAsync(_clock, cron, options);
-
-    private Task AdvanceAsync(IHost host, TimeSpan time)
-    {
-        _clock.Advance(time);
-        return host.Services.WhenFloodIdleAsync();
-    }
 }

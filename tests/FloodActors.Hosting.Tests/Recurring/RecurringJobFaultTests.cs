@@ -3,7 +3,6 @@ using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
-using Microsoft.Extensions.Time.Testing;
 
 namespace FloodActors.Hosting.Tests;
 
@@ -12,11 +11,6 @@ namespace FloodActors.Hosting.Tests;
 public sealed class RecurringJobFaultTests : RecurringJobTest
 {
     private const string Rarely = "0 0 29 2 *";
-
-    /// <summary>A Friday.</summary>
-    private static readonly DateTimeOffset Noon = new(2027, 1, 1, 12, 0, 0, TimeSpan.Zero);
-
-    private readonly FakeTimeProvider _clock = new(Noon);
 
     [Fact]
     public async Task Long_outage_leaves_only_the_newest_dead_letters_and_counts_the_others()
@@ -53,7 +47,7 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
     {
         var sunday = Noon.AddHours(38);
         await StopAsync(await StartIsolatedAsync("0 2 * * SUN"));
-        _clock.SetUtcNow(sunday.AddSeconds(seconds));
+        Clock.SetUtcNow(sunday.AddSeconds(seconds));
 
         await StartIsolatedAsync("0 2 * * SUN");
 
@@ -90,13 +84,13 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
                 .Message);
 
     [Fact]
-    public async Task Job_that_waits_for_a_corrected_clock_has_a_problem_until_it_runs_again()
+    public async Task Job_that_waits_for_a_correctedClock_has_a_problem_until_it_runs_again()
     {
         var host = await StartIsolatedAsync("* * * * *");
         await AdvanceAsync(host, TimeSpan.FromMinutes(50));
         Assert.Empty(await ListAsync(host, "problems=true"));
 
-        _clock.AdjustTime(Noon.AddMinutes(1));
+        Clock.AdjustTime(Noon.AddMinutes(1));
 
         await Log.ExpectAsync("omits its occurrences until 2027-01-01 12:51:00Z");
         Assert.Contains("Check the clocks", Assert.Single(await ListAsync(host)).Text("problem"));
@@ -132,9 +126,9 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
         var (first, others) = (new TaskCompletionSource(), new TaskCompletionSource());
         Work = _ => Calls.Count == 1 ? first.Task : others.Task;
         var host = await StartIsolatedAsync("* * * * *", new() { HandlerTimeout = TimeSpan.FromSeconds(1) });
-        _clock.Advance(TimeSpan.FromMinutes(1));
+        Clock.Advance(TimeSpan.FromMinutes(1));
         await Eventually.Holds(() => Calls.Count == 1, "the run begins");
-        _clock.Advance(TimeSpan.FromMinutes(1));
+        Clock.Advance(TimeSpan.FromMinutes(1));
         await Eventually.Holds(() => Calls.Count >= 2, "the first call is abandoned");
         Assert.Equal(2, Calls.ElementAt(1).Attempt);
 
@@ -235,14 +229,8 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
 
     private async Task<IHost> StartIsolatedAsync(string cron, RecurringJobOptions? options = null)
     {
-        var host = await StartWithClockAsync(_clock, cron, options);
+        var host = await StartWithClockAsync(cron, options);
         await host.Services.WhenFloodIdleAsync();
         return host;
-    }
-
-    private Task AdvanceAsync(IHost host, TimeSpan time)
-    {
-        _clock.Advance(time);
-        return host.Services.WhenFloodIdleAsync();
     }
 }

@@ -5,13 +5,19 @@ using Akka.Hosting;
 using FloodActors.Hosting.Admin;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
+using Microsoft.Extensions.Time.Testing;
 
 namespace FloodActors.Hosting.Tests;
 
 /// <summary>Provides hosts and a handler for the tests of recurring jobs.</summary>
 public abstract class RecurringJobTest : InFolder, IAsyncLifetime
 {
+    /// <summary>The start of the fake clock, a Friday.</summary>
+    protected static readonly DateTimeOffset Noon = new(2027, 1, 1, 12, 0, 0, TimeSpan.Zero);
+
     private readonly List<IHost> _hosts = [];
+
+    protected FakeTimeProvider Clock { get; } = new(Noon);
 
     /// <summary>The job's name is unique, because all tests of a process share the meter.</summary>
     protected string Name { get; } = $"report-{Guid.NewGuid():N}";
@@ -57,10 +63,10 @@ public abstract class RecurringJobTest : InFolder, IAsyncLifetime
         ]);
 
     /// <summary>Starts a host with a fake clock. It has the store of the test's previous such host.</summary>
-    protected Task<IHost> StartWithClockAsync(TimeProvider clock, string? cron, RecurringJobOptions? options) =>
+    protected Task<IHost> StartWithClockAsync(string? cron, RecurringJobOptions? options = null) =>
         StartAsync(
             cron is null ? null : services => services.AddFloodRecurringJob<Report>(Name, cron, options),
-            akka => akka.AddSetup(new IsolationSetup(clock, []) { KeepsStore = true }),
+            akka => akka.AddSetup(new IsolationSetup(Clock, []) { KeepsStore = true }),
             [("Port", "0"), ("Store:Path", Path.Combine(Folder, "flood.db"))]);
 
     protected Task<IHost> StartAsync(Action<IServiceCollection>? register, params (string, string)[] settings) =>
@@ -80,6 +86,12 @@ public abstract class RecurringJobTest : InFolder, IAsyncLifetime
         _hosts.Add(host);
         await host.StartAsync();
         return host;
+    }
+
+    protected Task AdvanceAsync(IHost host, TimeSpan time)
+    {
+        Clock.Advance(time);
+        return host.Services.WhenFloodIdleAsync();
     }
 
     protected async Task StopAsync(IHost host)

@@ -1,5 +1,6 @@
 using System.Diagnostics.Metrics;
 using FloodActors.Diagnostics;
+using FloodActors.Together.Recurring;
 
 namespace FloodActors.Together.Groups;
 
@@ -33,20 +34,14 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
             () => GroupRegistry.All.SelectMany(runner => Outcomes.Select((outcome, i) => new Measurement<long>(
                 runner.Telemetry._calls[i], [.. runner.Telemetry._tags, new("outcome", outcome)]))),
             "{call}", "Handler calls that have ended, by outcome.");
-        Meter.CreateObservableGauge(
-            "flood.recurring.overdue",
-            () => from runner in GroupRegistry.All
-                let job = runner.JobStatus
-                where job is not null
-                select new Measurement<long>((long)job.Overdue.TotalSeconds, runner.Telemetry._tags),
-            "s", "The time since the first occurrence of a recurring job that no successful run has followed.");
-        Meter.CreateObservableGauge(
-            "flood.recurring.failing",
-            () => from runner in GroupRegistry.All
-                let job = runner.JobStatus
-                where job is not null
-                select new Measurement<long>(job.IsFailing ? 1 : 0, runner.Telemetry._tags),
-            "{job}", "1 from a failed attempt of a recurring job until a run succeeds or is cancelled; otherwise 0.");
+        JobGauge(
+            "overdue", "s",
+            "The time since the first occurrence of a recurring job that no successful run has followed.",
+            job => (long)job.Overdue.TotalSeconds);
+        JobGauge(
+            "failing", "{job}",
+            "1 from a failed attempt of a recurring job until a run succeeds or is cancelled; otherwise 0.",
+            job => job.IsFailing ? 1 : 0);
         Counter("dead_lettered", "Messages that this member has dead-lettered.", member => member._deadLettered);
         Counter(
             "dead_letters_evicted", "Dead letters of a recurring job that this member has discarded for newer ones.",
@@ -112,5 +107,14 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
         Meter.CreateObservableGauge(
             $"flood.group.{name}",
             () => GroupRegistry.All.Select(one => new Measurement<long>(read(one.Status), one.Telemetry._tags)),
+            unit, description);
+
+    private static void JobGauge(string name, string unit, string description, Func<RecurringJobStatus, long> read) =>
+        Meter.CreateObservableGauge(
+            $"flood.recurring.{name}",
+            () => from runner in GroupRegistry.All
+                let job = runner.JobStatus
+                where job is not null
+                select new Measurement<long>(read(job), runner.Telemetry._tags),
             unit, description);
 }
