@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using FloodActors.Hosting;
 using FloodActors.Hosting.Jobs;
 using FloodActors.Jobs;
@@ -22,16 +23,27 @@ public static class FloodOutboxExtensions
     public static IServiceCollection AddFloodOutbox<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TContext>(
         this IServiceCollection services, string flood = Flood.DefaultName)
+        where TContext : DbContext => services.AddFloodOutbox<TContext>(new FloodOutboxOptions(), flood);
+
+    /// <inheritdoc cref="AddFloodOutbox{TContext}(IServiceCollection, string)"/>
+    /// <param name="services">The services. They must include the context, and a flood.</param>
+    /// <param name="options">The options.</param>
+    /// <param name="flood">The name of the flood.</param>
+    [OverloadResolutionPriority(-1)] // keeps a call that passes null or default bound to the other overload
+    public static IServiceCollection AddFloodOutbox<
+        [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TContext>(
+        this IServiceCollection services, FloodOutboxOptions options, string flood = Flood.DefaultName)
         where TContext : DbContext
     {
         ArgumentNullException.ThrowIfNull(services);
+        ArgumentNullException.ThrowIfNull(options);
         ArgumentException.ThrowIfNullOrEmpty(flood);
         var name = typeof(TContext).Name;
         if (services.Any(service => service.ServiceType == typeof(OutboxService<TContext>)))
             throw new InvalidOperationException($"{name} already has an outbox. Call AddFloodOutbox only once for it.");
         services.TryAddSingleton<PublishFilterRunner>();
         services.TryAddSingleton<JobCatalog>();
-        services.AddSingleton(root => new OutboxService<TContext>(root, flood));
+        services.AddSingleton(root => new OutboxService<TContext>(root, flood, options));
         services.AddSingleton<IOutboxStatus>(root => root.GetRequiredService<OutboxService<TContext>>());
         services.TryAddScoped<IFloodOutbox<TContext>, ScopedOutbox<TContext>>();
         services.TryAddScoped<IFloodJobOutbox<TContext>, ScopedOutbox<TContext>>();
@@ -65,6 +77,22 @@ public static class FloodOutboxExtensions
         message.HasIndex(row => new { row.KeptBy, row.Id });
         modelBuilder.Entity<FloodOutboxIdentity>().ToTable("FloodOutboxIdentity")
             .Property(row => row.Id).ValueGeneratedNever();
+        return modelBuilder;
+    }
+
+    /// <summary>
+    /// Adds the table <c>FloodOutboxState</c>, which <see cref="FloodOutboxOptions.KeepUntilFinished"/> needs. Create
+    /// it with a migration.
+    /// </summary>
+    /// <param name="modelBuilder">The model of the application's context.</param>
+    public static ModelBuilder AddFloodOutboxState(this ModelBuilder modelBuilder)
+    {
+        ArgumentNullException.ThrowIfNull(modelBuilder);
+        var state = modelBuilder.Entity<FloodOutboxState>().ToTable("FloodOutboxState");
+        state.HasKey(row => row.Name);
+        state.Property(row => row.Name).HasMaxLength(FloodOutboxState.MaxNameLength);
+        // A convention of the application may limit the length of all strings. -1 means no limit.
+        state.Property(row => row.Value).HasMaxLength(-1);
         return modelBuilder;
     }
 }

@@ -12,6 +12,12 @@ public class FloodOutboxMessage
     /// <summary>The value of <see cref="KeptBy"/> until a relay has tried the row.</summary>
     internal const long NoRelay = 0;
 
+    /// <summary>The value of <see cref="KeptBy"/> while a published row waits for the end of its work.</summary>
+    internal const long UntilFinished = -1;
+
+    /// <summary>The value of <see cref="KeptBy"/> in the <see cref="MarkerRow"/>.</summary>
+    internal const long Marker = -2;
+
     /// <summary>The key, which the database generates. Rows are published in its order.</summary>
     public long Id { get; set; }
 
@@ -32,7 +38,9 @@ public class FloodOutboxMessage
 
     /// <summary>
     /// 0 for a new row. Otherwise, the random id of the relay run that has kept the row, because the message was
-    /// rejected, is not yet replicated, or belongs to another flood. Set it to 0 to retry a rejected row.
+    /// rejected, is not yet replicated, or belongs to another flood. Set it to 0 to retry a rejected row. With
+    /// <see cref="FloodOutboxOptions.KeepUntilFinished"/>, -1 means that the row's work is not finished, and one row
+    /// with -2 records since when rows are kept.
     /// </summary>
     public long KeptBy { get; set; }
 

@@ -53,4 +53,45 @@ internal static partial class OutboxLog
         "A {Context} publishes with another connection string or schema than the relay's. If that selects another "
             + "table, the rows are never published: give each database or schema its own context type and outbox")]
     public static partial void OtherConnection(this ILogger logger, string context);
+
+    [LoggerMessage(LogLevel.Information, "This instance now holds the lease of {Context}, and relays its outbox")]
+    public static partial void LeaseAcquired(this ILogger logger, string context);
+
+    [LoggerMessage(
+        LogLevel.Information,
+        "The instance {Holder} holds the lease of {Context}. This instance only writes rows until that one stops")]
+    public static partial void LeaseAwaited(this ILogger logger, string holder, string context);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "This instance has lost the lease of {Context}, and no longer works for that database. Jobs that it was "
+            + "running may run again. Check whether it was frozen or could not reach the database")]
+    public static partial void LeaseLost(this ILogger logger, string context);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "This instance could not finish handing over the outbox of {Context}. The next one may have to wait for the "
+            + "lease to expire, and may repeat the latest jobs. The reason: {Reason}")]
+    public static partial void HandoverFailed(this ILogger logger, string context, string reason);
+
+    [LoggerMessage(
+        LogLevel.Information,
+        "The outbox of {Context} publishes {Count} kept rows again, because this flood lacks them")]
+    public static partial void RowsRestored(this ILogger logger, string context, long count);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "This instance skips the message of row {Id} of {Context}, because the row no longer exists. Another flood has "
+            + "finished or cancelled that work, or somebody has deleted the row. Further such messages are logged at "
+            + "the level Debug until the lease moves")]
+    public static partial void FirstRowSkipped(this ILogger logger, long id, string context);
+
+    [LoggerMessage(LogLevel.Debug, "This instance skips the message of the deleted row {Id} of {Context}")]
+    public static partial void RowSkipped(this ILogger logger, long id, string context);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "This instance delays messages of the outbox of {Context}, because it cannot check their rows. It logs no "
+            + "further such failure until a check succeeds. The reason: {Reason}")]
+    public static partial void RowCheckFailed(this ILogger logger, string context, string reason);
 }

@@ -94,6 +94,24 @@ internal sealed class TableSql(DbContext context, IEntityType entity)
         return (property, _sql.GenerateParameterNamePlaceholder(name));
     }
 
+    /// <summary>Inserts a row without <c>SaveChanges</c>, whose overrides may need a current user.</summary>
+    public async Task InsertAsync((string Property, object Value)[] values, CancellationToken cancellation)
+    {
+        await Database.OpenConnectionAsync(cancellation).ConfigureAwait(false);
+        try
+        {
+            var command = CreateCommand();
+            await using var disposing = command.ConfigureAwait(false);
+            command.CommandText =
+                $"INSERT {IntoValues([.. values.Select(one => AddParameter(command, one.Property, one.Value))])}";
+            await command.ExecuteNonQueryAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            await Database.CloseConnectionAsync().ConfigureAwait(false);
+        }
+    }
+
     /// <summary>Applies the value converter that the application may have given a property.</summary>
     public object Stored(string property, object value) =>
         entity.GetProperty(property).GetTypeMapping().Converter?.ConvertToProvider(value) ?? value;

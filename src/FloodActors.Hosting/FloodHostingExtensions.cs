@@ -167,7 +167,7 @@ public static class FloodHostingExtensions
         NativeAotCheck.Run();
         if (builder.Setups.OfType<HostedFloodRegistry>().FirstOrDefault() is not { } setup)
             builder.AddSetup(setup = new HostedFloodRegistry()).AddSetup(RegisteredCodecs.Setup)
-                .AddSetup(HostedFloodRegistry.ApplicationName);
+                .AddSetup(HostedFloodRegistry.ApplicationName).AddSetup(HostedFloodRegistry.TemporaryStores);
         HostedDefaults.AddTo(
             builder,
             options is DiscoveredFloodHostingOptions

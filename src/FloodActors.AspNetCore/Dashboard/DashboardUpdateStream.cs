@@ -156,6 +156,9 @@ internal sealed class DashboardUpdateStream(
         json.WriteNumber("others", others);
         AdminJson.WriteUndecodable(json, undecodable);
         json.WriteString("scheduleProblem", scheduleProblem);
+        json.WriteStartArray("leases");
+        foreach (var lease in OutboxLeaseView.Describe(node.Flood)) json.WriteStringValue(lease);
+        json.WriteEndArray();
         json.WriteString("searchRefusal", searchRefusal);
         End(context, json);
     }

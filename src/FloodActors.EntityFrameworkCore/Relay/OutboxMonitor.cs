@@ -27,12 +27,24 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
         Gauge("rejected", "{row}", "Outbox rows whose messages the node has rejected.", one => one._backlog?.Rejected);
         Gauge("failing", null, "1 while this instance cannot relay the outbox.", one => one._failure is null ? 0 : 1);
         Gauge("contested", null, "1 while another flood uses the outbox's database.", one => one.IsContested ? 1 : 0);
+        Gauge("kept", "{row}", "Published outbox rows whose work is not finished.", one => one.KeptRows?.Count);
+        Meter.CreateObservableGauge(
+            "flood.outbox.awaited",
+            () => from outbox in Running
+                  from awaited in outbox.Key.KeptRows?.Groups ?? []
+                  select new Measurement<double>(
+                      awaited.Rows,
+                      [.. outbox.Value, new("flood.topic", awaited.Topic), new("flood.group", awaited.Name)]),
+            "{row}", "Kept outbox rows that a consumer group has not finished.");
     }
 
     public ILogger Logger => logger;
 
     /// <summary>The relay's detector; null while the relay does not run on this instance.</summary>
     public ForeignRowDetector? ForeignRows { get; set; }
+
+    /// <summary>The latest report about the kept rows; null unless this instance holds the lease.</summary>
+    public KeptRowReport? KeptRows { get; set; }
 
     private bool IsContested => ForeignRows?.IsContested == true;
 
@@ -48,11 +60,12 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
             + (rows.Unreplicated > 0 ? $"; published, but not yet in two stores: {rows.Unreplicated}" : ""),
         (_, _, { Rejected: > 0 } rows) =>
             $"the outbox of {name} has {Plural.Count(rows.Rejected, "rejected row")}; see the table's Error column",
-        _ => null,
+        _ => KeptRows?.Problem is { } problem ? $"the outbox of {name} {problem}" : null,
     };
 
     public void AddHealthData(Dictionary<string, object> data)
     {
+        if (KeptRows is { } kept) data[$"outbox-{name}-kept"] = kept.Count;
         if (_backlog is not { } rows) return;
         data[$"outbox-{name}-waiting"] = rows.Waiting;
         data[$"outbox-{name}-age-seconds"] = (long)rows.Age.TotalSeconds;
@@ -88,7 +101,7 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
         (_backlog, _measurementFailure) = (null, Describe(exception));
     }
 
-    private static string Describe(Exception exception) =>
+    public static string Describe(Exception exception) =>
         UntrustedTextSanitizer.EscapeMessage(exception.GetBaseException().Message);
 
     private static void Gauge(string suffix, string? unit, string description, Func<OutboxMonitor, double?> read) =>

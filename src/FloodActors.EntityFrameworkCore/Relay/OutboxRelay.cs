@@ -1,6 +1,4 @@
-using System.Linq.Expressions;
 using FloodActors.Nodes;
-using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.Logging;
 
 namespace FloodActors.EntityFrameworkCore;
@@ -11,11 +9,17 @@ namespace FloodActors.EntityFrameworkCore;
 /// deleted yet gets this run's id in <see cref="FloodOutboxMessage.KeptBy"/>, and then blocks no others. The next run
 /// has another id, and publishes the row again; deduplication makes that harmless.
 /// </remarks>
+/// <param name="flood">The flood.</param>
+/// <param name="name">The context's name.</param>
+/// <param name="sequencer">Orders the changes of the schedule.</param>
+/// <param name="foreignRows">Null if a lease keeps other floods away.</param>
+/// <param name="keeper">Takes the published rows instead of their deletion; null unless the outbox keeps rows.</param>
+/// <param name="logger">Receives the warnings.</param>
 internal sealed class OutboxRelay(
-    Flood flood, string name, ScheduleRowSequencer sequencer, ForeignRowDetector foreignRows, ILogger logger)
+    Flood flood, string name, ScheduleRowSequencer sequencer, ForeignRowDetector? foreignRows, RowKeeper? keeper,
+    ILogger logger)
 {
-    internal const int MaxBatchRows = 1000;
-    private const int MaxBatchBytes = 1 << 20;
+    internal const int MaxBatchRows = RowBatchReader.MaxRows;
 
     /// <summary>The pause after a batch of unreplicated rows that is still not confirmed.</summary>
     private const long ConfirmationRetryMs = 5000;
@@ -28,7 +32,7 @@ internal sealed class OutboxRelay(
 
     private readonly long _id = Random.Shared.NextInt64(1, long.MaxValue);
     private readonly HashSet<RejectReason> _loggedReasons = [];
-    private int _batchRows = MaxBatchRows;
+    private readonly RowBatchReader _reader = new();
     private bool _hasTakenOver; // whether this run has published the rows that earlier runs had kept
     private long? _confirmAt; // the tick count from which to retry the unreplicated rows; null if there are none
     private long _confirmAfterId = long.MinValue;
@@ -41,16 +45,10 @@ internal sealed class OutboxRelay(
         var (stores, logEnd) =
             await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
-        var id = _id;
-        // While the other stores are unreachable, take over the rows of other runs only once. The two sides of a
-        // partition would otherwise take the same kept rows from each other in every batch.
-        Expression<Func<FloodOutboxMessage, bool>> isDue = stores == PeerStoreState.Unreachable && _hasTakenOver
-            ? row => row.KeptBy == FloodOutboxMessage.NoRelay
-            : row => row.KeptBy != id;
-        var (rows, hasMore) = await table.ReadAsync(all => ReadBatchAsync(all.Where(isDue), cancellation), cancellation)
-            .ConfigureAwait(false);
-        foreignRows.ObserveNodes();
-        if (_hasTakenOver) foreignRows.CheckNewRows(rows);
+        var (rows, hasMore) =
+            await _reader.ReadAsync(table, all => SelectDue(all, stores), cancellation).ConfigureAwait(false);
+        foreignRows?.ObserveNodes();
+        if (_hasTakenOver) foreignRows?.CheckNewRows(rows);
         var (published, _) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
         hasMore |= published < rows.Count;
         if (published == 0 && rows.Count > 0) await Task.Delay(ThrottledPause, cancellation).ConfigureAwait(false);
@@ -78,9 +76,9 @@ internal sealed class OutboxRelay(
     private async Task<bool> ConfirmAsync(OutboxTable table, PeerStoreState stores, CancellationToken cancellation)
     {
         var (id, afterId) = (_id, _confirmAfterId);
-        var (rows, _) = await table.ReadAsync(
-            all => ReadBatchAsync(
-                all.Where(row => row.KeptBy == id && row.Id > afterId && row.Error == null), cancellation),
+        var (rows, _) = await _reader.ReadAsync(
+            table,
+            all => all.Where(row => row.KeptBy == id && row.Id > afterId && row.Error == null).OrderBy(row => row.Id),
             cancellation).ConfigureAwait(false);
         var (_, deleted) = await PublishAsync(table, rows, stores, cancellation).ConfigureAwait(false);
         _confirmAfterId = rows.Count > 0 ? rows[^1].Id : long.MinValue;
@@ -89,20 +87,16 @@ internal sealed class OutboxRelay(
         return deleted > 0;
     }
 
-    private async Task<(List<FloodOutboxMessage> Rows, bool HasMore)> ReadBatchAsync(
-        IQueryable<FloodOutboxMessage> query, CancellationToken cancellation)
+    private IQueryable<FloodOutboxMessage> SelectDue(IQueryable<FloodOutboxMessage> rows, PeerStoreState stores)
     {
-        var (rows, bytes, limit) = (new List<FloodOutboxMessage>(), 0L, _batchRows);
-        var reader = query.OrderBy(row => row.Id).Take(limit).AsAsyncEnumerable();
-        await foreach (var row in reader.WithCancellation(cancellation).ConfigureAwait(false))
-        {
-            rows.Add(row);
-            bytes += row.Header.Length + row.Body.Length;
-            if (bytes >= MaxBatchBytes) break;
-        }
-        // The database sends every selected row, so select about as many as fit into a batch.
-        _batchRows = bytes >= MaxBatchBytes ? rows.Count : Math.Min(MaxBatchRows, 2 * limit);
-        return (rows, bytes >= MaxBatchBytes || rows.Count == limit);
+        var id = _id;
+        // While the other stores are unreachable, take over the rows of other runs only once. The two sides of a
+        // partition would otherwise take the same kept rows from each other in every batch.
+        rows = stores == PeerStoreState.Unreachable && _hasTakenOver
+            ? rows.Where(row => row.KeptBy == FloodOutboxMessage.NoRelay) : rows.Where(row => row.KeptBy != id);
+        if (keeper is null) return rows.OrderBy(row => row.Id);
+        return _hasTakenOver ? OutboxTable.NotKept(rows)
+            : rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay).OrderBy(row => row.Id);
     }
 
     /// <summary>Publishes as many rows as the node accepts, and deletes or keeps each of them.</summary>
@@ -110,7 +104,7 @@ internal sealed class OutboxRelay(
         OutboxTable table, List<FloodOutboxMessage> rows, PeerStoreState stores, CancellationToken cancellation)
     {
         var count = await sequencer.SequenceAsync(table, rows, cancellation).ConfigureAwait(false);
-        var messages = rows.Take(count).Select(row => (row.Kind, sequencer.HeaderOf(row), row.Body));
+        var messages = rows.Take(count).Select(row => (row.Kind, HeaderOf(row), row.Body));
         var level = Saved.OnPeers(stores == PeerStoreState.Linked ? 1 : 0) with { Within = DurabilityTimeout };
         var results = await flood.AppendDeferredAsync(messages, level).WaitAsync(cancellation).ConfigureAwait(false);
         var requiredPeers = stores == PeerStoreState.None ? 0 : 1;
@@ -127,11 +121,18 @@ internal sealed class OutboxRelay(
             await table.KeepAsync([.. kept], _id, rejection?.Message, cancellation).ConfigureAwait(false);
         }
         FloodOutboxMessage[] finished = [.. outcomes[(IsFinished: true, null)]];
-        if (finished.Length > 0) await table.DeleteAsync(finished, cancellation).ConfigureAwait(false);
+        if (finished.Length > 0)
+            await (keeper?.KeepAsync(table, finished) ?? table.DeleteAsync(finished, cancellation))
+                .ConfigureAwait(false);
         return (results.Length, finished.Length);
 
-        bool IsFinished(FloodOutboxMessage row, AppendResult result) =>
-            result is Appended { IsOnDisk: true } appended && appended.PeerDisks >= requiredPeers
-            && (_hasWaivedReplication || !foreignRows.MustLeave(row));
+        byte[] HeaderOf(FloodOutboxMessage row) =>
+            keeper?.Mark(sequencer.HeaderOf(row), row) ?? sequencer.HeaderOf(row);
+
+        bool IsFinished(FloodOutboxMessage row, AppendResult result) => result is Appended appended
+            && (IsDurable(appended) || keeper?.OutlivesMessage(row) == true)
+            && (_hasWaivedReplication || foreignRows?.MustLeave(row) != true);
+
+        bool IsDurable(Appended appended) => appended.IsOnDisk && appended.PeerDisks >= requiredPeers;
     }
 }

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Runtime.ExceptionServices;
 using FloodActors.Hosting;
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Presence;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
@@ -14,24 +15,31 @@ namespace FloodActors.EntityFrameworkCore;
 /// </summary>
 /// <remarks>
 /// Every instance measures, so that waiting rows are also reported while no relay runs. The poll and the measurements
-/// of all instances add up to less than one query a second.
+/// of all instances add up to less than one query a second. An outbox that keeps its rows also reads its lease.
 /// </remarks>
-internal sealed class OutboxService<TContext>(IServiceProvider root, string floodName) : IOutboxStatus
+internal sealed class OutboxService<TContext>(IServiceProvider root, string floodName, FloodOutboxOptions options)
+    : IOutboxStatus
     where TContext : DbContext
 {
     private static readonly string Name = typeof(TContext).Name;
     private static readonly TimeSpan PollInterval = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MeasureIntervalPerMember = TimeSpan.FromSeconds(3);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan StopTimeoutWithLease = TimeSpan.FromSeconds(5);
     private static readonly RetryBackoff Backoff = new() { Max = TimeSpan.FromSeconds(5) };
 
     private readonly OutboxMonitor _monitor = new(Name, root.GetRequiredService<ILogger<IFloodOutbox>>());
     private readonly OutboxUsageChecker _usage = new(Name, root.GetRequiredService<ILogger<IFloodOutbox>>());
+    private readonly OutboxDatabase _database = new(() => OutboxTable.OpenAsync<TContext>(root));
     private volatile Origin? _writer;
 
     public static string Description => $"The outbox of {Name}";
 
     public string FloodName => floodName;
+
+    public bool KeepsRows => options.KeepUntilFinished;
+
+    public IOutboxFence? Fence => Keeping?.Fence;
 
     public string? Problem => _monitor.FindProblem(isPaused: Relay?.Pause is not null);
 
@@ -56,6 +64,10 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
                 $"{Description} needs flood.message-id = content, because sequence ids cannot recognize a row that is "
                 + "published again. Change the setting on all nodes, or give the outbox its own named flood.");
 
+    /// <summary>Null unless the outbox keeps its rows. The host creates it before any handler starts.</summary>
+    private KeptRowService? Keeping =>
+        KeepsRows ? field ??= new KeptRowService(root, Flood, _database, Name, _monitor) : null;
+
     private ILogger Logger => _monitor.Logger;
 
     private GroupStatus? Relay => Flood.GetLocalGroups().FirstOrDefault(group => group.Name == Waker.RelayName);
@@ -70,11 +82,13 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         _monitor.StartMetrics(Flood);
         return async deadline =>
         {
+            if (Keeping is { } keeping && Relay?.Members.Count == 1)
+                await keeping.WhenConsumersHaveStoppedAsync(deadline).ConfigureAwait(false);
             _monitor.StopMetrics();
             // Do not wait for the cancellation's callbacks, in which a driver may contact an unreachable database.
             _ = stopping.CancelAsync();
             // An unfinished batch is safe to repeat, so a database that does not answer gets little time.
-            abandoning.CancelAfter(StopTimeout);
+            abandoning.CancelAfter(KeepsRows ? StopTimeoutWithLease : StopTimeout);
             using (deadline.Register(abandoning.Cancel)) await running.ConfigureAwait(false);
         };
     }
@@ -84,7 +98,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     public async Task<string?> FindUnfinishedWorkAsync(CancellationToken cancellation)
     {
         if (Relay?.Pause is not null) return null;
-        var hasNewRows = await UseTableAsync(table => table.ReadAsync(
+        if (Keeping?.IsTakingOver == true) return Problem ?? $"the outbox of {Name} is taking over its kept rows";
+        var hasNewRows = await _database.UseAsync(table => table.ReadAsync(
             rows => rows.AnyAsync(row => row.KeptBy == FloodOutboxMessage.NoRelay, cancellation), cancellation))
             .ConfigureAwait(false);
         return hasNewRows ? Problem ?? $"the outbox of {Name} has unpublished rows" : null;
@@ -94,7 +109,11 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     {
         try
         {
-            return await UseTableAsync(table => Task.FromResult(table.ConfiguredAddress)).ConfigureAwait(false);
+            return await _database.UseAsync(table =>
+            {
+                if (KeepsRows) _ = table.State;
+                return Task.FromResult(table.ConfiguredAddress);
+            }).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not (FloodConfigurationException or OutOfMemoryException))
         {
@@ -133,10 +152,12 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         var self = await Flood.Invoke(node => node.State.Self).ConfigureAwait(false);
         var task = Waker.RelayName = $"outbox-{Name[..Math.Min(Name.Length, 64)]}-{identity:x16}";
         var relayFailure = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
+        using var participation = CancellationTokenSource.CreateLinkedTokenSource(stopping);
         var leave = await ConsumerGroupStarter.StartSingletonAsync(
             joining => Flood.RunSingletonAsync(
                 task, run => RelayAsync(identity, self, relayFailure, run.Cancellation), null, joining),
             task, Logger).ConfigureAwait(false);
+        var watching = WatchLeaseAsync();
         try
         {
             while (true)
@@ -153,10 +174,25 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         }
         finally
         {
+            _ = participation.CancelAsync();
             await leave(abandoning).ConfigureAwait(false);
+            await watching.ConfigureAwait(false);
         }
 
-        Task<T> QueryAsync<T>(Func<OutboxTable, Task<T>> query) => UseTableAsync(query).WaitAsync(abandoning);
+        Task<T> QueryAsync<T>(Func<OutboxTable, Task<T>> query) => _database.UseAsync(query).WaitAsync(abandoning);
+
+        async Task WatchLeaseAsync()
+        {
+            try
+            {
+                if (Keeping is { } keeping)
+                    await keeping.Lease.WatchAsync(identity, participation.Token).ConfigureAwait(false);
+            }
+            catch (Exception e) when (e is not OutOfMemoryException)
+            {
+                relayFailure.TrySetResult(e);
+            }
+        }
 
         async Task<long> GetIdentityAsync(OutboxTable table)
         {
@@ -169,7 +205,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         {
             try
             {
-                _monitor.OnMeasured(await QueryAsync(table => table.MeasureAsync(stopping)).ConfigureAwait(false));
+                _monitor.OnMeasured(
+                    await QueryAsync(table => table.MeasureAsync(KeepsRows, stopping)).ConfigureAwait(false));
             }
             catch (Exception e) when (e is not OutOfMemoryException && !stopping.IsCancellationRequested)
             {
@@ -188,19 +225,16 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         try
         {
             await using var listening = (await Waker.ListenAsync(Flood).ConfigureAwait(false)).ConfigureAwait(false);
-            var table = await OutboxTable.OpenAsync<TContext>(root).ConfigureAwait(false);
-            await using var closing = table.ConfigureAwait(false);
-            var presence = await PresenceService.OfAsync(Flood).ConfigureAwait(false);
-            var foreignRows = _monitor.ForeignRows = new ForeignRowDetector(
-                presence, self.Incarnation, Flood.TestClock ?? TimeProvider.System, Name, Logger);
-            var relay = new OutboxRelay(Flood, Name, new ScheduleRowSequencer(Flood, identity), foreignRows, Logger);
-            while (true)
+            if (Keeping is { } keeping)
             {
-                using var unsampled = OutboxTable.StartUnsampledActivity();
-                var hasMore = await relay.RelayAsync(table, cancellation).ConfigureAwait(false);
-                _monitor.OnSuccess();
-                if (!hasMore) await Waker.WaitAsync(PollInterval, cancellation).ConfigureAwait(false);
+                await keeping.RunAsync(identity, (keeper, term) => RelayRowsAsync(identity, keeper, term), cancellation)
+                    .ConfigureAwait(false);
+                return;
             }
+            var presence = await PresenceService.OfAsync(Flood).ConfigureAwait(false);
+            _monitor.ForeignRows = new ForeignRowDetector(
+                presence, self.Incarnation, Flood.TestClock ?? TimeProvider.System, Name, Logger);
+            await RelayRowsAsync(identity, keeper: null, cancellation).ConfigureAwait(false);
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
@@ -215,10 +249,19 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         }
     }
 
-    private async Task<T> UseTableAsync<T>(Func<OutboxTable, Task<T>> use)
+    private async Task RelayRowsAsync(long identity, RowKeeper? keeper, CancellationToken cancellation)
     {
-        using var unsampled = OutboxTable.StartUnsampledActivity();
-        var table = await OutboxTable.OpenAsync<TContext>(root).ConfigureAwait(false);
-        await using (table.ConfigureAwait(false)) return await use(table).ConfigureAwait(false);
+        var table = await _database.OpenAsync().ConfigureAwait(false);
+        await using var closing = table.ConfigureAwait(false);
+        var relay = new OutboxRelay(
+            Flood, Name, new ScheduleRowSequencer(Flood, identity), _monitor.ForeignRows, keeper, Logger);
+        while (true)
+        {
+            using var unsampled = OutboxTable.StartUnsampledActivity();
+            var hasMore = keeper?.HoldsLease != false
+                && await relay.RelayAsync(table, cancellation).ConfigureAwait(false);
+            _monitor.OnSuccess();
+            if (!hasMore) await Waker.WaitAsync(PollInterval, cancellation).ConfigureAwait(false);
+        }
     }
 }

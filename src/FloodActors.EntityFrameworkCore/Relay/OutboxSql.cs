@@ -31,6 +31,14 @@ internal sealed class OutboxSql(DbContext context)
         return context.Database.ExecuteSqlRawAsync(statement, cancellation);
     }
 
+    public Task InsertAsync(FloodOutboxMessage row, CancellationToken cancellation) => _messages.InsertAsync(
+        [
+            (nameof(row.Topic), row.Topic), (nameof(row.CreatedAtUnixMs), row.CreatedAtUnixMs),
+            (nameof(row.Kind), row.Kind), (nameof(row.Header), row.Header), (nameof(row.Body), row.Body),
+            (nameof(row.KeptBy), row.KeptBy),
+        ],
+        cancellation);
+
     public Task DeleteAsync(IEnumerable<FloodOutboxMessage> rows, CancellationToken cancellation) =>
         ExecuteAsync(_messages.HintedDelete, [], rows, cancellation);
 

@@ -19,6 +19,9 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
 
     public DatabaseAddress ConnectedAddress => DatabaseAddress.Connected(application);
 
+    /// <exception cref="FloodConfigurationException">The model lacks the table.</exception>
+    public OutboxStateTable State => field ??= new OutboxStateTable(_context);
+
     private OutboxSql Sql => field ??= new OutboxSql(_context);
 
     /// <summary>The rows, for an update or a deletion. A query must use <see cref="ReadAsync"/>.</summary>
@@ -91,10 +94,12 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         }
     }
 
-    public async Task<OutboxBacklog> MeasureAsync(CancellationToken cancellation)
+    /// <param name="keepsRows">Whether to leave out the rows that only wait for the end of their work.</param>
+    /// <param name="cancellation">Cancels the query.</param>
+    public async Task<OutboxBacklog> MeasureAsync(bool keepsRows, CancellationToken cancellation)
     {
         var counts = await ReadAsync(
-            rows => rows.OrderBy(row => row.Id).Take(MaxMeasuredRows).GroupBy(_ => 1).Select(all => new
+            rows => Backlog(rows).Take(MaxMeasuredRows).GroupBy(_ => 1).Select(all => new
             {
                 Total = all.LongCount(),
                 Rejected = all.LongCount(row => row.Error != null),
@@ -106,10 +111,25 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         var ageMs = Math.Max(0, DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() - counts.Oldest ?? 0);
         return new OutboxBacklog(
             counts.Total - counts.Rejected, counts.Unreplicated, counts.Rejected, TimeSpan.FromMilliseconds(ageMs));
+
+        IQueryable<FloodOutboxMessage> Backlog(IQueryable<FloodOutboxMessage> rows) =>
+            keepsRows ? NotKept(rows) : rows.OrderBy(row => row.Id);
     }
 
-    public Task<bool> ContainsAsync(long id, CancellationToken cancellation) =>
-        ReadAsync(rows => rows.AnyAsync(row => row.Id == id, cancellation), cancellation);
+    /// <summary>
+    /// Selects the rows that a relay has yet to finish with, new ones first. The order is that of the index, so that
+    /// the database does not scan the kept rows.
+    /// </summary>
+    public static IQueryable<FloodOutboxMessage> NotKept(IQueryable<FloodOutboxMessage> rows) =>
+        rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay).OrderBy(row => row.KeptBy).ThenBy(row => row.Id);
+
+    /// <summary>Returns whether a row exists, and a relay has yet to finish with it.</summary>
+    public Task<bool> IsPendingAsync(long id, CancellationToken cancellation) => ReadAsync(
+        rows => rows.AnyAsync(row => row.Id == id && row.KeptBy >= FloodOutboxMessage.NoRelay, cancellation),
+        cancellation);
+
+    public Task InsertAsync(FloodOutboxMessage row, CancellationToken cancellation) =>
+        Sql.InsertAsync(row, cancellation);
 
     public Task DeleteAsync(IReadOnlyList<FloodOutboxMessage> rows, CancellationToken cancellation) =>
         Sql.NeedsIndexHint ? Sql.DeleteAsync(rows, cancellation) : Matching(rows).ExecuteDeleteAsync(cancellation);
@@ -144,17 +164,17 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     /// advances by a millisecond to show the change, because the bytes of an encrypted column cannot be compared.
     /// </summary>
     public async Task<bool> TryRewriteAsync(
-        FloodOutboxMessage read, byte[] header, byte[] body, CancellationToken cancellation)
+        FloodOutboxMessage read, PayloadKind kind, byte[] header, byte[] body, CancellationToken cancellation)
     {
         var time = read.CreatedAtUnixMs + 1;
         var count = await Rows
             .Where(row => row.Id == read.Id && row.KeptBy == read.KeptBy && row.CreatedAtUnixMs == read.CreatedAtUnixMs)
             .ExecuteUpdateAsync(
                 set => set.SetProperty(row => row.Header, header).SetProperty(row => row.Body, body)
-                    .SetProperty(row => row.CreatedAtUnixMs, time),
+                    .SetProperty(row => row.Kind, kind).SetProperty(row => row.CreatedAtUnixMs, time),
                 cancellation).ConfigureAwait(false);
         if (count == 0) return false;
-        (read.Header, read.Body, read.CreatedAtUnixMs) = (header, body, time);
+        (read.Kind, read.Header, read.Body, read.CreatedAtUnixMs) = (kind, header, body, time);
         return true;
     }
 

@@ -42,7 +42,7 @@ internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
             {
                 if (!await FollowsAsync(table, row, latest, cancellation).ConfigureAwait(false)) continue;
                 change = Reissue(change, above: latest.Version);
-                if (!await table.TryRewriteAsync(row, change.Header, change.EncodeAuthorAndBody(), cancellation)
+                if (!await table.TryRewriteAsync(row, row.Kind, change.Header, change.EncodeAuthorAndBody(), cancellation)
                     .ConfigureAwait(false)) return index;
             }
             inBatch[change.Key] = new ScheduleVersion(change.Version, change.Author.Incarnation, IdOf(row));
@@ -84,6 +84,6 @@ internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
         if (latest.Row is not { } other || other.Outbox != outbox) return false;
         // A row with a lower id follows only if it has committed late, when the other row was already finished.
         return row.Id >= other.Id
-            || (isFirstAttempt && !await table.ContainsAsync(other.Id, cancellation).ConfigureAwait(false));
+            || (isFirstAttempt && !await table.IsPendingAsync(other.Id, cancellation).ConfigureAwait(false));
     }
 }

@@ -2,6 +2,7 @@ using Akka.Actor;
 using Akka.Hosting;
 using FloodActors.Cluster;
 using FloodActors.Discovery;
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Recurring;
 using FloodActors.Together.Scheduling;
@@ -71,7 +72,9 @@ internal static class FloodHealthChecks
         return warning is not null
             ? HealthCheckResult.Degraded(warning, data: data)
             : HealthCheckResult.Healthy(
-                $"{Plural.Count(stats.LogCount, "message")}, {Plural.Count(stats.Peers, "peer")}", data);
+                $"{Plural.Count(stats.LogCount, "message")}, {Plural.Count(stats.Peers, "peer")}"
+                    + string.Concat(OutboxFences.Of(flood).DescribeLeases().Select(lease => $". {lease}")),
+                data);
     }
 
     private static async Task<HealthCheckResult> IsReady(

@@ -3,6 +3,7 @@ using System.Diagnostics;
 using Akka;
 using Akka.Actor;
 using Akka.Hosting;
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Groups;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -190,6 +191,8 @@ internal sealed class RunningHandlers(IServiceProvider services, IEnumerable<Han
         var floods = registrations.ToDictionary(registration => registration, FloodOf);
         ThrowIfNameIsShared();
         foreach (var (registration, flood) in floods) GroupRegistrations.Check(services, registration, flood);
+        foreach (var outbox in services.GetServices<IOutboxStatus>())
+            if (outbox.Fence is { } fence) OutboxFences.Of(FloodOf(outbox.FloodName, "The outbox")).Add(fence);
         // The host stops the actor system first if the handlers were registered before it.
         if (services.GetService<ActorSystem>() is { } system && HostedFloodRegistry.Of(system) is not null)
             CoordinatedShutdown.Get(system).AddTask(HostShutdownConfig.DrainPhase, "stop handler classes", async () =>

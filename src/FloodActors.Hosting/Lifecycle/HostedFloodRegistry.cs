@@ -23,6 +23,10 @@ internal sealed class HostedFloodRegistry : Setup
     public static ApplicationNameSetup ApplicationName { get; } =
         new(system => ServicesOf(system).GetService<IHostEnvironment>()?.ApplicationName);
 
+    /// <summary>Lets a flood omit its store's path if its outbox keeps the unfinished work.</summary>
+    public static TemporaryStoreSetup TemporaryStores { get; } = new((system, name) =>
+        ServicesOf(system).GetServices<IOutboxStatus>().Any(outbox => outbox.FloodName == name && outbox.KeepsRows));
+
     /// <summary>The names of the registered floods.</summary>
     public IEnumerable<string> Names => _starts.Keys;
 

@@ -1,9 +1,17 @@
+using FloodActors.Together.Fencing;
+
 namespace FloodActors.Hosting;
 
 /// <summary>An outbox, as the health check and <c>WhenFloodIdleAsync</c> see it.</summary>
 internal interface IOutboxStatus
 {
     string FloodName { get; }
+
+    /// <summary>Whether a row stays in the database until its work is finished.</summary>
+    bool KeepsRows { get; }
+
+    /// <summary>Null unless the outbox <see cref="KeepsRows"/>. Reading the property starts the flood.</summary>
+    IOutboxFence? Fence { get; }
 
     /// <summary>The reason why the outbox needs an operator's attention; null if it is healthy.</summary>
     string? Problem { get; }

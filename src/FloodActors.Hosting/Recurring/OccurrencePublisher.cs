@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Recurring;
 using FloodActors.Together.Scheduling;
@@ -12,6 +13,8 @@ namespace FloodActors.Hosting.Recurring;
 /// </summary>
 internal sealed partial class OccurrencePublisher(string name, string floodName, JobSchedule schedule)
 {
+    private static readonly TimeSpan FencePollInterval = TimeSpan.FromMilliseconds(250);
+
     private readonly Channel<bool> _wakeUps = Channel.CreateBounded<bool>(1);
 
     public string Name => name;
@@ -27,6 +30,7 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
     public async Task<bool> WakeIfDueAsync(Flood flood)
     {
         if (Runs is { } runs) await runs.Updated.ConfigureAwait(false);
+        if (OutboxFences.Of(flood).OfRecurringJobs is { IsExcluded: true }) return false;
         var (stored, _, change) = await new RecurringJobStore(flood, name).ReadAsync().ConfigureAwait(false);
         var now = flood.ScheduleTime;
         if (stored?.Next > now && schedule.With(change).Adopt(stored, default, now) is null) return false;
@@ -51,11 +55,14 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
     {
         var (flood, store) = (member.Flood, new RecurringJobStore(member.Flood, name));
         var blockedUntil = startedAt;
+        var fence = OutboxFences.Of(flood).OfRecurringJobs;
         using var timer = new Timer(_ => _wakeUps.Writer.TryWrite(true));
         try
         {
-            while (!cancellation.IsCancellationRequested)
+            for (var isFirst = true; !cancellation.IsCancellationRequested; isFirst = false)
             {
+                if (fence is not null && (isFirst || !fence.IsWorking))
+                    await TakeOverAsync(fence, store, cancellation).ConfigureAwait(false);
                 var (stored, _, change) = await store.ReadAsync().ConfigureAwait(false);
                 var current = schedule.With(change);
                 var step = current.Adopt(stored, startedAt, flood.ScheduleTime);
@@ -98,6 +105,18 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
             // A test's clock jumps past the due time, which is no delay.
             return current.Advance(stored, lastRun, now, flood.TestClock is null ? now : blockedUntil);
         }
+    }
+
+    /// <summary>
+    /// Waits until this flood works for the database. Then continues from the schedule that the previous flood has
+    /// saved there, unless this flood has got further.
+    /// </summary>
+    private async Task TakeOverAsync(IOutboxFence fence, RecurringJobStore store, CancellationToken cancellation)
+    {
+        while (!fence.IsWorking) await Task.Delay(FencePollInterval, cancellation).ConfigureAwait(false);
+        var saved = await fence.ReadScheduleAsync(name, cancellation).ConfigureAwait(false);
+        var (stored, _, _) = await store.ReadAsync().ConfigureAwait(false);
+        if (saved is not null && !(stored?.Last >= saved.Last)) await store.WriteAsync(saved).ConfigureAwait(false);
     }
 
     private static bool IsReady(GroupStatus group) => group is { Lag: 0, Pause: null };

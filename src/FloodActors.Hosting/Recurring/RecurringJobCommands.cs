@@ -18,6 +18,7 @@ internal static class RecurringJobCommands
     {
         var job = await RecurringJobStatus.FindAsync(flood, name, cancellation).ConfigureAwait(false);
         var refusal = !job.HasInstances ? "has no running instance"
+            : job.Fence is { IsExcluded: true } fence ? $"cannot run here. {fence.Description.TrimEnd('.')}"
             : job.Group.Pause is not null ? "is paused. Resume it first"
             : !await TriggerArbiter.TryReserveAsync(flood, job, cancellation).ConfigureAwait(false)
                 ? "has a run that is in progress or awaits a retry. 'flood jobs' shows it"

@@ -62,6 +62,16 @@ internal sealed class ScheduleIndex(KeyQuota quota, TopicRules topics)
 
     public ScheduledMessage? FindJob(MessageId id) => _jobs.GetValueOrDefault(id);
 
+    public ScheduledMessage? Find(KeyEntry entry) => _messages.GetValueOrDefault(entry);
+
+    /// <summary>Offers a due message again after <see cref="RetryMs"/>, without counting a failure.</summary>
+    public void Withhold(ScheduledMessage message, long now)
+    {
+        if (!QueueOf(message).Remove(message)) return; // replaced or cancelled meanwhile
+        message.RetryAt = now + RetryMs;
+        _retries.Add(message);
+    }
+
     public void OnChanged(KeyEntry entry)
     {
         if (_messages.Remove(entry, out var replaced)) QueueOf(replaced).Remove(replaced);

@@ -82,6 +82,17 @@ internal sealed partial class Node
         RunPendingWork();
     }
 
+    /// <summary>Delays some due messages, and removes others without publishing them.</summary>
+    public void HoldBackScheduled(
+        IEnumerable<ScheduledMessage> withheld, IEnumerable<ScheduledMessage> obsolete, MonotonicAndWallTime at)
+    {
+        if (!Begin(at)) return;
+        foreach (var message in obsolete) State.Apply(ScheduleChange.RemovalOf(message), at);
+        // A message whose removal was refused is tried again too.
+        foreach (var message in withheld.Concat(obsolete)) State.Keys.Schedule.Withhold(message, at.Now);
+        RunPendingWork();
+    }
+
     /// <summary>
     /// Reports a kept message. If this node does not store its topic, a store that has missed the message cannot catch
     /// up on it, and a repeat is only a duplicate. The node then lets the next attempt append it again. That happens

@@ -1,3 +1,4 @@
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Recurring;
@@ -15,6 +16,9 @@ internal sealed record RecurringJobStatus(
 
     /// <summary>The latest change of the job's override; null if there has been none.</summary>
     public JobOverrideDto? Override { get; init; }
+
+    /// <summary>The fence that decides whether this flood runs the job; null if it always does.</summary>
+    public IOutboxFence? Fence { get; init; }
 
     /// <summary>The schedule in the code of the instance that runs the job's task, or that ran it last.</summary>
     public JobDefinitionDto Registered => Schedule.InCode;
@@ -38,10 +42,12 @@ internal sealed record RecurringJobStatus(
 
     /// <summary>
     /// The time since the first occurrence that no successful run has followed. That covers a run which has failed, has
-    /// been skipped or has never started. It is zero during a pause, and during a run unless the last one has failed.
+    /// been skipped or has never started. It is zero during a pause, while another flood has the job, and during a run
+    /// unless the last one has failed.
     /// </summary>
     public TimeSpan Overdue =>
-        !HasInstances || Group.Pause is not null || (LastRun is { Result: JobRunDto.Running, Error: null } && IsBusy)
+        !HasInstances || Group.Pause is not null || Fence is { IsExcluded: true }
+            || (LastRun is { Result: JobRunDto.Running, Error: null } && IsBusy)
             ? TimeSpan.Zero : TimeSpan.FromTicks(Math.Max(0, (Now - Schedule.FirstOwed(LastRun)).Ticks));
 
     /// <summary>The recorded result, refined by what the group has done with the message since.</summary>
@@ -67,7 +73,9 @@ internal sealed record RecurringJobStatus(
     public static async Task<RecurringJobStatus> FindAsync(Flood flood, string name, CancellationToken cancellation) =>
         (await ListAsync(flood, cancellation, name).ConfigureAwait(false)).FirstOrDefault()
             ?? throw new KeyNotFoundException(UntrustedTextSanitizer.EscapeMessage(
-                $"This node knows no recurring job '{name}'. 'flood recurring' lists the jobs."));
+                $"This node knows no recurring job '{name}'. "
+                + (OutboxFences.Of(flood).OfRecurringJobs is { IsExcluded: true } fence
+                    ? fence.Description : "'flood recurring' lists the jobs.")));
 
     /// <summary>Returns the flood's recurring jobs, or only the one with the given name.</summary>
     public static async Task<List<RecurringJobStatus>> ListAsync(
@@ -85,7 +93,10 @@ internal sealed record RecurringJobStatus(
             var values = await new RecurringJobStore(flood, name).ReadAsync().WaitAsync(cancellation)
                 .ConfigureAwait(false);
             if (values is ({ } schedule, var run, var change))
-                jobs.Add(new(group, schedule, run, flood.ScheduleTime) { Override = change });
+                jobs.Add(new(group, schedule, run, flood.ScheduleTime)
+                {
+                    Override = change, Fence = OutboxFences.Of(flood).OfRecurringJobs,
+                });
         }
         return jobs;
     }

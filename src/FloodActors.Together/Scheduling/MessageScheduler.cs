@@ -1,6 +1,7 @@
 using System.Threading.Channels;
 using Akka.Event;
 using FloodActors.Keys;
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Scheduling;
@@ -64,6 +65,9 @@ internal sealed class MessageScheduler : IMessageScheduler
         }
     }
 
+    private static byte[] HeaderOf(ScheduledMessage message) => message.KeptRow is { } mark
+        ? MessageHeader.WithKeptRow(message.Header.Span, mark) : message.Header.ToArray();
+
     private static async Task<bool> IsPausedAsync(Flood flood) => (await flood.GetGroupsAsync().ConfigureAwait(false))
         .Any(group => group is { Name: Name, Topic: null, Pause: not null });
 
@@ -78,7 +82,8 @@ internal sealed class MessageScheduler : IMessageScheduler
                 var (batch, until, nextDue) = await _flood.TakeScheduledBatchAsync(ticks).ConfigureAwait(false);
                 if (batch.Count > 0)
                 {
-                    await PublishAsync(batch, until, cancellation).ConfigureAwait(false);
+                    if (await RemoveFencedAsync(batch).ConfigureAwait(false) is [_, ..] allowed)
+                        await PublishAsync(allowed, until, cancellation).ConfigureAwait(false);
                     continue;
                 }
                 var sleep = Math.Clamp(nextDue - ticks, TimeSpan.TicksPerMillisecond, MaxSleep.Ticks);
@@ -93,6 +98,20 @@ internal sealed class MessageScheduler : IMessageScheduler
         }
     }
 
+    /// <summary>Returns the messages that no fence holds back, and delays or removes the others.</summary>
+    private async Task<List<ScheduledMessage>> RemoveFencedAsync(List<ScheduledMessage> batch)
+    {
+        var fences = OutboxFences.Of(_flood);
+        if (fences.IsEmpty) return batch;
+        var verdicts = new Dictionary<ScheduledMessage, FenceVerdict>();
+        // A fence reads ranges of rows, so it needs fewer queries in their order.
+        foreach (var message in batch.OrderBy(one => one.KeptRow?.Row.Id))
+            verdicts[message] = await fences.CheckAsync(message.KeptRow).ConfigureAwait(false);
+        var judged = batch.ToLookup(message => verdicts[message]);
+        _flood.Tell((node, at) => node.HoldBackScheduled(judged[FenceVerdict.Withhold], judged[FenceVerdict.Skip], at));
+        return [.. judged[FenceVerdict.Deliver].Where(message => !message.IsSuperseded)];
+    }
+
     /// <summary>Publishes the whole batch before it removes any message, so that the removals delay none.</summary>
     private async Task PublishAsync(List<ScheduledMessage> batch, Saved until, CancellationToken cancellation)
     {
@@ -104,7 +123,7 @@ internal sealed class MessageScheduler : IMessageScheduler
                 cancellation.ThrowIfCancellationRequested();
                 // A new batch leaves out what has been cancelled or replaced meanwhile.
                 if (results.Count > 0 && chunk.Any(one => one.IsSuperseded)) return;
-                var messages = chunk.Select(one => (one.Kind, one.Header.ToArray(), one.Body.ToArray()));
+                var messages = chunk.Select(one => (one.Kind, HeaderOf(one), one.Body.ToArray()));
                 var appended =
                     await _flood.AppendDeferredAsync(messages, until).WaitAsync(cancellation).ConfigureAwait(false);
                 results.AddRange(appended);

@@ -47,6 +47,10 @@ public sealed partial class Flood
         return [.. results.TakeWhile(result => !IsThrottled(result))];
     }
 
+    /// <summary>Returns the id that a message from <see cref="Defer"/> has on every node.</summary>
+    internal MessageId IdOfDeferred(PayloadKind kind, byte[] header, byte[] body) =>
+        _shared.Codec.ContentId(kind, body, header);
+
     private static bool IsThrottled(AppendResult result) => result is Rejected { Rejection: var (reason, message) }
         && (reason == RejectReason.Busy || message.EndsWith(FloodLimits.TooMany, StringComparison.Ordinal));
 
@@ -62,7 +66,7 @@ public sealed partial class Flood
             || MessageHeader.AppendedAt(header) is null || NonceEnvelope.NonceOf(header, kind, body) is null)
             return new Rejected(Reject(new FloodRejection(
                 RejectReason.NotSerializable, "The encoded message is damaged. Delete it, and publish it again.")));
-        var request = new AppendRequest(kind, body, _shared.Codec.ContentId(kind, body, header), null)
+        var request = new AppendRequest(kind, body, IdOfDeferred(kind, header, body), null)
         {
             Header = header, Until = until with { EndsWhenRefused = true },
         };

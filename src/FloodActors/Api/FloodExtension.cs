@@ -109,6 +109,7 @@ public sealed class FloodExtension : IExtension
         var settings = FloodSettingsReader.Read(_system.Settings.Config, name);
         if (configure is not null) settings = configure(settings);
         if (IsolationSetup.Of(_system) is { } isolation) settings = isolation.Isolate(_system, name, settings);
+        settings = _system.Settings.Setup.Get<TemporaryStoreSetup>().Value?.Apply(_system, name, settings) ?? settings;
         var actorName = name == Flood.DefaultName ? "flood" : $"flood-{name}";
         settings = DeprecatedSettings.RaiseMaxPeersIfNeeded(_system, name, settings);
         var shared = FloodFacadeState.Create(settings, callbacks);

@@ -32,8 +32,6 @@ internal sealed class IsolationSetup(TimeProvider? clock, HashSet<string> floods
             "Flood '{Flood}' is isolated: it dials no peers, and discards its messages when it stops", name);
         settings = settings with { Peers = [], Seeds = [] };
         if (KeepsStore || (settings.StorePath.Length == 0 && !floodsThatNeedStores.Contains(name))) return settings;
-        var folder = Directory.CreateTempSubdirectory("flood-isolated-");
-        system.RegisterOnTermination(() => folder.Delete(recursive: true));
-        return settings with { StorePath = Path.Combine(folder.FullName, "flood.db") };
+        return TemporaryStoreSetup.WithTemporaryStore(system, settings, "flood-isolated-");
     }
 }

@@ -5,11 +5,18 @@ namespace FloodActors;
 /// <summary>Identifies a row by the identity of its outbox and by its key.</summary>
 internal readonly record struct OutboxRowId(long Outbox, long Id);
 
+/// <summary>Identifies a row that its outbox keeps until the row's work is finished.</summary>
+/// <param name="Row">The row.</param>
+/// <param name="Term">The term of the database's lease in which the row was published.</param>
+internal readonly record struct KeptRowMark(OutboxRowId Row, long Term);
+
 /// <content>The fields that a transactional outbox adds.</content>
 internal static partial class MessageHeader
 {
     private const byte OutboxRowTag = 18;
     private const byte OutboxWriterTag = 19;
+    private const byte KeptRowTag = 20;
+    private const int KeptRowLength = 3 * sizeof(long);
     private const int OutboxWriterField = 2 + sizeof(ulong);
 
     /// <summary>Names the row that a change of the schedule comes from.</summary>
@@ -25,6 +32,26 @@ internal static partial class MessageHeader
     public static OutboxRowId? OutboxRowOf(ReadOnlySpan<byte> header) =>
         Field(header, OutboxRowTag) is { Length: 16 } field
             ? new(BinaryPrimitives.ReadInt64BigEndian(field), BinaryPrimitives.ReadInt64BigEndian(field[8..]))
+            : null;
+
+    /// <summary>Names the kept row that a message or a change of the schedule comes from.</summary>
+    public static byte[] WithKeptRow(ReadOnlySpan<byte> header, KeptRowMark mark)
+    {
+        var field = new byte[KeptRowLength];
+        BinaryPrimitives.WriteInt64BigEndian(field, mark.Row.Outbox);
+        BinaryPrimitives.WriteInt64BigEndian(field.AsSpan(8), mark.Row.Id);
+        BinaryPrimitives.WriteInt64BigEndian(field.AsSpan(16), mark.Term);
+        if (BaseLength(header) + 2 + KeptRowLength <= MaxLength) return WithField(header, KeptRowTag, field);
+        // A long trace state or baggage has taken the room. An empty field begins an extension if there is none.
+        return [.. header, LargeHeadersTag, 0, KeptRowTag, KeptRowLength, .. field];
+    }
+
+    /// <summary>The kept row that a message or a change of the schedule comes from, or null.</summary>
+    public static KeptRowMark? KeptRowOf(ReadOnlySpan<byte> header) =>
+        Field(header, KeptRowTag) is { Length: KeptRowLength } field
+            ? new(
+                new(BinaryPrimitives.ReadInt64BigEndian(field), BinaryPrimitives.ReadInt64BigEndian(field[8..])),
+                BinaryPrimitives.ReadInt64BigEndian(field[16..]))
             : null;
 
     /// <summary>

@@ -56,6 +56,9 @@ internal sealed class ScheduledMessage
 
     public ReadOnlyMemory<byte> Body => Record.Encoded[BodyOffset..];
 
+    /// <summary>The outbox row that is kept for the message, or null.</summary>
+    public KeptRowMark? KeptRow => MessageHeader.KeptRowOf(Record.Header);
+
     /// <summary>Why this node rejected its last attempt to publish the message, or null.</summary>
     public string? Error { get; set; }
 
@@ -92,6 +95,16 @@ internal sealed class ScheduledMessage
         BinaryPrimitives.WriteInt64BigEndian(bytes.AsSpan(DueOffset), dueAt.UtcTicks);
         BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(HeaderLengthOffset), checked((ushort)message.Header.Length));
         return bytes;
+    }
+
+    /// <summary>Returns the message in a result of <see cref="Encode"/>; null if the bytes are malformed.</summary>
+    public static (PayloadKind Kind, byte[] Header, byte[] Body)? TryDecode(ReadOnlySpan<byte> bytes)
+    {
+        if (bytes is not ([Format, ..] and { Length: >= IdOffset })) return null;
+        var header = IdOffset + bytes[IdLengthOffset];
+        var body = header + BinaryPrimitives.ReadUInt16BigEndian(bytes[HeaderLengthOffset..]);
+        return body > bytes.Length ? null
+            : ((PayloadKind)bytes[KindOffset], bytes[header..body].ToArray(), bytes[body..].ToArray());
     }
 
     /// <summary>Returns null if the value is malformed or has a later format.</summary>

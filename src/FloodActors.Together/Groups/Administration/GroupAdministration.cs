@@ -72,16 +72,21 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
             if (member is { HasJoined: true, IsStopped: false }) member.DiscardDeadLetters(ids);
         });
         if (ids.Count == 0) return;
-        var (state, author) = (await LoadAsync().ConfigureAwait(false), Member.NewId());
+        var state = await LoadAsync().ConfigureAwait(false);
         // The new checkpoint includes all others, so it replaces those of earlier discards.
         var replaced = state.Checkpoints.Where(one => one is { Generation: 0, State: (int)GroupState.Stopped });
-        await FinishAsync(
-            state, ids, replaced, finished => (ConsumerGroupKeyFormat.Checkpoint(_keyHash, author), new(group)
-            {
-                Checkpoint = new CheckpointDto(
-                    author, flood.Settings.NodeName, finished, (int)GroupState.Stopped, Generation: 0, Partitions: 0,
-                    InFlight: 0, Lag: 0, Voters: [], Problems: []) { StartFrom = state.StartFrom },
-            })).ConfigureAwait(false);
+        await FinishAsync(state, ids, replaced, finished => CreateCheckpoint(finished, state.StartFrom))
+            .ConfigureAwait(false);
+    }
+
+    /// <summary>
+    /// Creates the group without a member and without progress. Retention then keeps its messages, and an operator can
+    /// see and delete it.
+    /// </summary>
+    public Task CreateAsync()
+    {
+        var (key, value) = CreateCheckpoint(new MessageIdRangeSet().Encode(), startFrom: null);
+        return WriteAsync(key, value);
     }
 
     public async Task RetryAsync(IEnumerable<MessageId> ids)
@@ -146,15 +151,25 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
         }).ConfigureAwait(false);
         foreach (var id in ids.Concat(ids.Select(state.SequenceIdOf))) state.Finished.Add(id);
         var (key, value) = describe(state.Finished.Encode());
-        var options = new AppendOptions { Key = key, Lifetime = CheckpointLifetime(flood.Settings) };
         // A checkpoint would bring back a group that has been deleted, or whose checkpoints have expired.
-        if (state.Checkpoints.Count > 0 || value.Checkpoint is null)
-            await _values.AppendAsync(value with { Topic = topic }, options).OrThrow().ConfigureAwait(false);
+        if (state.Checkpoints.Count > 0 || value.Checkpoint is null) await WriteAsync(key, value).ConfigureAwait(false);
         var superseded = ids.Intersect(state.DeadLetterIds)
             .Select(id => ConsumerGroupKeyFormat.DeadLetter(_keyHash, id))
             .Concat(replaced.Select(one => ConsumerGroupKeyFormat.Checkpoint(_keyHash, one.Member)));
         foreach (var old in superseded) await _values.RemoveAsync(old).OrThrow().ConfigureAwait(false);
     }
+
+    private (string Key, GroupValueDto Value) CreateCheckpoint(byte[] finished, DateTimeOffset? startFrom)
+    {
+        var checkpoint = new CheckpointDto(
+            Member.NewId(), flood.Settings.NodeName, finished, (int)GroupState.Stopped, Generation: 0, Partitions: 0,
+            InFlight: 0, Lag: 0, Voters: [], Problems: []) { StartFrom = startFrom };
+        return (ConsumerGroupKeyFormat.Checkpoint(_keyHash, checkpoint.Member), new(group) { Checkpoint = checkpoint });
+    }
+
+    private Task<Appended> WriteAsync(string key, GroupValueDto value) => _values.AppendAsync(
+        value with { Topic = topic }, new AppendOptions { Key = key, Lifetime = CheckpointLifetime(flood.Settings) })
+        .OrThrow();
 
     private async Task AppendRecordsAsync(IEnumerable<MessageId> ids, Func<ulong, MessageId[], GroupMessage> create)
     {

@@ -1,3 +1,4 @@
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Presence;
 using FloodActors.Together.Recurring;
 
@@ -13,8 +14,8 @@ internal sealed class MemberValueReader(
     private volatile JobRunDto? _jobRun;
 
     /// <summary>The status of the group's recurring job, without a wait. Null for other groups.</summary>
-    public RecurringJobStatus? JobStatus =>
-        _jobSchedule is { } schedule ? new(gate.Status, schedule, _jobRun, flood.ScheduleTime) : null;
+    public RecurringJobStatus? JobStatus => _jobSchedule is not { } schedule ? null
+        : new(gate.Status, schedule, _jobRun, flood.ScheduleTime) { Fence = OutboxFences.Of(flood).OfRecurringJobs };
 
     public async Task SubscribeAsync()
     {

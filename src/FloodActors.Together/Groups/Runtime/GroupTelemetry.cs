@@ -76,7 +76,6 @@ internal sealed class GroupTelemetry(Flood flood, GroupDefinition definition)
 
     public void OnCallEnded(HandlerCallOutcome outcome, bool isCancelled, TimeSpan duration)
     {
-        if (outcome == HandlerCallOutcome.Sibling) return;
         try
         {
             Duration.Record(duration.TotalSeconds, _tags);

@@ -1,6 +1,8 @@
 using System.Diagnostics;
 using Akka.Event;
 using FloodActors.Storage;
+using FloodActors.Together.Fencing;
+using FloodActors.Together.Recurring;
 
 namespace FloodActors.Together.Groups;
 
@@ -23,6 +25,8 @@ internal sealed class HandlerCallExecutor(
     // An actor's calls start one at a time, so that they reach its mailbox in order. Null for other handlers.
     private readonly Queue<Action>? _orderedStarts = policy.CallsQueueInMailbox ? new() : null;
     private readonly HashSet<MessageHandlerInvocation> _running = []; // guarded by the member's lock
+    private readonly OutboxFences _fences = OutboxFences.Of(flood);
+    private readonly bool _isRecurringJob = definition.Topic == RecurringJobStore.TopicOf(definition.Name);
     private CallSupervisor? _supervisor;
 
     /// <summary>Whether the caller runs inside one of this member's calls.</summary>
@@ -90,7 +94,7 @@ internal sealed class HandlerCallExecutor(
                 : call.Payload as FloodMessage ?? reader.ReadPayloadAsync(call.Item).GetAwaiter().GetResult();
             result = message is null && !definition.IsSingleton
                 ? new HandlerCallResult(HandlerCallOutcome.Missing)
-                : await InvokeAsync(message, call, cancellation).ConfigureAwait(false);
+                : FindRefusal(message) ?? await InvokeAsync(message, call, cancellation).ConfigureAwait(false);
         }
         catch (FloodStoreException e)
         {
@@ -106,7 +110,17 @@ internal sealed class HandlerCallExecutor(
         if (call.JobCancelledAt is not null) CancelledJobTokens.Remove(cancellation);
         // A timeout also cancels the token, but is a failure of the handler.
         var isCancelled = cancellation.IsCancellationRequested && call.TimedOutAt is null;
-        telemetry.OnCallEnded(result.Outcome, isCancelled, Stopwatch.GetElapsedTime(started));
+        if (!result.IsDeclined) telemetry.OnCallEnded(result.Outcome, isCancelled, Stopwatch.GetElapsedTime(started));
+    }
+
+    /// <summary>Returns the result of a call that a fence prevents; otherwise null. The method may block.</summary>
+    private HandlerCallResult? FindRefusal(FloodMessage? message)
+    {
+        if (message is null || _fences.IsEmpty) return null;
+        var verdict = _isRecurringJob && _fences.OfRecurringJobs!.IsExcluded ? FenceVerdict.Withhold
+            : _fences.CheckAsync(MessageHeader.KeptRowOf(message.Header)).AsTask().GetAwaiter().GetResult();
+        return verdict == FenceVerdict.Deliver ? null
+            : new(verdict == FenceVerdict.Withhold ? HandlerCallOutcome.Withheld : HandlerCallOutcome.Obsolete);
     }
 
     private async Task<HandlerCallResult> InvokeAsync(

@@ -33,6 +33,8 @@ internal sealed class AttemptLifecycle(
 
     private const long StoreRetryMs = 1_000;
 
+    private const long WithheldRetryMs = 2_000;
+
     /// <summary>The interval at which a message checks whether it still awaits a successor or a call.</summary>
     private const long HoldMs = 5_000;
 
@@ -106,6 +108,9 @@ internal sealed class AttemptLifecycle(
         if (context.Cancellations.ContainsKey(item.Id))
             return maySucceedLate ? AwaitAbandonedCall(item) : OnCancelled(item, call, result.Error);
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
+        if (result.Outcome == HandlerCallOutcome.Obsolete) return OnObsolete(item);
+        if (result.Outcome == HandlerCallOutcome.Withheld)
+            return OnInconclusive(call, result) ?? context.Now + WithheldRetryMs;
         item.Route ??= call.Route;
         if (context.Types.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
         if (result.Outcome == HandlerCallOutcome.Sibling) return OnSibling(item);
@@ -242,6 +247,13 @@ internal sealed class AttemptLifecycle(
             outcomes.Complete(item.Id, item.SequenceId, new(MessageOutcomeKind.PassedOver));
         else if (!TryDeadLetter(item, reason!, count: 1, error: null, mayBeOutage: false))
             return context.Now + StoreRetryMs;
+        return null;
+    }
+
+    /// <summary>Finishes a message without an outcome, because another flood has decided that.</summary>
+    private long? OnObsolete(WorkItem item)
+    {
+        outcomes.Complete(item.Id, item.SequenceId, outcome: null);
         return null;
     }
 

@@ -143,7 +143,7 @@ internal sealed class HandlerCallScheduler(
     {
         RestartLaterClocks(call);
         _lastEndedAt = context.Now;
-        if (!context.Definition.IsSingleton) CountOutcome(call, result.Outcome);
+        if (!context.Definition.IsSingleton && !result.IsDeclined) CountOutcome(call, result.Outcome);
         if (!call.IsAbandoned)
         {
             End(call, result);
@@ -234,7 +234,7 @@ internal sealed class HandlerCallScheduler(
         else if (call is { JobCancelledAt: not null, TimedOutAt: null }) return;
         if (outcome is HandlerCallOutcome.Failed or HandlerCallOutcome.Rejected or HandlerCallOutcome.Postponed)
             _newestUnsuccessful = Math.Max(_newestUnsuccessful, call.Sequence);
-        if (outcome is HandlerCallOutcome.Postponed or HandlerCallOutcome.Sibling) return;
+        if (outcome == HandlerCallOutcome.Postponed) return;
         if (outcome == HandlerCallOutcome.Succeeded) Handled++;
         else if (!call.IsCancelled || call.TimedOutAt is not null) Failed++;
     }

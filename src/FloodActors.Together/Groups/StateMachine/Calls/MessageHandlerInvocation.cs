@@ -82,6 +82,10 @@ internal readonly record struct HandlerCallResult(
 {
     public string Reason => Error?.Message ?? "";
 
+    /// <summary>Whether the member decided against calling the handler, which is no success and no failure.</summary>
+    public bool IsDeclined =>
+        Outcome is HandlerCallOutcome.Sibling or HandlerCallOutcome.Withheld or HandlerCallOutcome.Obsolete;
+
     public bool CountsAsAttempt => Error is not RetryAfterException { CountsAsAttempt: false };
 }
 
@@ -107,4 +111,10 @@ internal enum HandlerCallOutcome
 
     /// <summary>The handler was not called, because the message has a sibling type.</summary>
     Sibling,
+
+    /// <summary>The handler was not called, because another flood may be working for the message's database.</summary>
+    Withheld,
+
+    /// <summary>The handler was not called, because the message's database shows that it has been finished.</summary>
+    Obsolete,
 }

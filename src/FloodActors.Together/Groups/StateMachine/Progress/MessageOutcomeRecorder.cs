@@ -30,12 +30,12 @@ internal sealed class MessageOutcomeRecorder(
     }
 
     /// <summary>Marks a message as finished by this member.</summary>
-    public void Complete(MessageId id, MessageId sequenceId, MessageOutcome outcome)
+    public void Complete(MessageId id, MessageId sequenceId, MessageOutcome? outcome)
     {
         // Also complete any retry requests for the message. Another member may have dead-lettered it while this one was
         // handling it.
         foreach (var request in deadLetters.RequestsFor(id)) Finish(request, isOwn: true);
-        context.Records.AddOutcome(id, outcome);
+        if (outcome is { } known) context.Records.AddOutcome(id, known);
         if (sequenceId == id)
         {
             Finish(id, isOwn: true);

@@ -1,0 +1,40 @@
+using FloodActors.Keys;
+using FloodActors.Together.Jobs;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>A published message whose row is kept, and the groups that are known to have finished it.</summary>
+internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTimeOffset trackedAt)
+{
+    private string[] _finishedIn = [];
+
+    public RowKey Row { get; set; } = row;
+
+    public string Topic => topic;
+
+    public MessageId Id => id;
+
+    public DateTimeOffset TrackedAt => trackedAt;
+
+    /// <summary>The change that the row still holds, although the scheduler has published the message.</summary>
+    public ScheduleChange? Change { get; set; }
+
+    /// <summary>The message in this node's log; null if it has not been found.</summary>
+    public LoggedMessage? Logged { get; set; }
+
+    /// <summary>Whether the message is known not to be in the part of the log that has been read.</summary>
+    public bool IsSearched { get; set; }
+
+    /// <param name="group">The <see cref="AwaitedGroup.Id"/>.</param>
+    public void OnFinished(string group)
+    {
+        if (!_finishedIn.Contains(group)) _finishedIn = [.. _finishedIn, group];
+    }
+
+    /// <summary>Whether a record or a checkpoint shows the end. A dead letter is not finished.</summary>
+    public bool IsFinishedIn(AwaitedGroup group) => _finishedIn.Contains(group.Id)
+        || group.Progress?.Finished.Contains(id, Logged?.SequenceId ?? id) == true
+        || Logged?.Appended < group.StartFrom;
+
+    public bool IsInLog(long firstPosition) => Logged?.Position >= firstPosition;
+}

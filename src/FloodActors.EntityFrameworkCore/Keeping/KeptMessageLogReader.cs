@@ -1,0 +1,97 @@
+using FloodActors.Storage;
+using FloodActors.Together.Groups;
+using FloodActors.Together.Jobs;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Finds the messages of kept rows in the node's log, and the records that finish them.</summary>
+internal sealed class KeptMessageLogReader(Flood flood)
+{
+    private const int FirstWindow = 4096;
+
+    private readonly RunningNodeLogReader _log = flood.CreateLogReader();
+    private long? _readUpTo;
+
+    /// <summary>Removes from a set the ids that the log has before a position.</summary>
+    public async Task RemoveLoggedAsync(HashSet<MessageId> ids, long before, CancellationToken cancellation)
+    {
+        var (first, _) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
+        await SearchAsync(ids, first, before, _ => { }, cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads what is new in the log, and the earlier parts for new messages.</summary>
+    /// <returns>The position of the oldest message in the log.</returns>
+    public async Task<long> UpdateAsync(
+        Dictionary<MessageId, KeptMessage> messages, IEnumerable<AwaitedGroup> groups, CancellationToken cancellation)
+    {
+        var (first, end) = await _log.GetBoundsAsync(cancellation).ConfigureAwait(false);
+        var known = Math.Max(first, _readUpTo ?? end);
+        var recordsFrom = known;
+        var wanted = messages.Values.Where(one => one.Logged is null).Select(one => one.Id).ToHashSet();
+        await SearchAsync(wanted, known, end, OnFound, cancellation).ConfigureAwait(false);
+        wanted.RemoveWhere(id => messages[id].IsSearched);
+        await SearchAsync(wanted, first, known, OnFound, cancellation).ConfigureAwait(false);
+        // The record of a dead letter or of a postponed message can outlive that message in the log.
+        if (wanted.Count > 0) recordsFrom = first;
+        var groupIds = groups.Select(group => group.Id).ToHashSet();
+        if (messages.Count > 0)
+            await ReadAsync(
+                new(recordsFrom, end) { Topic = LogRouter.RecordTopic }, record => Apply(record, messages, groupIds),
+                cancellation).ConfigureAwait(false);
+        foreach (var id in wanted) messages[id].IsSearched = true;
+        _readUpTo = end;
+        return first;
+
+        void OnFound(FloodMessage message)
+        {
+            var kept = messages[message.Id];
+            kept.Logged = new LoggedMessage(kept.Topic, message.Position, message.SequenceId(), message.Appended);
+            recordsFrom = Math.Min(recordsFrom, message.Position);
+        }
+    }
+
+    private static void Apply(
+        FloodMessage record, Dictionary<MessageId, KeptMessage> messages, HashSet<string> groupIds)
+    {
+        if (GroupMessageCodec.NameIn(record.Body.Span) is not { } name || !groupIds.TryGetValue(name, out var group))
+            return;
+        try
+        {
+            if (GroupMessageCodec.Decode(GroupMessageCodec.Parse(record.Body.Span)) is not WorkCompleted done) return;
+            foreach (var id in done.Ids.Concat(done.ContentIds)) messages.GetValueOrDefault(id)?.OnFinished(group);
+        }
+        catch (InvalidDataException)
+        {
+            // An invalid record completes nothing. The group's members count and log it.
+        }
+    }
+
+    /// <summary>Searches a range from its end, and removes the ids that it finds from the set.</summary>
+    private async Task SearchAsync(
+        HashSet<MessageId> wanted, long first, long before, Action<FloodMessage> onFound,
+        CancellationToken cancellation)
+    {
+        for (long window = FirstWindow; wanted.Count > 0 && before > first; window *= 2)
+        {
+            var from = Math.Max(first, before - window);
+            await ReadAsync(
+                new(from, before) { Wanted = wanted },
+                message =>
+                {
+                    if (wanted.Remove(message.Id)) onFound(message);
+                },
+                cancellation).ConfigureAwait(false);
+            before = from;
+        }
+    }
+
+    private async Task ReadAsync(LogRangeQuery query, Action<FloodMessage> onMessage, CancellationToken cancellation)
+    {
+        while (query.From < query.Before)
+        {
+            var page = await _log.ReadPageAsync(query with { IsSearch = true }, cancellation).ConfigureAwait(false);
+            foreach (var message in page.Messages) onMessage(message);
+            query = query with { From = page.Next > query.From ? page.Next : query.Before };
+        }
+    }
+}

@@ -1,0 +1,65 @@
+using FloodActors.Keys;
+using FloodActors.Nodes;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Identifies a row without holding its message. A restored database assigns the ids again.</summary>
+internal readonly record struct RowKey(long Id, long CreatedAtUnixMs)
+{
+    public FloodOutboxMessage ToRow() =>
+        new() { Id = Id, CreatedAtUnixMs = CreatedAtUnixMs, KeptBy = FloodOutboxMessage.UntilFinished };
+}
+
+/// <summary>What a flood has done with a kept row.</summary>
+internal enum KeptRowState
+{
+    /// <summary>The row has a message that has been published, in this flood or in another.</summary>
+    Published,
+
+    /// <summary>The row schedules a message, which waits for its due time.</summary>
+    Scheduled,
+
+    /// <summary>The row's change of the schedule has not reached this flood.</summary>
+    Unapplied,
+
+    /// <summary>The row is an applied cancellation, or its message has been cancelled or replaced in time.</summary>
+    Void,
+}
+
+/// <summary>A decoded row.</summary>
+/// <param name="Key">The row.</param>
+/// <param name="Topic">The topic of the row's message.</param>
+/// <param name="Id">The id of the message that the row publishes, now or later; null for a cancellation.</param>
+/// <param name="Change">The row's change of the schedule; null for a message that is due at once.</param>
+internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, ScheduleChange? Change)
+{
+    public static KeptRow Of(Flood flood, FloodOutboxMessage row)
+    {
+        var key = new RowKey(row.Id, row.CreatedAtUnixMs);
+        return ScheduleChange.TryDecode(row.Header, row.Body) is { } change ? Of(flood, key, change)
+            : new(key, TopicOf(row.Header), flood.IdOfDeferred(row.Kind, row.Header, row.Body), Change: null);
+    }
+
+    public static KeptRow Of(Flood flood, RowKey key, ScheduleChange change) =>
+        ScheduledMessage.TryDecode(change.Body.Span) is var (kind, header, body)
+            ? new(key, TopicOf(header), flood.IdOfDeferred(kind, header, body), change)
+            : new(key, Topic: "", Id: null, change);
+
+    public static string TopicOf(byte[] header) => MessageHeader.TextOf(MessageHeader.TopicOf(header)) ?? "";
+
+    /// <summary>Returns the row's state, and its entry in the schedule. Call it on the node's thread.</summary>
+    public (KeptRowState State, ScheduledMessage? Waiting) StateIn(Node node)
+    {
+        if (Change is not { } change) return (KeptRowState.Published, null);
+        var keys = node.State.Keys;
+        if (keys.FindLatest(change) is not { } latest
+            || (latest.Version, latest.Author).CompareTo((change.Version, change.Author.Incarnation)) < 0)
+            return (KeptRowState.Unapplied, null);
+        if (Id is not { } id) return (KeptRowState.Void, null);
+        if (latest.Supersedes(change))
+            return (node.State.HasSeen(id) ? KeptRowState.Published : KeptRowState.Void, null);
+        // The latest version is the row's own, or the tombstone that the scheduler has written after its publish.
+        return keys.EntryOf(change.Header) is { } entry && keys.Schedule.Find(entry) is { } waiting
+            ? (KeptRowState.Scheduled, waiting) : (KeptRowState.Published, null);
+    }
+}

@@ -1,0 +1,101 @@
+using FloodActors.Together.Groups;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// Finds the kept rows whose work this flood lacks, and makes them new rows again. The relay then publishes them in
+/// the order of their ids. One instance serves one takeover.
+/// </summary>
+/// <param name="flood">The flood.</param>
+/// <param name="table">The table.</param>
+/// <param name="outbox">The <see cref="FloodOutboxIdentity.Value"/>.</param>
+internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbox)
+{
+    /// <summary>One search of the log looks for this many messages.</summary>
+    private const int MaxCandidates = 50_000;
+
+    private readonly RowBatchReader _reader = new();
+    private readonly KeptMessageLogReader _log = new(flood);
+
+    /// <summary>
+    /// Returns whether the flood has the newest kept row. It then probably has all, because they were published in
+    /// order, and new rows need not wait for <see cref="RestoreAsync"/>.
+    /// </summary>
+    public async Task<bool> HasNewestAsync(CancellationToken cancellation)
+    {
+        var (rows, _) = await _reader.ReadAsync(
+            table,
+            all => all.Where(row => row.KeptBy == FloodOutboxMessage.UntilFinished).OrderByDescending(row => row.Id)
+                .Take(1),
+            cancellation).ConfigureAwait(false);
+        if (rows.Count == 0) return false;
+        var unknown = await FindUnknownAsync([KeptRow.Of(flood, rows[0])]).ConfigureAwait(false);
+        return (await FindLackingAsync(unknown, cancellation).ConfigureAwait(false)).Count == 0;
+    }
+
+    /// <summary>Reads all rows, from the newest. Returns the number of rows that are published again.</summary>
+    /// <param name="isRelayWaiting">Whether no relay runs, so that new rows may be deleted too.</param>
+    /// <param name="cancellation">Cancels the pass. The next takeover repeats it.</param>
+    public async Task<long> RestoreAsync(bool isRelayWaiting, CancellationToken cancellation)
+    {
+        var (laterKeys, candidates, restored) = (new HashSet<string>(), new List<KeptRow>(), 0L);
+        for (var (before, hasMore) = (long.MaxValue, true); hasMore;)
+        {
+            var end = before;
+            (var rows, hasMore) = await _reader.ReadAsync(
+                table, all => all.Where(row => row.Id < end).OrderByDescending(row => row.Id), cancellation)
+                .ConfigureAwait(false);
+            before = rows.LastOrDefault()?.Id ?? before;
+            var (kept, replaced) = (new List<KeptRow>(), new List<KeptRow>());
+            foreach (var row in rows.Where(row => row is { Error: null, KeptBy: not FloodOutboxMessage.Marker }))
+            {
+                var (decoded, isKept) = (KeptRow.Of(flood, row), row.KeptBy == FloodOutboxMessage.UntilFinished);
+                var isReplaced = decoded.Change is { } change && !laterKeys.Add(change.Key);
+                if (isKept || isRelayWaiting) (isReplaced ? replaced : isKept ? kept : null)?.Add(decoded);
+            }
+            // An overdue message would be published before the relay reaches the row that cancels or replaces it.
+            var obsolete = await flood.Invoke(node => replaced
+                .FindAll(row => row.StateIn(node).State == KeptRowState.Unapplied && row.Id is { } id
+                    && !node.State.HasSeen(id))).ConfigureAwait(false);
+            if (obsolete.Count > 0) await table.DeleteAsync(RowsOf(obsolete), cancellation).ConfigureAwait(false);
+            candidates.AddRange(await FindUnknownAsync(kept).ConfigureAwait(false));
+            if (hasMore && candidates.Count < MaxCandidates) continue;
+            var lacking = await FindLackingAsync(candidates, cancellation).ConfigureAwait(false);
+            foreach (var chunk in lacking.Chunk(RowBatchReader.MaxRows))
+                await table.KeepAsync(RowsOf(chunk), FloodOutboxMessage.NoRelay, error: null, cancellation)
+                    .ConfigureAwait(false);
+            restored += lacking.Count;
+            candidates.Clear();
+        }
+        return restored;
+    }
+
+    private static List<FloodOutboxMessage> RowsOf(IEnumerable<KeptRow> rows) =>
+        [.. rows.Select(row => row.Key.ToRow())];
+
+    /// <summary>Returns the rows that neither the schedule nor the deduplication window knows.</summary>
+    private Task<List<KeptRow>> FindUnknownAsync(List<KeptRow> rows) => flood.Invoke(node => rows
+        .Where(row => row.StateIn(node).State switch
+        {
+            KeptRowState.Scheduled => false,
+            // A flood that regains the lease can have a stale change whose version is higher by a wrong clock.
+            KeptRowState.Void => row.Id is not null
+                && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == outbox
+                && other.Id < row.Key.Id,
+            _ => row.Id is not { } id || !node.State.HasSeen(id),
+        })
+        .Select(row => row with { Change = null }).ToList());
+
+    /// <summary>Returns the rows whose messages are neither in the log, nor a dead letter, nor a mirror.</summary>
+    private async Task<List<KeptRow>> FindLackingAsync(List<KeptRow> rows, CancellationToken cancellation)
+    {
+        var ids = rows.Select(row => row.Id).OfType<MessageId>().ToHashSet();
+        if (ids.Count == 0) return rows.FindAll(row => row.Id is null);
+        foreach (var key in (await GroupValueDto.ReadAllAsync(flood).ConfigureAwait(false)).Select(value => value.Key!))
+            if ((ConsumerGroupKeyFormat.MessageIn(key) ?? ConsumerGroupKeyFormat.PostponedIn(key)) is { } id)
+                ids.Remove(id);
+        var end = await flood.Invoke(node => node.State.Log.Next).ConfigureAwait(false);
+        await _log.RemoveLoggedAsync(ids, end, cancellation).ConfigureAwait(false);
+        return rows.FindAll(row => row.Id is not { } id || ids.Contains(id));
+    }
+}

@@ -1,0 +1,132 @@
+using FloodActors.Hosting;
+using FloodActors.Together.Groups;
+using Microsoft.Extensions.DependencyInjection;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>The limits of an outbox that keeps its rows. Only tests register other values.</summary>
+/// <param name="Lease">The periods of the lease.</param>
+/// <param name="MaxRowsPerTopic">See <see cref="KeptRowTracker"/>.</param>
+internal sealed record KeptRowLimits(LeaseTiming Lease, int MaxRowsPerTopic = 50_000);
+
+/// <summary>
+/// Adds the lease and the kept rows to an outbox on one instance. In each term of the lease, it restores the rows that
+/// the flood lacks, and then runs the relay and the sweeps side by side.
+/// </summary>
+internal sealed class KeptRowService
+{
+    private static readonly TimeSpan SweepInterval = TimeSpan.FromSeconds(1);
+    private static readonly TimeSpan LastSweepTimeout = TimeSpan.FromSeconds(3);
+
+    private readonly Flood _flood;
+    private readonly OutboxDatabase _database;
+    private readonly string _name;
+    private readonly OutboxMonitor _monitor;
+    private readonly KeptRowLimits _limits;
+    private readonly List<GroupNameDto> _registered;
+    private volatile bool _isRestoring;
+
+    public KeptRowService(
+        IServiceProvider root, Flood flood, OutboxDatabase database, string name, OutboxMonitor monitor)
+    {
+        (_flood, _database, _name, _monitor) = (flood, database, name, monitor);
+        _limits = root.GetService<KeptRowLimits>() ?? new(new LeaseTiming());
+        _registered =
+        [
+            .. from one in root.GetServices<HandlerRegistration>()
+               where one.FloodName == flood.Name && one.Kind is HandlerKind.Consumer or HandlerKind.RecurringJob
+               select new GroupNameDto(one.DurableName!, one.Topic),
+        ];
+        Lease = new OutboxLease(flood, database, _limits.Lease, name, monitor.Logger);
+        Fence = new OutboxFence(Lease, database, name, monitor.Logger);
+    }
+
+    public OutboxLease Lease { get; }
+
+    public OutboxFence Fence { get; }
+
+    /// <summary>Whether this instance may be about to publish kept rows again.</summary>
+    public bool IsTakingOver => _isRestoring || !(Fence.IsWorking || (Lease.Known.IsCompleted && Fence.IsExcluded));
+
+    /// <summary>
+    /// Waits for the handler classes' running calls at a stop. An instance without a successor in its flood keeps the
+    /// lease until then, because another flood would start the same jobs.
+    /// </summary>
+    public async Task WhenConsumersHaveStoppedAsync(CancellationToken deadline) => await Task.WhenAll(
+        from member in GroupRegistry.Of(_flood)
+        where _registered.Contains(new(member.Definition.Name, member.Definition.Topic))
+        select member.Lifetime).WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    /// <summary>Relays whenever this instance holds the lease. Ends only with an exception.</summary>
+    public async Task RunAsync(
+        long outbox, Func<RowKeeper, CancellationToken, Task> relay, CancellationToken cancellation)
+    {
+        try
+        {
+            while (true)
+            {
+                Lease.Outbox = outbox;
+                await Lease.HoldAsync((holder, term) => RunTermAsync(holder, relay, term), cancellation)
+                    .ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            _isRestoring = false;
+        }
+    }
+
+    private async Task RunTermAsync(
+        LeaseHolder holder, Func<RowKeeper, CancellationToken, Task> relay, CancellationToken cancellation)
+    {
+        _isRestoring = true;
+        using var unsampled = OutboxTable.StartUnsampledActivity();
+        var table = await _database.OpenAsync().ConfigureAwait(false);
+        await using var closing = table.ConfigureAwait(false);
+        var keeper = new RowKeeper(_flood, Lease, holder, new(_flood, _registered), _limits.MaxRowsPerTopic);
+        var restorer = new KeptRowRestorer(_flood, table, Lease.Outbox);
+        await MarkerRow.EnsureAsync(_flood, table, cancellation).ConfigureAwait(false);
+        var hasNewest = await restorer.HasNewestAsync(cancellation).ConfigureAwait(false);
+        if (!hasNewest) await RestoreAsync(cancellation).ConfigureAwait(false);
+        await TaskGroup.RunAsync([token => relay(keeper, token), KeepAsync], cancellation).ConfigureAwait(false);
+
+        async Task RestoreAsync(CancellationToken token)
+        {
+            var count = await restorer.RestoreAsync(isRelayWaiting: !hasNewest, token).ConfigureAwait(false);
+            if (count > 0) _monitor.Logger.RowsRestored(_name, count);
+            _isRestoring = false;
+        }
+
+        async Task KeepAsync(CancellationToken token)
+        {
+            if (hasNewest) await RestoreAsync(token).ConfigureAwait(false);
+            await keeper.LoadAsync(table, token).ConfigureAwait(false);
+            await SweepAsync(keeper, table, token).ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Sweeps until the term ends, and once more, so that the next flood repeats no finished work.</summary>
+    private async Task SweepAsync(RowKeeper keeper, OutboxTable table, CancellationToken term)
+    {
+        using var overdue = new CancellationTokenSource();
+        await using var ending = term.Register(() => overdue.CancelAfter(LastSweepTimeout)).ConfigureAwait(false);
+        try
+        {
+            for (var isLast = false; !isLast;)
+            {
+                isLast = term.IsCancellationRequested;
+                _monitor.KeptRows = await keeper.SweepAsync(table, isLast, overdue.Token).ConfigureAwait(false);
+                await Task.Delay(SweepInterval, term).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            }
+        }
+        catch (Exception e) when (term.IsCancellationRequested && e is not OutOfMemoryException)
+        {
+            _monitor.Logger.HandoverFailed(_name, OutboxMonitor.Describe(e));
+        }
+        finally
+        {
+            _monitor.KeptRows = null;
+        }
+        term.ThrowIfCancellationRequested();
+    }
+}

@@ -1,0 +1,123 @@
+using FloodActors.Keys;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// Holds the kept rows that are being watched, without their payloads. A scheduled row only refers to the schedule's
+/// entry. Of each topic's published rows, the oldest are watched, and the others are read when there is room.
+/// </summary>
+/// <param name="flood">The flood.</param>
+/// <param name="groups">Is told the rows' topics.</param>
+/// <param name="maxPerTopic">The limit on the published rows of one topic.</param>
+internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxPerTopic)
+{
+    private readonly Dictionary<ScheduledMessage, RowKey> _scheduled = [];
+    private readonly Dictionary<string, TopicWindow> _windows = [];
+    private readonly RowBatchReader _reader = new();
+
+    public Dictionary<MessageId, KeptMessage> Published { get; } = [];
+
+    /// <summary>The rows that are no longer needed. The caller deletes them, and clears the list.</summary>
+    public List<RowKey> Finished { get; } = [];
+
+    public int Count => _scheduled.Count + Published.Count;
+
+    /// <summary>Reads the kept rows of all topics, or of one topic until its window is full.</summary>
+    public async Task LoadAsync(OutboxTable table, string? topic, long fromId, CancellationToken cancellation)
+    {
+        for (var hasMore = true; hasMore && (topic is null || _windows[topic].UnwatchedFrom is null);)
+        {
+            var from = fromId;
+            (var rows, hasMore) = await _reader.ReadAsync(
+                table,
+                all => all.Where(row => row.KeptBy == FloodOutboxMessage.UntilFinished && row.Id >= from
+                    && (topic == null || row.Topic == topic)).OrderBy(row => row.Id),
+                cancellation).ConfigureAwait(false);
+            await AddAsync(rows.ConvertAll(row => KeptRow.Of(flood, row)), isArriving: false).ConfigureAwait(false);
+            fromId = rows.LastOrDefault()?.Id + 1 ?? fromId;
+        }
+    }
+
+    /// <summary>Adds the relay's new rows, follows the schedule, and refills the windows that are half empty.</summary>
+    public async Task UpdateAsync(OutboxTable table, List<KeptRow> added, CancellationToken cancellation)
+    {
+        foreach (var chunk in added.Chunk(RowBatchReader.MaxRows))
+            await AddAsync(chunk, isArriving: false).ConfigureAwait(false);
+        // This follows the new rows, so that a cancellation is not finished before the row that it cancels.
+        foreach (var chunk in _scheduled.Where(one => one.Key.IsSuperseded).ToList().Chunk(RowBatchReader.MaxRows))
+        {
+            await AddAsync([.. chunk.Select(one => RowOf(one.Key.Record, one.Value))], isArriving: true)
+                .ConfigureAwait(false);
+            foreach (var (message, _) in chunk) _scheduled.Remove(message);
+        }
+        foreach (var (topic, window) in _windows.Where(one => one.Value.Count <= maxPerTopic / 2).ToList())
+        {
+            if (window.UnwatchedFrom is not { } from) continue;
+            window.UnwatchedFrom = null;
+            await LoadAsync(table, topic, from, cancellation).ConfigureAwait(false);
+        }
+    }
+
+    public void Finish(KeptMessage message)
+    {
+        Published.Remove(message.Id);
+        _windows[message.Topic].Count--;
+        Finished.Add(message.Row);
+    }
+
+    private KeptRow RowOf(FloodMessage value, RowKey row) =>
+        KeptRow.Of(flood, row, new ScheduleChange(value.Author, value.Header!, value.Encoded));
+
+    /// <param name="rows">The rows.</param>
+    /// <param name="isArriving">Whether a message that the node has not seen is still on its way.</param>
+    private async Task AddAsync(IReadOnlyList<KeptRow> rows, bool isArriving)
+    {
+        var states = await flood.Invoke(node => rows
+            .Select(row => (row.StateIn(node), isArriving && !node.State.HasSeen(row.Id!.Value))).ToList())
+            .ConfigureAwait(false);
+        foreach (var (row, ((state, waiting), isSearched)) in rows.Zip(states))
+        {
+            if (state == KeptRowState.Void || row.Id is not { } id)
+            {
+                Finished.Add(row.Key);
+                continue;
+            }
+            groups.AddTopic(row.Topic);
+            if (waiting is null) AddPublished(row, id, isSearched);
+            // EF Core inserts a row twice if it retries a commit whose result was lost. The other row suffices.
+            else if (!_scheduled.TryAdd(waiting, row.Key) && _scheduled[waiting].Id != row.Key.Id)
+                Finished.Add(row.Key);
+        }
+    }
+
+    private void AddPublished(KeptRow row, MessageId id, bool isSearched)
+    {
+        if (Published.TryGetValue(id, out var known))
+        {
+            if (known.Row.Id != row.Key.Id) Finished.Add(row.Key);
+            return;
+        }
+        if (!_windows.TryGetValue(row.Topic, out var window)) _windows[row.Topic] = window = new(row.Topic);
+        if (window.Count >= maxPerTopic || row.Key.Id >= window.UnwatchedFrom)
+        {
+            window.UnwatchedFrom = Math.Min(row.Key.Id, window.UnwatchedFrom ?? long.MaxValue);
+            return;
+        }
+        window.Count++;
+        Published[id] = new(row.Key, window.Topic, id, flood.ScheduleTime)
+        {
+            Change = row.Change, IsSearched = isSearched,
+        };
+    }
+
+    private sealed class TopicWindow(string topic)
+    {
+        /// <summary>The topic's name, which its messages share.</summary>
+        public string Topic => topic;
+
+        public int Count { get; set; }
+
+        /// <summary>The lowest id of a row for which the window had no room; null if all rows are watched.</summary>
+        public long? UnwatchedFrom { get; set; }
+    }
+}

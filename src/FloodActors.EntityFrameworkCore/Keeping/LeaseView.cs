@@ -1,0 +1,55 @@
+using System.Text.Json.Serialization;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>The value of the lease's row. The row of a released lease holds null.</summary>
+/// <param name="Term">A random number for each time that the lease is acquired.</param>
+/// <param name="Incarnation">Identifies the holder's process.</param>
+/// <param name="Instance">Names the holder for an operator.</param>
+internal sealed record LeaseHolder(
+    [property: JsonPropertyName("term")] long Term, [property: JsonPropertyName("incarnation")] ulong Incarnation,
+    [property: JsonPropertyName("instance")] string Instance);
+
+/// <summary>The periods of a lease, in milliseconds. Only tests replace the defaults.</summary>
+/// <param name="PollMs">The interval at which the holder renews the lease, and other instances read it.</param>
+/// <param name="ValidityMs">How long an instance trusts what it has read or written.</param>
+/// <param name="DurationMs">How long a lease must stay unchanged before another instance takes it.</param>
+internal sealed record LeaseTiming(int PollMs = 2_000, int ValidityMs = 10_000, int DurationMs = 15_000);
+
+/// <summary>
+/// What an instance knows about the lease, and what follows from that. All times are from that instance's monotonic
+/// clock, in milliseconds. The record has no clock, and performs no I/O.
+/// </summary>
+/// <param name="Row">The lease's row.</param>
+/// <param name="IsInThisFlood">Whether the holder is this instance, or a node that it can reach.</param>
+/// <param name="ReadAt">When the statement began that has read or written the row.</param>
+/// <param name="UnchangedSince">The end of the first statement that saw the row's version.</param>
+/// <param name="Timing">The periods.</param>
+internal sealed record LeaseView(
+    Versioned<LeaseHolder> Row, bool IsInThisFlood, long ReadAt, long UnchangedSince, LeaseTiming Timing)
+{
+    public LeaseHolder? Holder => Row.Value;
+
+    /// <summary>Whether the lease has been released, or its holder has stopped renewing it.</summary>
+    public bool IsAvailable => Holder is null || ReadAt - UnchangedSince >= Timing.DurationMs;
+
+    /// <summary>
+    /// Whether no instance tries to acquire the lease. That happens while the relay is paused, or runs on an instance
+    /// without the option.
+    /// </summary>
+    private bool IsVacant => ReadAt - UnchangedSince >= 2 * Timing.DurationMs;
+
+    public bool IsFresh(long now) => now - ReadAt < Timing.ValidityMs;
+
+    public bool IsWorking(long now) => IsFresh(now) && (IsInThisFlood || IsVacant);
+
+    public bool IsExcluded(long now) => !IsFresh(now) || !(IsInThisFlood || IsAvailable);
+
+    /// <summary>
+    /// Continues the count of an earlier view if the row is unchanged. After a gap the count starts again, so that a
+    /// holder gets a whole period to renew its lease when the database returns from an outage.
+    /// </summary>
+    public LeaseView After(LeaseView? earlier) =>
+        earlier is not null && earlier.Row.Version == Row.Version && earlier.IsFresh(UnchangedSince)
+            ? this with { UnchangedSince = earlier.UnchangedSince } : this;
+}

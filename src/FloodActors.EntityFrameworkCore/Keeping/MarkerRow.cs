@@ -1,0 +1,31 @@
+using Microsoft.EntityFrameworkCore;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// The row that shows since when the outbox has kept its rows. A relay without the option deletes rows whose work is
+/// unfinished, in the order of their ids, and so deletes the marker first. While the marker exists, a missing row with
+/// a higher id is therefore known to be finished.
+/// </summary>
+/// <remarks>The marker cancels a message that is never scheduled, so that any release can relay it.</remarks>
+internal static class MarkerRow
+{
+    private const string Topic = "flood-outbox-marker";
+
+    public static async Task EnsureAsync(Flood flood, OutboxTable table, CancellationToken cancellation)
+    {
+        if (await PrecedesAsync(table, long.MaxValue, cancellation).ConfigureAwait(false)) return;
+        var (change, _) = await flood.IssueCancellationAsync(Topic, Topic).ConfigureAwait(false);
+        var row = new FloodOutboxMessage
+        {
+            Topic = Topic, CreatedAtUnixMs = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), Kind = PayloadKind.Bytes,
+            Header = change.Header, Body = change.EncodeAuthorAndBody(), KeptBy = FloodOutboxMessage.Marker,
+        };
+        await table.InsertAsync(row, cancellation).ConfigureAwait(false);
+    }
+
+    public static Task<bool> PrecedesAsync(OutboxTable table, long id, CancellationToken cancellation) =>
+        table.ReadAsync(
+            rows => rows.AnyAsync(row => row.KeptBy == FloodOutboxMessage.Marker && row.Id < id, cancellation),
+            cancellation);
+}

@@ -1,0 +1,90 @@
+using FloodActors.Together.Fencing;
+using FloodActors.Together.Groups;
+using Microsoft.EntityFrameworkCore;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// Judges the messages of one outbox by its lease. A message of the current term costs no query. An earlier term's
+/// message is checked against its row, because another flood may have finished or cancelled it since.
+/// </summary>
+internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, string name, ILogger logger)
+    : IOutboxFence
+{
+    /// <summary>Messages arrive in about the order of their rows, so one query answers for many.</summary>
+    private const int IdsPerQuery = 1000;
+
+    private const long CacheMs = 1000;
+
+    private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
+
+    private volatile ExistingRows _existing = new([], ReadAt: 0);
+    private long _warnedInTerm = -1;
+    private bool _isFailing;
+
+    public bool IsWorking => lease.View?.IsWorking(Environment.TickCount64) == true;
+
+    public bool IsExcluded => lease.View?.IsExcluded(Environment.TickCount64) != false;
+
+    public string Description => (lease.View is { } view && view.IsFresh(Environment.TickCount64) ? view : null) switch
+    {
+        null => $"This instance has not been able to read the lease of {name}, and does not work for that database.",
+        { IsAvailable: true } => $"No instance holds the lease of {name}.",
+        { IsInThisFlood: true, Holder: { } holder } =>
+            $"This flood works for the database of {name}. The instance {OutboxLease.NameOf(holder)} holds the lease.",
+        var other => $"The instance {OutboxLease.NameOf(other.Holder!)} works for the database of {name}. This "
+            + "instance has no link to it, and only writes rows.",
+    };
+
+    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark)
+    {
+        // The first messages after a start should not have to be offered again.
+        if (!lease.Known.IsCompleted)
+            await lease.Known.WaitAsync(QueryTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (lease.View is not { } view) return FenceVerdict.Withhold;
+        if (mark.Row.Outbox != lease.Outbox) return FenceVerdict.Deliver;
+        if (!view.IsFresh(Environment.TickCount64)) return FenceVerdict.Withhold;
+        if (view.IsInThisFlood && view.Holder!.Term == mark.Term) return FenceVerdict.Deliver;
+        try
+        {
+            if (!await IsFinishedAsync(mark.Row.Id).ConfigureAwait(false))
+                return IsExcluded ? FenceVerdict.Withhold : FenceVerdict.Deliver;
+        }
+        // The provider, the application's interceptors and its context may throw any exception.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            if (!Interlocked.Exchange(ref _isFailing, true)) logger.RowCheckFailed(name, OutboxMonitor.Describe(e));
+            return FenceVerdict.Withhold;
+        }
+        var term = view.Holder?.Term ?? 0;
+        if (Interlocked.Exchange(ref _warnedInTerm, term) != term) logger.FirstRowSkipped(mark.Row.Id, name);
+        else logger.RowSkipped(mark.Row.Id, name);
+        return FenceVerdict.Skip;
+    }
+
+    public async Task<JobScheduleDto?> ReadScheduleAsync(string job, CancellationToken cancellation) =>
+        (await database.UseAsync(table => RecurringProgressSaver.ReadAsync(table, job, cancellation))
+            .ConfigureAwait(false)).Value;
+
+    private async ValueTask<bool> IsFinishedAsync(long id)
+    {
+        var (known, now) = (_existing, Environment.TickCount64);
+        // Only the presence of a row is cached, because a missing one may have been committed since.
+        if (now - known.ReadAt < CacheMs && known.Ids.Contains(id)) return false;
+        var isFinished = await database.UseAsync(async table =>
+        {
+            var ids = await table.ReadAsync(
+                rows => rows.Select(row => row.Id).Where(one => one >= id).OrderBy(one => one).Take(IdsPerQuery)
+                    .ToHashSetAsync(),
+                CancellationToken.None).ConfigureAwait(false);
+            _existing = new(ids, now);
+            return !ids.Contains(id)
+                && await MarkerRow.PrecedesAsync(table, id, CancellationToken.None).ConfigureAwait(false);
+        }).WaitAsync(QueryTimeout).ConfigureAwait(false);
+        _isFailing = false;
+        return isFinished;
+    }
+
+    private sealed record ExistingRows(HashSet<long> Ids, long ReadAt);
+}

@@ -1,0 +1,149 @@
+using FloodActors.Together.Presence;
+using Microsoft.Extensions.Logging;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>
+/// One instance's access to the lease of a database. Every instance watches the lease, and the one that runs its
+/// flood's relay tries to hold it. <see cref="LeaseView"/> has the rules.
+/// </summary>
+internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTiming timing, string name, ILogger logger)
+{
+    private const string RowName = "lease";
+
+    private readonly TaskCompletionSource _known = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _gate = new();
+    private volatile LeaseView? _view;
+    private volatile bool _isContending;
+
+    /// <summary>Null until the lease has been read.</summary>
+    public LeaseView? View => _view;
+
+    /// <summary>Completes when <see cref="View"/> and <see cref="Outbox"/> have values.</summary>
+    public Task Known => _known.Task;
+
+    /// <summary>The <see cref="FloodOutboxIdentity.Value"/>.</summary>
+    public long Outbox { get; set; }
+
+    public bool IsHeld(LeaseHolder holder) =>
+        _view is { } view && view.Holder == holder && view.IsFresh(Environment.TickCount64);
+
+    /// <summary>Keeps the view current while the relay does not. Ends only with an exception.</summary>
+    public async Task WatchAsync(long outbox, CancellationToken cancellation)
+    {
+        for (Outbox = outbox; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
+            if (!_isContending) await ReadAsync(cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Waits for the lease, and runs some work for as long as the lease can be renewed.</summary>
+    /// <param name="work">Runs until its token fires. The lease is released when it has ended.</param>
+    /// <param name="cancellation">Ends the wait or the work.</param>
+    public async Task HoldAsync(Func<LeaseHolder, CancellationToken, Task> work, CancellationToken cancellation)
+    {
+        _isContending = true;
+        try
+        {
+            var holder = await AcquireAsync(cancellation).ConfigureAwait(false);
+            try
+            {
+                await TaskGroup.RunAsync([term => work(holder, term), term => RenewAsync(holder, term)], cancellation)
+                    .ConfigureAwait(false);
+            }
+            finally
+            {
+                await ReleaseAsync(holder).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            _isContending = false;
+        }
+    }
+
+    private async Task<LeaseHolder> AcquireAsync(CancellationToken cancellation)
+    {
+        var self = new LeaseHolder(
+            Random.Shared.NextInt64(), await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false),
+            $"{PresenceService.NameOf(flood)} on {Environment.MachineName}");
+        for (LeaseHolder? awaited = null; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
+        {
+            var view = await ReadAsync(cancellation).ConfigureAwait(false);
+            if (!view.IsAvailable && view.Holder!.Incarnation != self.Incarnation)
+            {
+                if (view.Holder != awaited) logger.LeaseAwaited(NameOf(awaited = view.Holder), name);
+            }
+            else if (await TryWriteAsync(view.Row.Version, self, cancellation).ConfigureAwait(false))
+            {
+                logger.LeaseAcquired(name);
+                return self;
+            }
+        }
+    }
+
+    /// <summary>Returns when another instance has taken the lease.</summary>
+    private async Task RenewAsync(LeaseHolder holder, CancellationToken cancellation)
+    {
+        // A renewal is not cancelled, because the release needs to know the version that it has written.
+        do await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false);
+        while (_view is { } view && view.Holder == holder
+            && await TryWriteAsync(view.Row.Version, holder, CancellationToken.None).ConfigureAwait(false));
+        logger.LeaseLost(name);
+        await ReadAsync(cancellation).ConfigureAwait(false);
+    }
+
+    private async Task ReleaseAsync(LeaseHolder holder)
+    {
+        try
+        {
+            if (_view is { } view && view.Holder == holder)
+                await TryWriteAsync(view.Row.Version, holder: null, CancellationToken.None).ConfigureAwait(false);
+        }
+        // The provider may throw any exception, which must not hide the reason for the release.
+        catch (Exception e) when (e is not OutOfMemoryException)
+        {
+            logger.HandoverFailed(name, OutboxMonitor.Describe(e));
+        }
+    }
+
+    public static string NameOf(LeaseHolder holder) => UntrustedTextSanitizer.EscapeMessage(holder.Instance);
+
+    private async Task<LeaseView> ReadAsync(CancellationToken cancellation)
+    {
+        var started = Environment.TickCount64;
+        var row = await QueryAsync(
+            state => state.ReadAsync(RowName, OutboxStateJson.Default.LeaseHolder, cancellation), cancellation)
+            .ConfigureAwait(false);
+        var isInThisFlood = row.Value is { } holder && await CanReachAsync(holder).ConfigureAwait(false);
+        // A slow read must not replace the result of a later statement.
+        lock (_gate) return _view?.ReadAt >= started ? _view : Observe(row, isInThisFlood, started);
+    }
+
+    private async Task<bool> TryWriteAsync(long? expected, LeaseHolder? holder, CancellationToken cancellation)
+    {
+        var started = Environment.TickCount64;
+        var version = await QueryAsync(
+            state => state.TryWriteAsync(RowName, expected, holder!, OutboxStateJson.Default.LeaseHolder, cancellation),
+            cancellation).ConfigureAwait(false);
+        if (version is not null) Observe(new(holder, version), isInThisFlood: holder is not null, started);
+        return version is not null;
+    }
+
+    private Task<T> QueryAsync<T>(Func<OutboxStateTable, Task<T>> query, CancellationToken cancellation) =>
+        database.UseAsync(table => query(table.State))
+            .WaitAsync(TimeSpan.FromMilliseconds(timing.DurationMs), cancellation);
+
+    private async Task<bool> CanReachAsync(LeaseHolder holder) =>
+        holder.Incarnation == await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false)
+        || (await PresenceService.OfAsync(flood).ConfigureAwait(false)).Incarnations().Reachable
+            .Contains(PresenceService.WriterOf(new MessageId(holder.Incarnation, 0)));
+
+    private LeaseView Observe(Versioned<LeaseHolder> row, bool isInThisFlood, long started)
+    {
+        lock (_gate)
+        {
+            _view = new LeaseView(row, isInThisFlood, started, Environment.TickCount64, timing).After(_view);
+            _known.TrySetResult();
+            return _view;
+        }
+    }
+}

@@ -1,0 +1,75 @@
+using System.Data.Common;
+using System.Text.Json;
+using System.Text.Json.Serialization;
+using System.Text.Json.Serialization.Metadata;
+using FloodActors.Together.Groups;
+using Microsoft.EntityFrameworkCore;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>A value of <see cref="FloodOutboxState"/>. Both parts are null if the row does not exist.</summary>
+internal readonly record struct Versioned<T>(T? Value, long? Version);
+
+/// <summary>Reads the rows of <see cref="FloodOutboxState"/>, and changes them by compare-and-swap.</summary>
+internal sealed class OutboxStateTable(DbContext context)
+{
+    private readonly TableSql _sql = new(
+        context,
+        context.Model.FindEntityType(typeof(FloodOutboxState)) ?? throw new FloodConfigurationException(
+            $"The outbox of {context.GetType().Name} has {nameof(FloodOutboxOptions.KeepUntilFinished)}, which needs "
+            + "another table. Call modelBuilder.AddFloodOutboxState() in OnModelCreating, and add a migration."));
+
+    public async Task<Versioned<T>> ReadAsync<T>(string name, JsonTypeInfo<T> type, CancellationToken cancellation)
+    {
+        var row = await _sql.ReadAsync(
+            context.Set<FloodOutboxState>(), rows => rows.SingleOrDefaultAsync(one => one.Name == name, cancellation),
+            cancellation).ConfigureAwait(false);
+        try
+        {
+            return row is null ? default : new(JsonSerializer.Deserialize(row.Value, type), row.Version);
+        }
+        catch (JsonException e)
+        {
+            throw new InvalidDataException($"The row '{name}' of {_sql.Name} is damaged. Delete it. {e.Message}");
+        }
+    }
+
+    /// <summary>Returns the row's new version, or null if the row no longer has the expected one.</summary>
+    public async Task<long?> TryWriteAsync<T>(
+        string name, long? expected, T value, JsonTypeInfo<T> type, CancellationToken cancellation)
+    {
+        var (json, version) = (JsonSerializer.Serialize(value, type), Random.Shared.NextInt64());
+        if (expected is { } old)
+        {
+            var count = await context.Set<FloodOutboxState>().IgnoreQueryFilters()
+                .Where(row => row.Name == name && row.Version == old)
+                .ExecuteUpdateAsync(
+                    set => set.SetProperty(row => row.Value, json).SetProperty(row => row.Version, version),
+                    cancellation).ConfigureAwait(false);
+            return count == 0 ? null : version;
+        }
+        try
+        {
+            await _sql.InsertAsync(
+                [
+                    (nameof(FloodOutboxState.Name), name), (nameof(FloodOutboxState.Version), version),
+                    (nameof(FloodOutboxState.Value), json),
+                ],
+                cancellation).ConfigureAwait(false);
+            return version;
+        }
+        catch (DbException)
+        {
+            // Another instance may have inserted the row first.
+            if ((await ReadAsync(name, type, cancellation).ConfigureAwait(false)).Version is null) throw;
+            return null;
+        }
+    }
+}
+
+/// <summary>The values of <see cref="FloodOutboxState"/>. Later releases must be able to read them.</summary>
+[JsonSerializable(typeof(LeaseHolder))]
+[JsonSerializable(typeof(List<GroupNameDto>))]
+[JsonSerializable(typeof(JobScheduleDto))]
+[JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
+internal sealed partial class OutboxStateJson : JsonSerializerContext;

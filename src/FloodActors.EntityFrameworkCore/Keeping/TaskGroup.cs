@@ -1,0 +1,19 @@
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Runs loops that are only useful together.</summary>
+internal static class TaskGroup
+{
+    /// <summary>
+    /// Runs the loops until one of them ends, cancels the others, and waits for them. The result is that of the loop
+    /// that has ended first, because the others only report their cancellation.
+    /// </summary>
+    public static async Task RunAsync(Func<CancellationToken, Task>[] loops, CancellationToken cancellation)
+    {
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var token = ended.Token;
+        var running = Array.ConvertAll(loops, loop => Task.Run(() => loop(token), CancellationToken.None));
+        var first = await Task.WhenAny(running).ConfigureAwait(false);
+        await Task.WhenAll([ended.CancelAsync(), .. running]).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await first.ConfigureAwait(false);
+    }
+}

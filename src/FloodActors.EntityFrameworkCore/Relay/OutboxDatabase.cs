@@ -1,0 +1,14 @@
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Runs work on an <see cref="OutboxTable"/> of its own, so that several tasks can use the database.</summary>
+internal sealed class OutboxDatabase(Func<ValueTask<OutboxTable>> open)
+{
+    public ValueTask<OutboxTable> OpenAsync() => open();
+
+    public async Task<T> UseAsync<T>(Func<OutboxTable, Task<T>> use)
+    {
+        using var unsampled = OutboxTable.StartUnsampledActivity();
+        var table = await open().ConfigureAwait(false);
+        await using (table.ConfigureAwait(false)) return await use(table).ConfigureAwait(false);
+    }
+}

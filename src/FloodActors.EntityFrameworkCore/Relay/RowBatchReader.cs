@@ -1,0 +1,35 @@
+using Microsoft.EntityFrameworkCore;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>Reads the first rows of a query, up to a limit on their number and on their size.</summary>
+internal sealed class RowBatchReader
+{
+    public const int MaxRows = 1000;
+    private const int MaxBytes = 1 << 20;
+
+    private int _limit = MaxRows;
+
+    /// <param name="table">The table.</param>
+    /// <param name="select">Filters and orders the rows.</param>
+    /// <param name="cancellation">Cancels the query.</param>
+    public Task<(List<FloodOutboxMessage> Rows, bool HasMore)> ReadAsync(
+        OutboxTable table, Func<IQueryable<FloodOutboxMessage>, IQueryable<FloodOutboxMessage>> select,
+        CancellationToken cancellation) => table.ReadAsync(all => ReadAsync(select(all), cancellation), cancellation);
+
+    private async Task<(List<FloodOutboxMessage> Rows, bool HasMore)> ReadAsync(
+        IQueryable<FloodOutboxMessage> query, CancellationToken cancellation)
+    {
+        var (rows, bytes, limit) = (new List<FloodOutboxMessage>(), 0L, _limit);
+        await foreach (var row in query.Take(limit).AsAsyncEnumerable().WithCancellation(cancellation)
+            .ConfigureAwait(false))
+        {
+            rows.Add(row);
+            bytes += row.Header.Length + row.Body.Length;
+            if (bytes >= MaxBytes) break;
+        }
+        // The database sends every selected row, so select about as many as fit into a batch.
+        _limit = bytes >= MaxBytes ? rows.Count : Math.Min(MaxRows, 2 * limit);
+        return (rows, bytes >= MaxBytes || rows.Count == limit);
+    }
+}

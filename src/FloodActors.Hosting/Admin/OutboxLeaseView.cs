@@ -1,0 +1,10 @@
+using FloodActors.Together.Fencing;
+
+namespace FloodActors.Hosting.Admin;
+
+/// <summary>The leases of the outboxes that keep their rows, as the dashboard shows them.</summary>
+internal static class OutboxLeaseView
+{
+    /// <summary>Returns a sentence for each database, which says who works for it.</summary>
+    public static IEnumerable<string> Describe(Flood flood) => OutboxFences.Of(flood).DescribeLeases();
+}

@@ -1,0 +1,37 @@
+using FloodActors.Together.Groups;
+
+namespace FloodActors.Together.Fencing;
+
+/// <summary>Says what a node does with a message whose row is kept in a database.</summary>
+internal enum FenceVerdict
+{
+    Deliver,
+
+    /// <summary>Another flood may be working for the database. The node asks again later.</summary>
+    Withhold,
+
+    /// <summary>The row has been deleted, because its work was finished or cancelled.</summary>
+    Skip,
+}
+
+/// <summary>
+/// Keeps a node from working for a database while another flood holds that database's lease. An outbox that keeps its
+/// rows implements the interface. See docs/internals/kept-rows.md.
+/// </summary>
+internal interface IOutboxFence
+{
+    /// <summary>Whether this node's flood is known to be the one that works for the database.</summary>
+    bool IsWorking { get; }
+
+    /// <summary>Whether another flood may hold the lease, as far as this node can tell.</summary>
+    bool IsExcluded { get; }
+
+    /// <summary>Says in a sentence which instance works for the database.</summary>
+    string Description { get; }
+
+    /// <summary>Judges a message. The call does not throw, and delivers the messages of other outboxes.</summary>
+    ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark);
+
+    /// <summary>Returns a recurring job's schedule as of its last finished run; null if none is saved.</summary>
+    Task<JobScheduleDto?> ReadScheduleAsync(string job, CancellationToken cancellation);
+}
