@@ -37,7 +37,7 @@ public sealed class SqlServerTests : OutboxTest
         var shop = BuildShop();
         await using var table = await OutboxTable.OpenAsync<ShopDb>(shop.Services);
         // The relay needs its sequencer and its detector only after the first statement.
-        var relay = new OutboxRelay(shop.Flood, "shop", null!, null!, NullLogger.Instance);
+        var relay = new OutboxRelay(shop.Flood, "shop", null!, null!, keeper: null, NullLogger.Instance);
         var batch = Enumerable.Range(1, OutboxRelay.MaxBatchRows)
             .Select(id => new FloodOutboxMessage { Id = id, CreatedAtUnixMs = id }).ToList();
         await MatchesAsync(
@@ -49,8 +49,8 @@ public sealed class SqlServerTests : OutboxTest
             @"^UPDATE .*KeptBy.*Error.* WITH \(FORCESEEK\) WHERE .* IN \(",
             table.KeepAsync(batch, 1, "error", default));
         await MatchesAsync(
-            @"^UPDATE .*Header.* WHERE \[f\].\[Id\] = @", table.TryRewriteAsync(batch[0], [], [], default));
-        await MatchesAsync(@"COUNT_BIG.*MIN\(.* GROUP BY \[\w+\].\[Key\]$", table.MeasureAsync(default));
+            @"^UPDATE .*Header.* WHERE \[f\].\[Id\] = @", table.TryRewriteAsync(batch[0], default, [], [], default));
+        await MatchesAsync(@"COUNT_BIG.*MIN\(.* GROUP BY \[\w+\].\[Key\]$", table.MeasureAsync(false, default));
         await MatchesAsync(@"^SELECT .* FROM \[FloodOutboxIdentity\]", table.GetIdentityAsync(default));
 
         static async Task MatchesAsync(string pattern, Task call)

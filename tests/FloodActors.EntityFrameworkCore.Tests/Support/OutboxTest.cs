@@ -43,7 +43,8 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
 
     /// <summary>Builds an instance. A setting has the form <c>Key=Value</c>.</summary>
     protected Instance Build(
-        string[]? settings = null, Action<IServiceCollection>? configure = null, string database = "shop")
+        string[]? settings = null, Action<IServiceCollection>? configure = null, string database = "shop",
+        bool keepsRows = false)
     {
         using (var db = Open(database)) db.Database.EnsureCreated();
         var (log, faults, port) = (new LogCollector(), new DatabaseFaults(), FreePort.Next());
@@ -53,7 +54,9 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
         builder.Services.AddFloodNode(new ConfigurationBuilder().AddCommandLine(
             [$"Port={port}", $"Store:Path={Folder}/{port}.db", "PeerTimeout=2m", .. settings ?? []]).Build());
         builder.Services.AddSingleton<Recorder<string>>()
-            .AddFloodSubscriber<Recorder<string>, string>("notes").AddFloodOutbox<ShopDb>().AddHealthChecks();
+            .AddFloodSubscriber<Recorder<string>, string>("notes").AddHealthChecks();
+        if (keepsRows) builder.Services.AddFloodOutbox<ShopDb>(new FloodOutboxOptions { KeepUntilFinished = true });
+        else builder.Services.AddFloodOutbox<ShopDb>();
         configure?.Invoke(builder.Services);
         if (builder.Services.All(service => service.ServiceType != typeof(ShopDb)))
             builder.Services.AddDbContext<ShopDb>(options => Use(options, database).AddInterceptors(faults));
@@ -144,9 +147,9 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
             };
             listener.SetMeasurementEventCallback<double>((instrument, value, tags, _) =>
             {
-                if (tags is [_, { Value: string node }, { Key: "flood.outbox" }]
+                if (tags is [_, { Value: string node }, { Key: "flood.outbox" }, .. var group]
                     && (node == Flood.Settings.NodeName || node.EndsWith($":{port}", StringComparison.Ordinal)))
-                    values[instrument.Name] = value;
+                    values[instrument.Name + string.Concat(group.ToArray().Select(tag => $" {tag.Value}"))] = value;
             });
             listener.Start();
             listener.RecordObservableInstruments();

@@ -30,7 +30,8 @@ public sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(options
 
     public DbSet<FloodOutboxMessage> Outbox => Set<FloodOutboxMessage>();
 
-    protected override void OnModelCreating(ModelBuilder modelBuilder) => modelBuilder.AddFloodOutbox();
+    protected override void OnModelCreating(ModelBuilder modelBuilder) =>
+        modelBuilder.AddFloodOutbox().AddFloodOutboxState();
 }
 
 public sealed class Recorder<T> : IFloodHandler<T>

@@ -1,0 +1,153 @@
+using System.Collections.Concurrent;
+using FloodActors.Jobs;
+using FloodActors.Together;
+using FloodActors.Together.Recurring;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+
+namespace FloodActors.EntityFrameworkCore.Tests.Keeping;
+
+/// <summary>Tests that one flood at a time works for a database.</summary>
+[Trait("Tier", "Integration")]
+public class LeaseTests : KeptRowTest
+{
+    [Fact]
+    public async Task Unlinked_instances_only_write_rows_are_healthy_and_name_the_holder()
+    {
+        var holder = await StartAsync(settings: ["NodeName=holder"]);
+        await WaitUntilWorkingAsync(holder);
+        Instance[] all = [holder, await StartAsync(), await StartAsync()];
+        string[] values = [.. Numbers(30).Select(number => $"k{number}")];
+        foreach (var (index, value) in values.Index()) await PublishAsync(all[index % 3], value);
+        await WaitForKeptAsync(0);
+
+        Assert.Equal(values, WorkerOf(holder).Calls);
+        foreach (var other in all[1..])
+        {
+            await other.WaitForHealthAsync(HealthStatus.Healthy, "The instance holder on ");
+            await other.WhenIdleAsync();
+            Assert.Empty(WorkerOf(other).Calls);
+        }
+        Assert.All(all, one => Assert.Empty(one.Log.Warnings));
+    }
+
+    [Fact]
+    public async Task Replaced_holder_stops_working_and_later_resumes_only_the_unfinished_work()
+    {
+        var clock = new WallClock(DateTimeOffset.UtcNow);
+        var blocked = new TaskCompletionSource();
+        var first = await StartAsync(
+            _ => blocked.Task, Expiring, ["Isolated=true"], services => services.AddSingleton<TimeProvider>(clock));
+        await SweepAsync(first, kept: 0);
+        await PublishAsync(first, "a1", "a2", "a3 stays");
+        await RemindAsync(first, "cancelled", NextMonth);
+        await RemindAsync(first, "wanted", NextMonth);
+        await WaitForKeptAsync(5);
+        await WaitForCallsAsync(first, "a1");
+
+        first.Faults.FailingText = "Flood";
+        var second = await StartAsync(
+            call => call.Value == "a3 stays" ? throw new DeadLetterException("No.") : Task.CompletedTask, Expiring);
+        await CancelAsync(second, "cancelled");
+        await WaitForKeptAsync(2);
+        blocked.SetResult();
+        clock.Set(NextMonth.AddDays(1));
+        first.Faults.FailingText = null;
+        await WaitUntilExcludedAsync(first);
+        await Eventually.HoldsAsync(
+            async () => (await first.Flood.GetScheduledAsync()).Count == 1
+                && first.Flood.GetLocalGroups().Single(group => group.Topic == Topic).Lag == 1,
+            "the replaced holder drops what the other has finished");
+        Assert.Equal(["a1"], WorkerOf(first).Calls);
+        Assert.Contains(first.Log.Warnings, line => line.Contains("no longer exists", StringComparison.Ordinal));
+
+        await second.DisposeAsync();
+        await WaitForKeptAsync(0);
+        Assert.Equal(["a1", "a3 stays", "wanted"], WorkerOf(first).Calls.Order());
+    }
+
+    [Fact]
+    public async Task Rows_that_a_relay_without_the_option_has_deleted_still_run_when_the_option_returns()
+    {
+        string[] sameStore = [$"Store:Path={Folder}/lasting.db"];
+        var due = DateTimeOffset.UtcNow.AddSeconds(1);
+        var on = await StartAsync(settings: sameStore);
+        await SweepAsync(on, kept: 0);
+        await on.Flood.PauseGroupAsync("workers");
+        await on.SaveAsync(outbox => outbox.ScheduleAsync("unused", "starts the scheduler", NextMonth));
+        await Eventually.Holds(() => on.Flood.GetLocalGroups().Any(one => one.Name == "flood-scheduler"), "it runs");
+        await on.Flood.PauseGroupAsync("flood-scheduler");
+        await PublishAsync(on, "job");
+        await RemindAsync(on, "reminder", due);
+        await WaitForKeptAsync(3);
+        await on.DisposeAsync();
+
+        var off = await StartAsync(settings: sameStore, keepsRows: false);
+        await WaitUntilEmptyAsync();
+        await off.DisposeAsync();
+
+        var again = await StartAsync(settings: sameStore);
+        await WaitUntilWorkingAsync(again);
+        await SweepAsync(again, kept: 0);
+        await again.Flood.ResumeGroupAsync("flood-scheduler");
+        await again.Flood.ResumeGroupAsync("workers");
+        await WaitForCallsAsync(again, "job", "reminder");
+        await again.WhenIdleAsync();
+        Assert.Equal(2, WorkerOf(again).Calls.Count);
+    }
+
+    [Fact]
+    public async Task Only_the_working_flood_runs_a_recurring_job_and_its_successor_runs_what_is_owed()
+    {
+        var midnight = new DateTimeOffset(2030, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        var clock = new WallClock(midnight.AddHours(-1));
+        var first = await StartWithJobAsync(clock);
+        await WaitUntilWorkingAsync(first);
+        var second = await StartWithJobAsync(clock);
+        await WaitUntilExcludedAsync(second);
+        clock.Set(midnight);
+        await Eventually.Holds(() => RunsOf(first).Count == 1, "the holder runs the job");
+        await second.WhenIdleAsync();
+        var refusal = await Assert.ThrowsAsync<KeyNotFoundException>(
+            () => second.Services.GetRequiredService<IFloodRecurringJobs>().TriggerAsync("nightly"));
+        Assert.Contains("only writes rows", refusal.Message, StringComparison.Ordinal);
+        await first.WhenIdleAsync();
+        await first.DisposeAsync();
+
+        // The occurrence that has succeeded does not run again. The next one is unfinished at the next loss.
+        await Eventually.HoldsAsync(
+            async () => (await new RecurringJobStore(second.Flood, "nightly").ReadAsync()).Schedule is not null,
+            "the successor has the schedule");
+        await second.WhenIdleAsync();
+        Assert.Empty(RunsOf(second));
+        second.Services.GetRequiredService<Nightly>().IsPostponing = true;
+        clock.Set(midnight.AddDays(1));
+        await Eventually.Holds(() => !RunsOf(second).IsEmpty, "the successor starts the next run");
+        await second.DisposeAsync();
+
+        clock.Set(clock.GetUtcNow() + TimeSpan.FromHours(1));
+        var third = await StartWithJobAsync(clock);
+        await Eventually.Holds(() => !RunsOf(third).IsEmpty, "the unfinished run is repeated");
+        Assert.Equal([midnight.AddDays(1)], RunsOf(third));
+    }
+
+    private static ConcurrentQueue<DateTimeOffset> RunsOf(Instance instance) =>
+        instance.Services.GetRequiredService<Nightly>().Runs;
+
+    private Task<Instance> StartWithJobAsync(WallClock clock) => StartAsync(
+        settings: ["Isolated=true"],
+        configure: services => services.AddSingleton<TimeProvider>(clock).AddSingleton<Nightly>()
+            .AddFloodRecurringJob<Nightly>("nightly", "@daily"));
+
+    private sealed class Nightly : IFloodHandler<JobOccurrence>
+    {
+        public ConcurrentQueue<DateTimeOffset> Runs { get; } = [];
+
+        public bool IsPostponing { get; set; }
+
+        public Task HandleAsync(MessageContext<JobOccurrence> context)
+        {
+            Runs.Enqueue(context.Value.DueAt);
+            return IsPostponing ? throw new RetryAfterException(TimeSpan.FromHours(5)) : Task.CompletedTask;
+        }
+    }
+}

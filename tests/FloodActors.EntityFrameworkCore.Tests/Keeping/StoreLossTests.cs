@@ -1,0 +1,269 @@
+using FloodActors.Jobs;
+using FloodActors.Together;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
+using Microsoft.Extensions.Hosting;
+
+namespace FloodActors.EntityFrameworkCore.Tests.Keeping;
+
+/// <summary>Tests which rows are kept, and what a new flood does with them.</summary>
+[Trait("Tier", "Integration")]
+public class StoreLossTests : KeptRowTest
+{
+    [Fact]
+    public async Task New_flood_gets_the_unfinished_work_and_nothing_else()
+    {
+        var first = await StartAsync(Worker.ByName, Expiring, configure: StopAtOnce);
+        await PublishAsync(first, "finished", "running", "postponed", "dead", "unwanted");
+        await RemindAsync(first, "later", NextMonth);
+        await RemindAsync(first, "cancelled", NextMonth);
+        await RemindAsync(first, "old text", NextMonth, id: "replaced");
+        await RemindAsync(first, "new text", NextMonth, id: "replaced");
+        await CancelAsync(first, "cancelled");
+        await WaitForKeptAsync(6);
+        var queue = first.Flood.GroupDeadLetters(Topic, "workers");
+        await Eventually.HoldsAsync(async () => (await queue.ListAsync()).Count == 2, "two dead letters exist");
+        var unwanted = (await queue.ListAsync()).Single(letter => letter.Message.AsText().Contains("unwanted"));
+        await queue.DiscardAsync(unwanted.Message.Id);
+        await WaitForKeptAsync(5);
+        await CrashAsync(first);
+
+        var clock = new WallClock(NextMonth.AddDays(1));
+        var second = await StartAsync(lease: Expiring, settings: ["Isolated=true"], configure: Using(clock));
+        await WaitForKeptAsync(0);
+        Assert.Equal(["dead", "later", "new text", "postponed", "running"], WorkerOf(second).Calls.Order());
+    }
+
+    [Fact]
+    public async Task Kept_rows_precede_new_ones_of_their_key_also_beyond_the_watched_window()
+    {
+        string[] values = [.. Numbers(120).Select(number => $"k{number}")];
+        var first = await StartAsync(_ => throw new RetryAfterException(TimeSpan.FromDays(1)), maxRowsPerTopic: 20);
+        await PublishAsync(first, values[..100]);
+        await WaitForKeptAsync(100);
+        await Eventually.Holds(() => first.ReadGauges().GetValueOrDefault("flood.outbox.kept") == 20, "20 are watched");
+        await first.DisposeAsync();
+
+        var writer = Build(keepsRows: true);
+        await PublishAsync(writer, values[100..]);
+        var second = await StartAsync(maxRowsPerTopic: 20);
+        await WaitForKeptAsync(0);
+        Assert.Equal(values, WorkerOf(second).Calls);
+    }
+
+    [Fact]
+    public async Task Overdue_reminder_is_not_sent_if_its_cancellation_is_many_rows_behind_it()
+    {
+        var first = await StartAsync();
+        await RemindAsync(first, "cancelled", NextMonth);
+        await WaitForKeptAsync(1);
+        await first.DisposeAsync();
+        var writer = Build(keepsRows: true);
+        await writer.CommitAsync(Numbers(2 * OutboxRelay.MaxBatchRows));
+        await CancelAsync(writer, "cancelled");
+
+        var second = await StartAsync(settings: ["Isolated=true"], configure: Using(new(NextMonth.AddDays(1))));
+        await WaitForKeptAsync(0);
+        await second.WhenIdleAsync();
+        Assert.Empty(WorkerOf(second).Calls);
+    }
+
+    [Fact]
+    public async Task Dead_letter_of_a_reminder_returns_although_its_id_has_been_scheduled_again()
+    {
+        var first = await StartAsync(Worker.ByName);
+        await RemindAsync(first, "dead", DateTimeOffset.UtcNow, id: "one");
+        await WaitForCallsAsync(first, "dead");
+        await RemindAsync(first, "next", NextMonth, id: "one");
+        await SweepAsync(first, kept: 2);
+        await first.DisposeAsync();
+
+        var second = await StartAsync();
+        await WaitForKeptAsync(1);
+        Assert.Equal(["dead"], WorkerOf(second).Calls);
+        Assert.Equal("one", Assert.Single(await second.Flood.GetScheduledAsync()).Id);
+    }
+
+    [Fact]
+    public async Task Job_that_is_cancelled_by_its_id_loses_its_row()
+    {
+        var shop = await StartAsync();
+        await shop.Flood.PauseGroupAsync("export");
+        List<MessageId> ids = [];
+        await shop.SaveAsync(async outbox =>
+        {
+            ids.Add(await ((IFloodJobOutbox)outbox).EnqueueAsync(new Export("now")));
+            ids.Add(await ((IFloodJobOutbox)outbox).ScheduleAsync(new Export("later"), NextMonth));
+        });
+        await WaitForKeptAsync(2);
+        foreach (var id in ids) await new FloodJobClient(shop.Flood).CancelAsync(id);
+        await WaitForKeptAsync(0);
+        Assert.Empty(WorkerOf(shop).Exports);
+    }
+
+    [Fact]
+    public async Task Failover_publishes_no_row_again_even_beyond_the_deduplication_window()
+    {
+        string[] small = ["Seen:MaxCount=1000", "Capacity=10"];
+        var first = await StartAsync(Worker.ByName, settings: small);
+        await PublishAsync(first, "postponed", "dead");
+        await RemindAsync(first, "later", NextMonth);
+        await WaitForCallsAsync(first, "postponed", "dead");
+        var second = await StartAsync(Worker.ByName, settings: [first.AsPeer, .. small]);
+        await Eventually.Holds(() => first.Relay?.Members.Count == 2, "both take part");
+        foreach (var number in Numbers(5000)) await first.Flood.Topic<string>("other").PublishAsync(number);
+        await first.DisposeAsync();
+
+        await SweepAsync(second, kept: 3);
+        Assert.Empty(WorkerOf(second).Calls);
+        Assert.Equal(2, await second.Flood.ReadAsync(new FloodRange { Topic = Topic }).CountAsync());
+    }
+
+    [Fact]
+    public async Task Graceful_stop_keeps_the_lease_until_its_running_job_is_finished_and_swept()
+    {
+        var release = new TaskCompletionSource();
+        var first = await StartAsync(_ => release.Task);
+        await SweepAsync(first, kept: 0);
+        await PublishAsync(first, "long");
+        await WaitForCallsAsync(first, "long");
+        var second = await StartAsync();
+        await WaitUntilExcludedAsync(second);
+        var stopping = first.DisposeAsync().AsTask();
+        await second.CommitAsync("relayed during the stop");
+        await WaitForKeptAsync(1);
+        Assert.Empty(second.Notes);
+        release.SetResult();
+        await stopping;
+
+        await SweepAsync(second, kept: 0);
+        Assert.Empty(WorkerOf(second).Calls);
+    }
+
+    [Fact]
+    public async Task Kept_rows_are_no_backlog_and_the_store_needs_no_path()
+    {
+        var shop = await StartAsync(Worker.ByName, settings: ["Store:Path="]);
+        await PublishAsync(shop, "postponed");
+        await RemindAsync(shop, "later", NextMonth);
+        await SweepAsync(shop, kept: 2);
+        await using (var db = Open())
+            await db.Outbox.ExecuteUpdateAsync(set => set.SetProperty(row => row.CreatedAtUnixMs, 0));
+        await shop.WhenIdleAsync();
+        await using var table = await OutboxTable.OpenAsync<ShopDb>(shop.Services);
+        Assert.Equal(new(0, 0, 0, TimeSpan.Zero), await table.MeasureAsync(keepsRows: true, default));
+        Assert.Equal(2, (await shop.WaitForHealthAsync(HealthStatus.Healthy)).Data["outbox-ShopDb-kept"]);
+
+        var folder = Path.GetDirectoryName(shop.Flood.Settings.StorePath);
+        Assert.True(Directory.Exists(folder));
+        await shop.DisposeAsync();
+        await Eventually.Holds(() => !Directory.Exists(folder), "the temporary store is deleted");
+    }
+
+    [Fact]
+    public async Task Row_waits_for_a_group_that_starts_with_the_host_and_one_without_a_group_goes()
+    {
+        var writer = Build(keepsRows: true);
+        await writer.SaveAsync(outbox => outbox.PublishAsync("late", "value"));
+        await writer.CommitAsync("no group");
+        var (mayStart, joined) = (new TaskCompletionSource(), new TaskCompletionSource<GroupConsumer>());
+        var starting = StartAsync(configure: services => services.AddHostedService(root => new StartUp(async () =>
+        {
+            await mayStart.Task;
+            joined.SetResult(await root.GetRequiredService<Flood>().Topic<string>("late")
+                .ConsumeAsync("late", _ => throw new DeadLetterException("No.")));
+        })));
+        await WaitForKeptAsync(2);
+        mayStart.SetResult();
+        var shop = await starting;
+        await using var member = await joined.Task;
+        await SweepAsync(shop, kept: 1);
+        Assert.Contains(await RowsAsync(), row => row.Topic == "late");
+    }
+
+    [Fact]
+    public async Task Rows_wait_for_another_services_group_through_a_loss_until_it_is_deleted()
+    {
+        var first = await StartAsync();
+        var other = await Build([first.AsPeer], database: "other").StartAsync();
+        await using (await other.Flood.Topic<string>(Topic).ConsumeAsync("audit", _ => Task.CompletedTask))
+        {
+            await PublishAsync(first, "both");
+            await WaitForKeptAsync(0);
+        }
+        await other.DisposeAsync();
+        await PublishAsync(first, "only ours");
+        await SweepAsync(first, kept: 1);
+        await first.DisposeAsync();
+
+        var clock = new WallClock(DateTimeOffset.UtcNow);
+        var second = await StartAsync(
+            settings: ["Isolated=true", $"NodeName={UniqueName("n")}"], configure: Using(clock));
+        await WaitForCallsAsync(second, "only ours");
+        await SweepAsync(second, kept: 1);
+        Assert.Equal(1, second.ReadGauges()["flood.outbox.awaited work audit"]);
+        Assert.Equal(0, second.ReadGauges()["flood.outbox.awaited work workers"]);
+        await second.WaitForHealthAsync(HealthStatus.Healthy);
+        clock.Set(clock.GetUtcNow() + (3 * KeptRowReporter.StallThreshold));
+        await second.WaitForHealthAsync(HealthStatus.Degraded, "keeps 1 row for the group 'audit' of the topic 'work'");
+
+        Assert.True(await second.Flood.DeleteGroupAsync(Topic, "audit"));
+        await WaitForKeptAsync(0);
+        await second.WaitForHealthAsync(HealthStatus.Healthy);
+        await second.DisposeAsync();
+        var third = await StartAsync();
+        await PublishAsync(third, "afterwards");
+        await WaitForKeptAsync(0);
+    }
+
+    [Fact]
+    public async Task Job_waits_for_a_worker_that_has_never_started()
+    {
+        var web = await Build(configure: services => services.AddFloodJob<Export>("export"), keepsRows: true)
+            .StartAsync();
+        await web.SaveAsync(outbox => ((IFloodJobOutbox)outbox).EnqueueAsync(new Export("report")));
+        await web.CommitAsync("no group");
+        await WaitForKeptAsync(1);
+        await web.DisposeAsync();
+        var worker = await StartAsync();
+        await WaitForKeptAsync(0);
+        Assert.Equal(["report"], WorkerOf(worker).Exports);
+    }
+
+    [Fact]
+    public async Task Restored_database_with_new_stores_runs_the_work_that_was_unfinished_at_the_backup()
+    {
+        var first = await StartAsync(Worker.ByName);
+        await PublishAsync(first, "before", "dead");
+        await WaitForCallsAsync(first, "before", "dead");
+        await WaitForKeptAsync(1);
+        var backup = await RowsAsync();
+        WorkerOf(first).Handle = null;
+        await first.Flood.GroupDeadLetters(Topic, "workers").RetryAsync();
+        await PublishAsync(first, "postponed after the backup");
+        await WaitForKeptAsync(0);
+        await first.DisposeAsync();
+        await using (var db = Open())
+        {
+            await db.Outbox.ExecuteDeleteAsync();
+            db.AddRange(backup);
+            await db.SaveChangesAsync();
+        }
+
+        var second = await StartAsync();
+        await WaitForKeptAsync(0);
+        Assert.Equal(["dead"], WorkerOf(second).Calls);
+    }
+
+    private static Action<IServiceCollection> Using(WallClock clock) =>
+        services => services.AddSingleton<TimeProvider>(clock);
+
+    private static void StopAtOnce(IServiceCollection services) =>
+        services.Configure<HostOptions>(options => options.ShutdownTimeout = TimeSpan.FromMilliseconds(100));
+
+    private sealed class StartUp(Func<Task> start) : IHostedService
+    {
+        public Task StartAsync(CancellationToken cancellationToken) => start();
+
+        public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;
+    }
+}
