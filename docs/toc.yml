@@ -14,6 +14,7 @@
     - href: guides/consumer-groups.md
     - href: guides/outbox.md
     - href: guides/inbox.md
+    - href: guides/no-lasting-disk.md
     - href: guides/scheduling.md
     - href: guides/recurring-jobs.md
     - href: guides/testing.md
@@ -68,6 +69,7 @@
     - href: internals/protocol.md
     - href: internals/messaging.md
     - href: internals/outbox.md
+    - href: internals/kept-rows.md
     - href: internals/scheduling.md
     - href: internals/membership.md
     - href: internals/transport.md

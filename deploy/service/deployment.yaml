@@ -1,7 +1,7 @@
-# Replicas of your own service, whose data lasts only while one of them runs. See docs/guides/containers.md.
-# If the service has a store, use statefulset.yaml. Here, deleting a pod deletes its store. If all pods crash, the
-# rollout of the fix therefore loses every unfinished job and every key, even those that were accepted as OnDisk.
-# Scheduled messages are lost too, even with an outbox, because they are in the stores and not in the database.
+# Replicas of your own service, whose stores last only while one of them runs. See docs/guides/containers.md.
+# That is safe if all work goes through an outbox with KeepUntilFinished, as in samples/JobService with its database.
+# See docs/guides/no-lasting-disk.md. Otherwise use statefulset.yaml: if all pods crash, the rollout of the fix loses
+# every unfinished job, scheduled message and key, even those that were accepted as OnDisk.
 #   kubectl create secret generic shop-database --from-literal=connection='Host=...;Username=...;Password=...'
 #   kubectl apply -f deploy/service/deployment.yaml
 # The replicas find each other through this Service. Send HTTP requests through another, ordinary Service.

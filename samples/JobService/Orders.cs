@@ -11,7 +11,8 @@ public static class Orders
     public static void AddOrders(this IServiceCollection services, string database) => services
         .AddSingleton(TimeProvider.System)
         .AddDbContext<ShopDb>(options => options.UseShopDatabase(database))
-        .AddFloodOutbox<ShopDb>()
+        // The database keeps unfinished work, so the replicas need no lasting disk.
+        .AddFloodOutbox<ShopDb>(new FloodOutboxOptions { KeepUntilFinished = true })
         .AddFloodInbox()
         .AddFloodConsumer<PlacedHandler, Placed>("orders", "billing", ByOrder<Placed>())
         .AddFloodConsumer<PaidHandler, Paid>("orders", "billing", ByOrder<Paid>())
@@ -32,6 +33,11 @@ public static class Orders
         {
             db.Payments.Add(payment);
             await outbox.PublishAsync("orders", new Paid(payment.Id));
+            await db.SaveChangesAsync();
+        });
+        app.MapPost("/jobs", async (Job job, ShopDb db, IFloodOutbox outbox) =>
+        {
+            await outbox.PublishAsync("jobs", job);
             await db.SaveChangesAsync();
         });
         app.MapGet("/invoices", (ShopDb db) => db.Invoices.ToListAsync());

@@ -25,5 +25,5 @@ public sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(options
     public DbSet<Invoice> Invoices => Set<Invoice>();
 
     protected override void OnModelCreating(ModelBuilder modelBuilder) =>
-        modelBuilder.AddFloodOutbox().AddFloodInbox();
+        modelBuilder.AddFloodOutbox().AddFloodOutboxState().AddFloodInbox();
 }

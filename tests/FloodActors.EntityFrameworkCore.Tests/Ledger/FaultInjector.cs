@@ -3,21 +3,23 @@ using FloodActors.EntityFrameworkCore.Tests.Ledger.Services;
 namespace FloodActors.EntityFrameworkCore.Tests.Ledger;
 
 /// <summary>
-/// Draws faults that the guarantees cover. The flood recovers after each one, so an erased disk never has the only copy
-/// of a message.
+/// Draws faults, and lets the flood recover after each one. In the <see cref="CommonFaults"/>, an erased disk therefore
+/// never has the only copy of a message.
 /// </summary>
 internal sealed class FaultInjector(
     LedgerDeployment deployment, TransferGenerator generator, Random random, Action<string> log)
 {
-    /// <summary>Injects every kind of fault once.</summary>
-    public async Task RunRoundAsync()
+    /// <summary>The faults that every outbox must survive.</summary>
+    public Func<Task>[] CommonFaults =>
+    [
+        () => KillAsync(HandlerPoint.AfterCommit, erasesDisk: false),
+        () => KillAsync((HandlerPoint)random.Next(2), erasesDisk: true),
+        FreezeAsync, PartitionAsync, CrashDatabaseAsync, SkewClocksAsync,
+    ];
+
+    /// <summary>Injects each of the faults once.</summary>
+    public async Task RunRoundAsync(Func<Task>[] faults)
     {
-        Func<Task>[] faults =
-        [
-            () => KillAsync(HandlerPoint.AfterCommit, erasesDisk: false),
-            () => KillAsync((HandlerPoint)random.Next(2), erasesDisk: true),
-            FreezeAsync, PartitionAsync, CrashDatabaseAsync, SkewClocksAsync,
-        ];
         random.Shuffle(faults);
         foreach (var fault in faults)
         {
@@ -59,6 +61,46 @@ internal sealed class FaultInjector(
             && db.Cancellations.Any(row => row.TransferId == transfer.Id));
         await LedgerDeployment.WaitUntilAsync(
             async () => await cancelled.CountAsync() >= 2, $"two reminders after {lastId} are cancelled in time");
+    }
+
+    /// <summary>Kills all replicas at once, one of them in a handler, and restarts them with empty disks.</summary>
+    public async Task LoseAllStoresAsync()
+    {
+        var point = (HandlerPoint)random.Next(2);
+        var victim = await HoldVictimAsync(point);
+        log($"Fault: all replicas are killed, {victim.Name} at {point}, and lose their disks");
+        await ReplaceAsync(deployment.Replicas, deployment.StartAsync);
+    }
+
+    /// <summary>
+    /// Replaces two replicas with new ones that have no link. The other two freeze for longer than a lease lasts, so
+    /// the new ones take over. The old flood then continues beside them, and takes over again when they are replaced.
+    /// </summary>
+    public async Task UnlinkAsync()
+    {
+        var (unlinked, linked) = (deployment.Isolable, deployment.Replicas.Except(deployment.Isolable).ToList());
+        log($"Fault: {string.Join(" and ", unlinked.Select(replica => replica.Name))} start empty and without links");
+        foreach (var replica in unlinked) replica.Network.Pause();
+        await ReplaceAsync(unlinked, deployment.StartUnlinkedAsync);
+        await LastAsync(0, 3000);
+        log("Fault: the other replicas are frozen");
+        foreach (var replica in linked) await replica.SetFrozenAsync(true);
+        await LastAsync(20_000, 24_000);
+        foreach (var replica in linked) await replica.SetFrozenAsync(false);
+        await LastAsync(3000, 6000);
+        log("Fault: the unlinked replicas are killed, and lose their disks");
+        await ReplaceAsync(unlinked, replica =>
+        {
+            replica.Network.Resume();
+            return deployment.StartAsync(replica);
+        });
+    }
+
+    private static async Task ReplaceAsync(IReadOnlyList<Replica> replicas, Func<Replica, Task> start)
+    {
+        await Task.WhenAll(replicas.Select(replica => replica.KillAsync()));
+        foreach (var replica in replicas) replica.EraseDisk();
+        await Task.WhenAll(replicas.Select(start));
     }
 
     private async Task KillAsync(HandlerPoint point, bool erasesDisk)

@@ -16,14 +16,15 @@ internal sealed class LedgerDeployment(TemporaryPostgresServer postgres, Replica
     /// <summary>The replicas through whose proxies all links pass, except the link between the other two.</summary>
     public IReadOnlyList<Replica> Isolable { get; } = replicas[..2];
 
-    public static async Task<LedgerDeployment> CreateAsync(string folder, Random random, Action<string> log)
+    public static async Task<LedgerDeployment> CreateAsync(
+        string folder, Random random, Action<string> log, bool keepsRows)
     {
         var library = await SkewedClock.BuildLibraryAsync(folder);
         Replica[] replicas =
         [
             .. from service in new[] { PaymentsService.Name, AccountsService.Name }
                from number in Enumerable.Range(1, 2)
-               select new Replica(service, number, folder, library, log),
+               select new Replica(service, number, folder, library, log) { KeepsRows = keepsRows },
         ];
         random.Shuffle(replicas);
         return new LedgerDeployment(await StartPostgresAsync(), replicas);
@@ -67,6 +68,8 @@ internal sealed class LedgerDeployment(TemporaryPostgresServer postgres, Replica
     public Task StartAsync(Replica replica) => replica.StartAsync(
         DatabaseOf(replica.Service),
         replica == replicas[0] ? [replicas[1]] : replicas.TakeWhile(other => other != replica));
+
+    public Task StartUnlinkedAsync(Replica replica) => replica.StartAsync(DatabaseOf(replica.Service), peers: []);
 
     public static Task WaitForLinksAsync(IEnumerable<Replica> some, int count) => Task.WhenAll(some.Select(
         one => WaitUntilAsync(async () => await one.CountLinksAsync() == count, $"{one.Name} has {count} links")));

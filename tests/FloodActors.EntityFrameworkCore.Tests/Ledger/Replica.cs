@@ -32,6 +32,8 @@ internal sealed class Replica : IAsyncDisposable
 
     public SkewedClock Clock { get; }
 
+    public bool KeepsRows { get; init; }
+
     /// <summary>Carries the links that other replicas dial to this one.</summary>
     public TcpProxy Network { get; }
 
@@ -45,7 +47,7 @@ internal sealed class Replica : IAsyncDisposable
         [
             typeof(Replica).Assembly.Location, ReplicaProgram.Name, $"Service={Service}", $"Database={database}",
             $"Flood:NodeName={Name}", $"Flood:Port={_port}", $"Flood:PublicPort={Network.Port}",
-            $"Flood:Store:Path={_disk}/flood.db",
+            $"Flood:Store:Path={_disk}/flood.db", $"Outbox:KeepUntilFinished={KeepsRows}",
             .. peers.Select((peer, i) => $"Flood:Peers:{i}=127.0.0.1:{peer.Network.Port}"),
         ]);
         Clock.ApplyTo(start);

@@ -14,7 +14,7 @@ internal sealed class AccountsDb(DbContextOptions<AccountsDb> options) : DbConte
     public DbSet<Credit> Credits => Set<Credit>();
 
     protected override void OnModelCreating(ModelBuilder modelBuilder) =>
-        modelBuilder.AddFloodOutbox().AddFloodInbox();
+        modelBuilder.AddFloodOutbox().AddFloodOutboxState().AddFloodInbox();
 }
 
 /// <summary>Credits each transfer to its account, and tells <see cref="PaymentsService"/>.</summary>
@@ -28,9 +28,9 @@ internal sealed class AccountsService(AccountsDb db, IFloodInbox inbox, IFloodOu
     /// <summary>A transfer to this account becomes a dead letter, after its handler has already saved.</summary>
     public const int ClosedAccount = 0;
 
-    public static void Register(IServiceCollection services, string database) => services
+    public static void Register(IServiceCollection services, string database, FloodOutboxOptions outbox) => services
         .AddDbContext<AccountsDb>(options => options.UseLedgerDatabase(database))
-        .AddFloodOutbox<AccountsDb>()
+        .AddFloodOutbox<AccountsDb>(outbox)
         .AddFloodInbox()
         .AddFloodConsumer<AccountsService, TransferSent>("transfers", Name);
 

@@ -30,5 +30,5 @@ internal sealed class PaymentsDb(DbContextOptions<PaymentsDb> options) : DbConte
     public DbSet<Cancellation> Cancellations => Set<Cancellation>();
 
     protected override void OnModelCreating(ModelBuilder modelBuilder) =>
-        modelBuilder.AddFloodOutbox().AddFloodInbox();
+        modelBuilder.AddFloodOutbox().AddFloodOutboxState().AddFloodInbox();
 }

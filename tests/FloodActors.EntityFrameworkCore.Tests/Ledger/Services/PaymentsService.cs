@@ -8,9 +8,9 @@ internal sealed class PaymentsService(PaymentsDb db, IFloodInbox inbox, IFloodOu
 {
     public const string Name = "payments";
 
-    public static void Register(IServiceCollection services, string database) => services
+    public static void Register(IServiceCollection services, string database, FloodOutboxOptions outbox) => services
         .AddDbContext<PaymentsDb>(options => options.UseLedgerDatabase(database))
-        .AddFloodOutbox<PaymentsDb>()
+        .AddFloodOutbox<PaymentsDb>(outbox)
         .AddFloodInbox()
         .AddScoped<PaymentsService>()
         .AddFloodConsumer<PaymentsService, TransferCredited>("credits", Name)

@@ -23,12 +23,13 @@ internal static class ReplicaProgram
             .AddFilter(DbLoggerCategory.Name, LogLevel.None);
         builder.Services.AddFloodNode(settings.GetSection("Flood"))
             .AddSingleton<HandlerGate>().AddScoped<HandlerGate.Call>();
+        var outbox = settings.GetSection("Outbox").Get<FloodOutboxOptions>() ?? new();
         if (settings["Service"] == PaymentsService.Name)
-            PaymentsService.Register(builder.Services, settings["Database"]!);
+            PaymentsService.Register(builder.Services, settings["Database"]!, outbox);
         else if (settings["Service"] == ReportsService.Name)
             ReportsService.Register(builder.Services, settings["Database"]!);
         else
-            AccountsService.Register(builder.Services, settings["Database"]!);
+            AccountsService.Register(builder.Services, settings["Database"]!, outbox);
         using var host = await builder.BuildAndStartAsync();
         await host.Services.GetRequiredService<Flood>().WhenCaughtUpAsync();
         // Reading the input blocks, so it must not occupy a thread of the pool.
