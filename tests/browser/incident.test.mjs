@@ -307,6 +307,18 @@ async function overdueMessageNeedsAttention() {
   await page.reload();
 }
 
+async function overviewSaysWhoHoldsTheLease() {
+  await visit(page, "Overview");
+  const status = await page.evaluate(() => state), lease = "The instance a on b works for the database of ShopDb.";
+  assert.deepEqual(status.leases, []);
+  const body = `event: status\ndata: ${JSON.stringify({ ...status, leases: [lease] })}\n\n`;
+  await page.route("**/api/page", route => route.fulfill({ contentType: "text/event-stream", body }));
+  await page.reload();
+  await region("Needs attention").getByText(lease).waitFor();
+  await page.unrouteAll();
+  await page.reload();
+}
+
 async function searchThatIsOffIsExplained() {
   await page.locator("#connecting").waitFor({ state: "hidden" });
   const status = await page.evaluate(() => state), searchRefusal = "This node does not search.";
@@ -378,6 +390,7 @@ await withNodes(280, async () => {
   await pauseCancelsASingletonTask();
   await scheduledMessageIsFoundAndCancelled();
   await overdueMessageNeedsAttention();
+  await overviewSaysWhoHoldsTheLease();
   await searchThatIsOffIsExplained();
   assert.deepEqual(problems, []);
 

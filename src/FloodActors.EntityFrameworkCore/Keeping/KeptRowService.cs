@@ -46,7 +46,8 @@ internal sealed class KeptRowService
     public OutboxFence Fence { get; }
 
     /// <summary>Whether this instance may be about to publish kept rows again.</summary>
-    public bool IsTakingOver => _isRestoring || !(Fence.IsWorking || (Lease.Known.IsCompleted && Fence.IsExcluded));
+    public bool IsTakingOver =>
+        !Lease.Known.IsCompleted || (!Fence.IsExcluded && (_isRestoring || !Fence.IsWorking));
 
     /// <summary>
     /// Waits for the handler classes' running calls at a stop. An instance without a successor in its flood keeps the
@@ -65,7 +66,7 @@ internal sealed class KeptRowService
         {
             while (true)
             {
-                Lease.Outbox = outbox;
+                (Lease.Outbox, _isRestoring) = (outbox, true);
                 await Lease.HoldAsync((holder, term) => RunTermAsync(holder, relay, term), cancellation)
                     .ConfigureAwait(false);
             }
@@ -79,7 +80,6 @@ internal sealed class KeptRowService
     private async Task RunTermAsync(
         LeaseHolder holder, Func<RowKeeper, CancellationToken, Task> relay, CancellationToken cancellation)
     {
-        _isRestoring = true;
         using var unsampled = OutboxTable.StartUnsampledActivity();
         var table = await _database.OpenAsync().ConfigureAwait(false);
         await using var closing = table.ConfigureAwait(false);

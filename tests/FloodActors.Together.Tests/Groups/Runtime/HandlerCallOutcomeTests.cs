@@ -33,6 +33,26 @@ public sealed class HandlerCallOutcomeTests
         Assert.Equal([1, 1], node.Run(1_000).Calls.Select(call => call.Attempt));
     }
 
+    [Fact]
+    public void Withheld_message_blocks_its_key_and_causes_no_attempt_or_problem_until_it_is_obsolete()
+    {
+        var first = HandlerCallOutcome.Withheld;
+        var node = new GroupMemberTestHarness(new() { MaxAttempts = 1 })
+        {
+            Handler = call => call.Item.Id.Low == 1 ? new(first) : Success,
+        };
+        node.Publish(keyHash: 1);
+        node.Publish(keyHash: 1);
+        Assert.InRange(node.Run(600_000).Calls.Count, 250, 301);
+        Assert.All(node.Calls, call => Assert.Equal((1UL, 1), (call.Item.Id.Low, call.Attempt)));
+        Assert.Empty(node.Member.Status.Problems);
+
+        first = HandlerCallOutcome.Obsolete;
+        node.Run(3_000);
+        Assert.Equal((0, 1, 0), (node.Member.Status.Lag, node.Member.Handled, node.Member.Failed));
+        Assert.Empty(node.Member.DeadLetterIds);
+    }
+
     [Theory]
     [InlineData(false), InlineData(true)]
     public void DeadLettersOnlyAfterSuccess_waits_for_a_success_and_spares_undecodable_messages(bool isUnreadable)
