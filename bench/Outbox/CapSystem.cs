@@ -61,6 +61,9 @@ internal sealed record CapSystem(bool HasRetryLoop) : IOutboxSystem
         await transaction.CommitAsync();
     }
 
+    public Task EnqueueAsync(IServiceProvider scope, Order order) =>
+        scope.GetRequiredService<ICapPublisher>().PublishAsync(Order.Topic, order);
+
     /// <summary>Runs CAP's retry query and sender on the first replica, without the pause between batches.</summary>
     private sealed class RetryLoop(
         IOptions<CapOptions> options, ILogger<MessageNeedToRetryProcessor> logger, IDispatcher dispatcher,

@@ -29,7 +29,12 @@ internal static class CommandLineOptions
         DefaultValueFactory = _ => ["flood", "cap", "cap-loop"],
     }.AcceptOnlyFromAmong([.. IOutboxSystem.All.Keys]);
 
-    public static Option[] All => [Systems, Runs, WarmUp, Samples, Rate, Backlogs, CapSeconds, Timeout];
+    public static Option<bool> Jobs { get; } = new("--jobs")
+    {
+        Description = "Also measure throughput, idle statements and failover in the latency case. Skips the backlogs.",
+    };
+
+    public static Option[] All => [Systems, Jobs, Runs, WarmUp, Samples, Rate, Backlogs, CapSeconds, Timeout];
 
     private static Option<int> Number(string name, string description, int initial, int min = 1, int max = 10_000)
     {

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text.Json;
 using FloodActors.Benchmarks.Support.Brokers;
 using Npgsql;
@@ -33,7 +34,7 @@ internal sealed class Deployment(string system, CancellationToken deadline) : IA
             system, 0, _folder.FullName, _postgres.Connection, _broker?.Url, FreePortFinder.Free(Replica.Count));
         // A separate process writes the backlog, so that its memory does not count.
         await using (var writer = Launch(settings)) await writer.AskAsync($"fill {backlog}", deadline);
-        if (backlog > 0)
+        if (backlog > 0 || IOutboxSystem.All[system] is FloodSystem { HasReminders: true })
         {
             await QueryAsync("VACUUM ANALYZE");
             await QueryAsync("CHECKPOINT");
@@ -41,8 +42,20 @@ internal sealed class Deployment(string system, CancellationToken deadline) : IA
         for (var i = 0; i < Replica.Count; i++) _replicas.Add(Launch(settings with { Index = i }));
     }
 
-    public Task AskAllAsync(string command) =>
-        Task.WhenAll(_replicas.Select(replica => replica.AskAsync(command, deadline)));
+    /// <summary>Runs a command on a replica, and returns the count in its reply.</summary>
+    public async Task<int> AskAsync(int replica, string command) => int.Parse(
+        (await _replicas[replica].AskAsync(command, deadline))[Replica.Reply.Length..], CultureInfo.InvariantCulture);
+
+    public Task<int[]> AskAllAsync(string command) =>
+        Task.WhenAll(_replicas.Select((_, replica) => AskAsync(replica, command)));
+
+    public async Task StartAsync()
+    {
+        // Wolverine's first replica creates the tables.
+        if (IOutboxSystem.All[system] is WolverineSystem)
+            for (var i = 0; i < Replica.Count; i++) await AskAsync(i, "start");
+        else await AskAllAsync("start");
+    }
 
     /// <summary>Computes an SQL aggregate over the rows that have not been relayed.</summary>
     public async Task<long?> WaitingAsync(string aggregate) =>
@@ -79,6 +92,9 @@ internal sealed class Deployment(string system, CancellationToken deadline) : IA
     private static WorkerProcess Launch(ReplicaSettings settings)
     {
         var start = WorkerProcess.StartInfo(["replica", JsonSerializer.Serialize(settings)]);
-        return new(settings.Name, start, line => line == Replica.Reply) { ReplyTimeout = Timeout.InfiniteTimeSpan };
+        return new(settings.Name, start, line => line.StartsWith(Replica.Reply, StringComparison.Ordinal))
+        {
+            ReplyTimeout = Timeout.InfiniteTimeSpan,
+        };
     }
 }

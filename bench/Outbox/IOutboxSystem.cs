@@ -12,6 +12,9 @@ internal interface IOutboxSystem
         ["cap-loop"] = new CapSystem(HasRetryLoop: true),
         ["no-inbox"] = new FloodSystem(writesRow: true),
         ["inbox"] = new FloodSystem(writesRow: true, hasInbox: true),
+        ["keep"] = new FloodSystem(keepsRows: true),
+        ["keep-200k"] = new FloodSystem(keepsRows: true, reminders: 200_000),
+        ["wolverine"] = new WolverineSystem(),
     };
 
     /// <summary>The SQL after FROM that selects the rows that have not been relayed.</summary>
@@ -24,4 +27,7 @@ internal interface IOutboxSystem
 
     /// <summary>Saves the context and an event in one transaction. Calls back just before the commit.</summary>
     Task CommitAsync(IServiceProvider scope, ShopDb db, Order order, Action committing);
+
+    /// <summary>Commits an event without a business row.</summary>
+    Task EnqueueAsync(IServiceProvider scope, Order order);
 }

@@ -13,6 +13,7 @@ internal sealed class OutboxBenchmark(ParseResult options, CancellationToken can
 {
     private readonly List<Result> _latencies = [];
     private readonly List<Result> _drains = [];
+    private readonly List<Result> _jobs = [];
     private readonly List<string> _notes = [];
     private readonly List<string> _failures = [];
 
@@ -33,6 +34,7 @@ internal sealed class OutboxBenchmark(ParseResult options, CancellationToken can
                 if (options.GetValue(CommandLineOptions.Samples) > 0
                     && IOutboxSystem.All[system] is not CapSystem { HasRetryLoop: true })
                     await RunCaseAsync(system, backlog: 0);
+                if (options.GetValue(CommandLineOptions.Jobs) || IOutboxSystem.All[system] is WolverineSystem) continue;
                 var backlogs = options.GetValue(CommandLineOptions.Backlogs)!.Where(rows => rows > 0).Order();
                 // CAP stops after a fixed time, so a smaller backlog would repeat the same measurement.
                 foreach (var backlog in IsCap(system) ? backlogs.TakeLast(1) : backlogs)
@@ -41,11 +43,14 @@ internal sealed class OutboxBenchmark(ParseResult options, CancellationToken can
 
         Print(_latencies, "system", "commits/s", "p50 ms", "p99 ms", "CPU ms/row");
         Print(_drains, "system, backlog", "first row, s", "relayed/s", "handled/s", "peak MiB", "CPU ms/row");
+        Print(_jobs, "system", "first job, s", "jobs/s", "p50 ms", "p99 ms", "idle statements/s", "failover, s");
         foreach (var line in _notes.Distinct().Concat(_failures).Append($"{Machine.This()}.")) Console.WriteLine(line);
         return _failures.Count == 0 ? 0 : 1;
     }
 
     private static bool IsCap(string system) => IOutboxSystem.All[system] is CapSystem;
+
+    private static string Cell(double[] runs) => runs.Any(double.IsNaN) ? "n/a" : Table.MedianAndRange(runs);
 
     private static void Print(List<Result> results, params string[] headers)
     {
@@ -53,7 +58,7 @@ internal sealed class OutboxBenchmark(ParseResult options, CancellationToken can
         var table = new Table([.. headers, "handled", "repeated"]);
         foreach (var runs in results.GroupBy(result => result.Case))
             table.Add([
-                runs.Key, .. headers.Skip(1).Select((_, i) => Table.MedianAndRange(runs.Select(run => run.Figures[i]))),
+                runs.Key, .. headers.Skip(1).Select((_, i) => Cell([.. runs.Select(run => run.Figures[i])])),
                 $"{runs.Min(run => run.Handled):N0}", $"{runs.Max(run => run.Repeated):N0}"]);
         Console.WriteLine(table);
     }
@@ -72,9 +77,9 @@ internal sealed class OutboxBenchmark(ParseResult options, CancellationToken can
             _notes.Add($"PostgreSQL {await deployment.QueryAsync("SHOW server_version")}, "
                 + $"fsync {await deployment.QueryAsync("SHOW fsync")}.");
             var maxSeconds = IsCap(system) ? options.GetValue(CommandLineOptions.CapSeconds) : int.MaxValue;
-            var (results, figures) = backlog == 0
-                ? (_latencies, await MeasureLatencyAsync(deployment))
-                : (_drains, await MeasureDrainAsync(deployment, backlog, maxSeconds));
+            var (results, figures) = backlog > 0 ? (_drains, await MeasureDrainAsync(deployment, backlog, maxSeconds))
+                : options.GetValue(CommandLineOptions.Jobs) ? (_jobs, await MeasureJobsAsync(deployment, system))
+                : (_latencies, await StartAndMeasureLatencyAsync(deployment));
             results.Add(new Result(name, figures, deployment.Tracker.Handled, deployment.Tracker.Repeated));
         }
         catch (Exception e) when (e is OperationCanceledException or IOException or DbException)
@@ -84,17 +89,35 @@ internal sealed class OutboxBenchmark(ParseResult options, CancellationToken can
         }
     }
 
+    private async Task<double[]> MeasureJobsAsync(Deployment deployment, string system)
+    {
+        var jobs = new JobMeasurements(deployment);
+        var firstJob = await jobs.StartAsync();
+        // The first saturation only warms up the JIT compiler.
+        await jobs.MeasureThroughputAsync();
+        var latency = await MeasureLatencyAsync(deployment);
+        var (idle, throughput) = (await jobs.MeasureIdleStatementsAsync(), await jobs.MeasureThroughputAsync());
+        var failover = IOutboxSystem.All[system] is FloodSystem ? await jobs.MeasureFailoverAsync() : double.NaN;
+        return [firstJob, throughput, latency[1], latency[2], idle, failover];
+    }
+
+    private async Task<double[]> StartAndMeasureLatencyAsync(Deployment deployment)
+    {
+        await deployment.StartAsync();
+        return await MeasureLatencyAsync(deployment);
+    }
+
     private async Task<double[]> MeasureLatencyAsync(Deployment deployment)
     {
         var (samples, rate) = (options.GetValue(CommandLineOptions.Samples), options.GetValue(CommandLineOptions.Rate));
         var warmUp = options.GetValue(CommandLineOptions.WarmUp) * rate;
-        await deployment.AskAllAsync("start");
+        var before = deployment.Tracker.Handled;
         await deployment.AskAllAsync($"write {SharedMemoryDeliveryTracker.MaxSamples} {warmUp} {rate}");
-        await deployment.WhenHandledAsync(warmUp);
+        await deployment.WhenHandledAsync(before + warmUp);
         var (clock, cpuBefore) = (Stopwatch.StartNew(), deployment.CpuMs);
         await deployment.AskAllAsync($"write 0 {samples} {rate}");
         var actualRate = samples / clock.Elapsed.TotalSeconds;
-        await deployment.WhenHandledAsync(warmUp + samples);
+        await deployment.WhenHandledAsync(before + warmUp + samples);
         var cpu = (deployment.CpuMs - cpuBefore) / samples;
         var latencies = Enumerable.Range(0, samples)
             .Select(sample => deployment.Tracker.Latency(sample).TotalMilliseconds).Order().ToArray();

@@ -8,7 +8,7 @@ using Microsoft.EntityFrameworkCore;
 namespace Outbox;
 
 /// <summary>A business row, and also its event of about 100 bytes.</summary>
-internal sealed record Order([property: DatabaseGenerated(DatabaseGeneratedOption.None)] int Id, string Text)
+public sealed record Order([property: DatabaseGenerated(DatabaseGeneratedOption.None)] int Id, string Text)
 {
     public const string Topic = "orders";
 
@@ -24,10 +24,10 @@ internal sealed class ShopDb(DbContextOptions<ShopDb> options) : DbContext(optio
     public DbSet<Invoice> Invoices => Set<Invoice>();
 
     protected override void OnModelCreating(ModelBuilder modelBuilder) =>
-        modelBuilder.AddFloodOutbox().AddFloodInbox();
+        modelBuilder.AddFloodOutbox().AddFloodOutboxState().AddFloodInbox();
 }
 
-/// <summary>The consumer group's handler, in both systems.</summary>
+/// <summary>The consumer group's handler, in FloodActors and CAP.</summary>
 internal sealed class Billing(SharedMemoryDeliveryTracker tracker) : IFloodHandler<Order>, ICapSubscribe
 {
     public const string Group = "billing";
