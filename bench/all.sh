@@ -17,7 +17,8 @@ script=$(realpath "$0")
 cd "$(dirname "$script")/.." || exit
 
 # The documentation has the tables of these sections only.
-documented=(documented-path replicas queries groups jobs idle-jobs job-status outbox inbox schedule)
+documented=(documented-path replicas queries groups jobs idle-jobs job-status outbox kept-rows inbox
+  schedule)
 all_sections=("${documented[@]}" cold large throughput latency start-up ready-to-run backlog transport
   store scaling signalr fusioncache mediator steady store-cost burst growth)
 
@@ -45,6 +46,7 @@ command_of() {
     idle-jobs) echo "SharedWork idle-jobs --runs $runs" ;;
     job-status) echo "SharedWork job-status" ;;
     outbox) echo "Outbox --runs $runs" ;;
+    kept-rows) echo "Outbox --runs $runs --jobs --systems flood keep keep-200k wolverine --warm-up 10 --samples 500" ;;
     inbox) echo "Outbox --runs $runs --systems no-inbox inbox --warm-up 90 --backlogs 30000" ;;
     schedule) echo "SharedWork schedule --runs $runs" ;;
     backlog) echo "SharedWork backlog --messages 250000 1000000 --runs $runs" ;;

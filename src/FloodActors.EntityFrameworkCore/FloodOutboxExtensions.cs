@@ -29,7 +29,7 @@ public static class FloodOutboxExtensions
     /// <param name="services">The services. They must include the context, and a flood.</param>
     /// <param name="options">The options.</param>
     /// <param name="flood">The name of the flood.</param>
-    [OverloadResolutionPriority(-1)] // keeps a call that passes null or default bound to the other overload
+    [OverloadResolutionPriority(1)] // makes a call that passes `new() { ... }` bind to this overload
     public static IServiceCollection AddFloodOutbox<
         [DynamicallyAccessedMembers(DynamicallyAccessedMemberTypes.PublicConstructors)] TContext>(
         this IServiceCollection services, FloodOutboxOptions options, string flood = Flood.DefaultName)
@@ -91,8 +91,8 @@ public static class FloodOutboxExtensions
         var state = modelBuilder.Entity<FloodOutboxState>().ToTable("FloodOutboxState");
         state.HasKey(row => row.Name);
         state.Property(row => row.Name).HasMaxLength(FloodOutboxState.MaxNameLength);
-        // A convention of the application may limit the length of all strings. -1 means no limit.
-        state.Property(row => row.Value).HasMaxLength(-1);
+        // A convention of the application may limit the length of all strings.
+        state.Property(row => row.Value).Metadata.SetMaxLength(null);
         return modelBuilder;
     }
 }

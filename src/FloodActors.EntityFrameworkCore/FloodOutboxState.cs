@@ -2,7 +2,7 @@ namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
 /// A row of the table in which an outbox with <see cref="FloodOutboxOptions.KeepUntilFinished"/> keeps its lease, the
-/// consumer groups of other applications, and the progress of recurring jobs. Use this entity type to rename the table.
+/// names of consumer groups, and the progress of recurring jobs. Use this entity type to rename the table.
 /// </summary>
 public class FloodOutboxState
 {

@@ -70,9 +70,15 @@ internal static partial class OutboxLog
 
     [LoggerMessage(
         LogLevel.Warning,
-        "This instance could not finish handing over the outbox of {Context}. The next one may have to wait for the "
-            + "lease to expire, and may repeat the latest jobs. The reason: {Reason}")]
-    public static partial void HandoverFailed(this ILogger logger, string context, string reason);
+        "This instance could not release the lease of {Context}, so another one must wait for it to expire. The "
+            + "reason: {Reason}")]
+    public static partial void ReleaseFailed(this ILogger logger, string context, string reason);
+
+    [LoggerMessage(
+        LogLevel.Warning,
+        "This instance could not delete the latest finished rows of {Context}, so another flood may repeat their "
+            + "work. The reason: {Reason}")]
+    public static partial void LastSweepFailed(this ILogger logger, string context, string reason);
 
     [LoggerMessage(
         LogLevel.Information,

@@ -307,14 +307,16 @@ async function overdueMessageNeedsAttention() {
   await page.reload();
 }
 
-async function overviewSaysWhoHoldsTheLease() {
+async function everyPageSaysWhoHoldsTheLease() {
   await visit(page, "Overview");
   const status = await page.evaluate(() => state), lease = "The instance a on b works for the database of ShopDb.";
   assert.deepEqual(status.leases, []);
   const body = `event: status\ndata: ${JSON.stringify({ ...status, leases: [lease] })}\n\n`;
   await page.route("**/api/page", route => route.fulfill({ contentType: "text/event-stream", body }));
   await page.reload();
-  await region("Needs attention").getByText(lease).waitFor();
+  await page.getByText(lease).waitFor();
+  await visit(page, "Scheduled");
+  assert.ok(await page.getByText(lease).isVisible());
   await page.unrouteAll();
   await page.reload();
 }
@@ -390,7 +392,7 @@ await withNodes(280, async () => {
   await pauseCancelsASingletonTask();
   await scheduledMessageIsFoundAndCancelled();
   await overdueMessageNeedsAttention();
-  await overviewSaysWhoHoldsTheLease();
+  await everyPageSaysWhoHoldsTheLease();
   await searchThatIsOffIsExplained();
   assert.deepEqual(problems, []);
 

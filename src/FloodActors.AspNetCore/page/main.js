@@ -26,6 +26,9 @@ function renderAll() {
   else if (state) showSummary();
   if (!state) return;
   byId("connecting").hidden = true;
+  // Every page says who works, because the lists of an instance without the lease are empty.
+  byId("leases").hidden = state.leases.length === 0;
+  render(byId("leases"), visible(state.leases.join(" ")));
   document.title = `${byId(route.page).querySelector("h2").textContent} · ${visible(state.name)} · flood`;
   pages[route.page]();
   showDetails(detailsOfPages[route.page]);

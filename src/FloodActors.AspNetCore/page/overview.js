@@ -33,7 +33,6 @@ function showOverview() {
   render(byId("problem-count"), problems.length > 0 && count(problems.length, "problem"));
   render(byId("problems"),
     problems.length > 0 ? problems : groupPoller.notice || note("Nothing needs attention.", "dot good"));
-  render(byId("leases"), state.leases.map(lease => note(lease)));
   render(byId("rates"), Object.entries(rates).map(rateChart));
   render(byId("busiest"), busiestTopics());
 

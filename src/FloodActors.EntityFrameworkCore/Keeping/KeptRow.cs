@@ -33,6 +33,9 @@ internal enum KeptRowState
 /// <param name="Change">The row's change of the schedule; null for a message that is due at once.</param>
 internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, ScheduleChange? Change)
 {
+    /// <summary>The due time of a scheduled message in UTC ticks; otherwise 0.</summary>
+    public long DueTicks { get; private init; }
+
     public static KeptRow Of(Flood flood, FloodOutboxMessage row)
     {
         var key = new RowKey(row.Id, row.CreatedAtUnixMs);
@@ -43,6 +46,9 @@ internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, Schedule
     public static KeptRow Of(Flood flood, RowKey key, ScheduleChange change) =>
         ScheduledMessage.TryDecode(change.Body.Span) is var (kind, header, body)
             ? new(key, TopicOf(header), flood.IdOfDeferred(kind, header, body), change)
+            {
+                DueTicks = ScheduledMessage.DueTicksOf(change.Body.Span),
+            }
             : new(key, Topic: "", Id: null, change);
 
     public static string TopicOf(byte[] header) => MessageHeader.TextOf(MessageHeader.TopicOf(header)) ?? "";

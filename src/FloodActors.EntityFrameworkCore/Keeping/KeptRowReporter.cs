@@ -7,7 +7,7 @@ namespace FloodActors.EntityFrameworkCore;
 internal sealed record KeptRowReport(
     int Count, IReadOnlyList<(string Topic, string Name, int Rows)> Groups, string? Problem);
 
-/// <summary>Counts the rows that wait for each group during a sweep, and names the groups that hold rows up.</summary>
+/// <summary>Counts the rows that wait for each group, and names the groups that hold rows up.</summary>
 internal sealed class KeptRowReporter(Flood flood)
 {
     internal static readonly TimeSpan StallThreshold = TimeSpan.FromMinutes(5);
@@ -15,35 +15,37 @@ internal sealed class KeptRowReporter(Flood flood)
     /// <summary>The status of a group without members is read from the log, so not every sweep asks for it.</summary>
     private const long StatusIntervalMs = 5_000;
 
-    private readonly Dictionary<string, (int Rows, int Old, int OutOfLog)> _counts = [];
     private IReadOnlyList<GroupStatus> _statuses = [];
     private long _nextStatusAt;
 
-    /// <summary>Counts a message that a group has not finished.</summary>
-    /// <param name="group">The group.</param>
-    /// <param name="isOld">Whether the row has been watched for the <see cref="StallThreshold"/>.</param>
-    /// <param name="isAvailable">Whether the log or a copy has the message.</param>
-    public void Add(AwaitedGroup group, bool isOld, bool isAvailable)
-    {
-        var (rows, old, outOfLog) = _counts.GetValueOrDefault(group.Id);
-        _counts[group.Id] = (rows + 1, old + (isOld ? 1 : 0), outOfLog + (isOld && !isAvailable ? 1 : 0));
-    }
-
-    /// <summary>Returns the report of a sweep, and clears the counts.</summary>
+    /// <param name="rows">The rows after a sweep.</param>
+    /// <param name="groups">Their groups.</param>
+    /// <param name="firstPosition">The position of the oldest message in the log.</param>
+    /// <param name="cancellation">Cancels the wait for the groups' status.</param>
     public async Task<KeptRowReport> ReportAsync(
-        int count, IEnumerable<AwaitedGroup> groups, CancellationToken cancellation)
+        KeptRowTracker rows, AwaitedGroups groups, long firstPosition, CancellationToken cancellation)
     {
-        var counted = groups.Select(group => (Group: group, Counts: _counts.GetValueOrDefault(group.Id))).ToList();
-        _counts.Clear();
-        var suspects = counted.FindAll(one => one.Counts.OutOfLog > 0 || (one.Counts.Old > 0 && !one.Group.IsOwn));
+        var counts = groups.All.ToDictionary(group => group.Id, group => new Counts(group));
+        var oldBefore = flood.ScheduleTime - StallThreshold;
+        foreach (var message in rows.Published.Values)
+        {
+            foreach (var group in groups.Of(message.Topic))
+            {
+                if (message.IsFinishedIn(group)) continue;
+                counts[group.Id].Rows++;
+                if (message.TrackedAt > oldBefore) continue;
+                counts[group.Id].HasOld = true;
+                if (!message.IsInLog(firstPosition) && !groups.HasCopy(group, message.Id)) counts[group.Id].OutOfLog++;
+            }
+        }
+        var suspects = counts.Values.Where(one => one.OutOfLog > 0 || (one.HasOld && !one.Group.IsOwn)).ToList();
         if (suspects.Count > 0 && Environment.TickCount64 >= _nextStatusAt)
             (_statuses, _nextStatusAt) = (
                 await flood.GetGroupsAsync(cancellation).ConfigureAwait(false),
                 Environment.TickCount64 + StatusIntervalMs);
-        var problems = suspects.Select(one => Describe(one.Group, one.Counts.Rows, one.Counts.OutOfLog))
-            .OfType<string>().ToList();
+        var problems = suspects.Select(one => Describe(one.Group, one.Rows, one.OutOfLog)).OfType<string>().ToList();
         return new(
-            count, counted.ConvertAll(one => (one.Group.Topic, one.Group.Name, one.Counts.Rows)),
+            rows.Count, [.. counts.Values.Select(one => (one.Group.Topic, one.Group.Name, one.Rows))],
             problems.Count == 0 ? null : UntrustedTextSanitizer.EscapeMessage(string.Join("; it also ", problems)));
     }
 
@@ -59,5 +61,18 @@ internal sealed class KeptRowReporter(Flood flood)
         return $"keeps {Plural.Count(rows, "row")} for {subject}, which has had unfinished messages since "
             + $"{status!.OldestWaitingSince:u}"
             + (status.Members.Count > 0 ? "" : ", and has no running member. Start one, or delete the group");
+    }
+
+    private sealed class Counts(AwaitedGroup group)
+    {
+        public AwaitedGroup Group => group;
+
+        public int Rows { get; set; }
+
+        /// <summary>Whether a row has been watched for the <see cref="StallThreshold"/>.</summary>
+        public bool HasOld { get; set; }
+
+        /// <summary>The number of such rows whose messages neither the log nor a copy has.</summary>
+        public int OutOfLog { get; set; }
     }
 }

@@ -1,10 +1,11 @@
+using FloodActors.Keys;
 using FloodActors.Together.Groups;
 
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Finds the kept rows whose work this flood lacks, and makes them new rows again. The relay then publishes them in
-/// the order of their ids. One instance serves one takeover.
+/// Finds the kept rows whose work this flood lacks. Those that are due become new rows again, which the relay publishes
+/// in the order of their ids. The others return to the schedule afterwards. One instance serves one takeover.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="table">The table.</param>
@@ -16,6 +17,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
 
     private readonly RowBatchReader _reader = new();
     private readonly KeptMessageLogReader _log = new(flood);
+    private readonly HashSet<long> _notDue = []; // the rows that RestoreAsync has left to RescheduleAsync
 
     /// <summary>
     /// Returns whether the flood has the newest kept row. It then probably has all, because they were published in
@@ -61,13 +63,53 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             candidates.AddRange(await FindUnknownAsync(kept).ConfigureAwait(false));
             if (hasMore && candidates.Count < MaxCandidates) continue;
             var lacking = await FindLackingAsync(candidates, cancellation).ConfigureAwait(false);
-            foreach (var chunk in lacking.Chunk(RowBatchReader.MaxRows))
-                await table.KeepAsync(RowsOf(chunk), FloodOutboxMessage.NoRelay, error: null, cancellation)
-                    .ConfigureAwait(false);
+            var now = flood.ScheduleTicks;
+            _notDue.UnionWith(lacking.Where(row => row.DueTicks > now).Select(row => row.Key.Id));
+            await ResetAsync(RowsOf(lacking.Where(row => row.DueTicks <= now)), cancellation).ConfigureAwait(false);
             restored += lacking.Count;
             candidates.Clear();
         }
         return restored;
+    }
+
+    /// <summary>
+    /// Puts the messages that are not due back into the schedule, beside the relay. Their rows stay as they are, so
+    /// next month's reminders delay no new job.
+    /// </summary>
+    /// <param name="headerOf">Returns the header with which the relay would publish a row.</param>
+    /// <param name="cancellation">Cancels the pass. The next takeover repeats it.</param>
+    public async Task RescheduleAsync(Func<FloodOutboxMessage, byte[]> headerOf, CancellationToken cancellation)
+    {
+        for (var (afterId, hasMore) = (long.MinValue, true); hasMore && _notDue.Count > 0;)
+        {
+            var start = afterId;
+            (var rows, hasMore) = await _reader.ReadAsync(
+                table,
+                all => all.Where(row => row.KeptBy == FloodOutboxMessage.UntilFinished && row.Id > start)
+                    .OrderBy(row => row.Id),
+                cancellation).ConfigureAwait(false);
+            afterId = rows.LastOrDefault()?.Id ?? afterId;
+            rows.RemoveAll(row => !_notDue.Remove(row.Id) || !ReservedTopics.IsScheduled(row.Header));
+            var latest = await flood.Invoke(node => rows.ToDictionary(
+                row => row, row => node.State.Keys.FindLatest(ScheduleChange.TryDecode(row.Header, row.Body)!)))
+                .ConfigureAwait(false);
+            // The relay may have applied a later row with the same id meanwhile.
+            var replaced = rows.FindAll(
+                row => latest[row]?.Row is { } other && other.Outbox == outbox && other.Id > row.Id);
+            if (replaced.Count > 0) await table.DeleteAsync(replaced, cancellation).ConfigureAwait(false);
+            var unknown = rows.FindAll(row => latest[row] is null);
+            var results = await flood.AppendDeferredAsync(
+                unknown.Select(row => (row.Kind, headerOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
+            // The relay decides between two versions of a message, and reports a rejection.
+            var applied = unknown.Zip(results).Where(pair => pair.Second is Appended).Select(pair => pair.First);
+            await ResetAsync([.. rows.Except(replaced).Except(applied)], cancellation).ConfigureAwait(false);
+        }
+    }
+
+    private async Task ResetAsync(List<FloodOutboxMessage> rows, CancellationToken cancellation)
+    {
+        foreach (var chunk in rows.Chunk(RowBatchReader.MaxRows))
+            await table.KeepAsync(chunk, FloodOutboxMessage.NoRelay, error: null, cancellation).ConfigureAwait(false);
     }
 
     private static List<FloodOutboxMessage> RowsOf(IEnumerable<KeptRow> rows) =>

@@ -1,5 +1,6 @@
 using FloodActors.Hosting;
 using FloodActors.Together.Groups;
+using FloodActors.Together.Recurring;
 using Microsoft.Extensions.DependencyInjection;
 
 namespace FloodActors.EntityFrameworkCore;
@@ -49,6 +50,10 @@ internal sealed class KeptRowService
     public bool IsTakingOver =>
         !Lease.Known.IsCompleted || (!Fence.IsExcluded && (_isRestoring || !Fence.IsWorking));
 
+    /// <summary>Adds the handler classes' groups to the database, because the lease's holder may lack them.</summary>
+    public Task RememberGroupsAsync(OutboxTable table, CancellationToken cancellation) => RememberedGroups.ChangeAsync(
+        table, _registered.FindAll(one => one.Topic != RecurringJobStore.TopicOf(one.Group)), [], cancellation);
+
     /// <summary>
     /// Waits for the handler classes' running calls at a stop. An instance without a successor in its flood keeps the
     /// lease until then, because another flood would start the same jobs.
@@ -94,12 +99,13 @@ internal sealed class KeptRowService
         {
             var count = await restorer.RestoreAsync(isRelayWaiting: !hasNewest, token).ConfigureAwait(false);
             if (count > 0) _monitor.Logger.RowsRestored(_name, count);
-            _isRestoring = false;
         }
 
         async Task KeepAsync(CancellationToken token)
         {
             if (hasNewest) await RestoreAsync(token).ConfigureAwait(false);
+            await restorer.RescheduleAsync(keeper.HeaderOf, token).ConfigureAwait(false);
+            _isRestoring = false;
             await keeper.LoadAsync(table, token).ConfigureAwait(false);
             await SweepAsync(keeper, table, token).ConfigureAwait(false);
         }
@@ -121,7 +127,7 @@ internal sealed class KeptRowService
         }
         catch (Exception e) when (term.IsCancellationRequested && e is not OutOfMemoryException)
         {
-            _monitor.Logger.HandoverFailed(_name, OutboxMonitor.Describe(e));
+            _monitor.Logger.LastSweepFailed(_name, OutboxMonitor.Describe(e));
         }
         finally
         {

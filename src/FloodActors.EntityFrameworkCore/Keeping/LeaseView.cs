@@ -3,7 +3,7 @@ using System.Text.Json.Serialization;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>The value of the lease's row. The row of a released lease holds null.</summary>
-/// <param name="Term">A random number for each time that the lease is acquired.</param>
+/// <param name="Term">Identifies one holding of the lease by its start, in Unix milliseconds.</param>
 /// <param name="Incarnation">Identifies the holder's process.</param>
 /// <param name="Instance">Names the holder for an operator.</param>
 internal sealed record LeaseHolder(

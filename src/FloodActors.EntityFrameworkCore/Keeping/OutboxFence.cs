@@ -27,6 +27,8 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
 
     public bool IsExcluded => lease.View?.IsExcluded(Environment.TickCount64) != false;
 
+    public bool IsStandby => lease.View?.IsFresh(Environment.TickCount64) == true && IsExcluded;
+
     public string Description => (lease.View is { } view && view.IsFresh(Environment.TickCount64) ? view : null) switch
     {
         null => $"This instance has not been able to read the lease of {name}, and does not work for that database.",
@@ -37,7 +39,7 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
             + "instance has no link to it, and only writes rows.",
     };
 
-    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark)
+    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, GroupNameDto? group)
     {
         // The first messages after a start should not have to be offered again.
         if (!lease.Known.IsCompleted)
@@ -48,7 +50,7 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
         if (view.IsInThisFlood && view.Holder!.Term == mark.Term) return FenceVerdict.Deliver;
         try
         {
-            if (!await IsFinishedAsync(mark.Row.Id).ConfigureAwait(false))
+            if (!await IsFinishedAsync(mark, group).ConfigureAwait(false))
                 return IsExcluded ? FenceVerdict.Withhold : FenceVerdict.Deliver;
         }
         // The provider, the application's interceptors and its context may throw any exception.
@@ -67,13 +69,16 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
         (await database.UseAsync(table => RecurringProgressSaver.ReadAsync(table, job, cancellation))
             .ConfigureAwait(false)).Value;
 
-    private async ValueTask<bool> IsFinishedAsync(long id)
+    private async ValueTask<bool> IsFinishedAsync(KeptRowMark mark, GroupNameDto? group)
     {
-        var (known, now) = (_existing, Environment.TickCount64);
+        var (id, known, now) = (mark.Row.Id, _existing, Environment.TickCount64);
         // Only the presence of a row is cached, because a missing one may have been committed since.
         if (now - known.ReadAt < CacheMs && known.Ids.Contains(id)) return false;
         var isFinished = await database.UseAsync(async table =>
         {
+            // A group that was added later reads the log's history, for which no row has waited.
+            if (group is not null && !(await RememberedGroups.ReadAsync(table, CancellationToken.None)
+                .ConfigureAwait(false)).Exists(one => one.Name == group && one.SinceUnixMs <= mark.Term)) return false;
             var ids = await table.ReadAsync(
                 rows => rows.Select(row => row.Id).Where(one => one >= id).OrderBy(one => one).Take(IdsPerQuery)
                     .ToHashSetAsync(),

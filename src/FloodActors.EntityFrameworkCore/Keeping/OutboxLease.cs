@@ -62,13 +62,14 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
 
     private async Task<LeaseHolder> AcquireAsync(CancellationToken cancellation)
     {
-        var self = new LeaseHolder(
-            Random.Shared.NextInt64(), await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false),
-            $"{PresenceService.NameOf(flood)} on {Environment.MachineName}");
+        var incarnation = await flood.Invoke(node => node.State.Self.Incarnation).ConfigureAwait(false);
         for (LeaseHolder? awaited = null; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
         {
             var view = await ReadAsync(cancellation).ConfigureAwait(false);
-            if (!view.IsAvailable && view.Holder!.Incarnation != self.Incarnation)
+            var self = new LeaseHolder(
+                DateTimeOffset.UtcNow.ToUnixTimeMilliseconds(), incarnation,
+                $"{PresenceService.NameOf(flood)} on {Environment.MachineName}");
+            if (!view.IsAvailable && view.Holder!.Incarnation != incarnation)
             {
                 if (view.Holder != awaited) logger.LeaseAwaited(NameOf(awaited = view.Holder), name);
             }
@@ -101,7 +102,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         // The provider may throw any exception, which must not hide the reason for the release.
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            logger.HandoverFailed(name, OutboxMonitor.Describe(e));
+            logger.ReleaseFailed(name, OutboxMonitor.Describe(e));
         }
     }
 

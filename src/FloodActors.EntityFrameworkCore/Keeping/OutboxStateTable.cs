@@ -69,7 +69,7 @@ internal sealed class OutboxStateTable(DbContext context)
 
 /// <summary>The values of <see cref="FloodOutboxState"/>. Later releases must be able to read them.</summary>
 [JsonSerializable(typeof(LeaseHolder))]
-[JsonSerializable(typeof(List<GroupNameDto>))]
+[JsonSerializable(typeof(List<RememberedGroup>))]
 [JsonSerializable(typeof(JobScheduleDto))]
 [JsonSourceGenerationOptions(RespectRequiredConstructorParameters = true, RespectNullableAnnotations = true)]
 internal sealed partial class OutboxStateJson : JsonSerializerContext;

@@ -31,9 +31,9 @@ internal sealed class RowKeeper
 
     public bool HoldsLease => _lease.IsHeld(_holder);
 
-    /// <summary>Adds the field by which a fence finds a message's row.</summary>
-    public byte[] Mark(byte[] header, FloodOutboxMessage row) =>
-        MessageHeader.WithKeptRow(header, new(new(_lease.Outbox, row.Id), _holder.Term));
+    /// <summary>Returns the header with which a row is published. A fence finds the row by it.</summary>
+    public byte[] HeaderOf(FloodOutboxMessage row) => MessageHeader.WithKeptRow(
+        ScheduleRowSequencer.HeaderOf(row, _lease.Outbox), new(new(_lease.Outbox, row.Id), _holder.Term));
 
     /// <summary>Whether a row stays until a group or the scheduler has acted, and so needs no second store.</summary>
     public bool OutlivesMessage(FloodOutboxMessage row) => ReservedTopics.IsScheduled(row.Header)
@@ -51,8 +51,11 @@ internal sealed class RowKeeper
     }
 
     /// <summary>Reads the rows that earlier terms have kept. Call it before the first sweep.</summary>
-    public Task LoadAsync(OutboxTable table, CancellationToken cancellation) =>
-        _rows.LoadAsync(table, topic: null, long.MinValue, cancellation);
+    public async Task LoadAsync(OutboxTable table, CancellationToken cancellation)
+    {
+        await _rows.LoadAsync(table, topic: null, long.MinValue, cancellation).ConfigureAwait(false);
+        await _groups.RecallAsync(table, cancellation).ConfigureAwait(false);
+    }
 
     /// <summary>Deletes the finished rows. Unless something has changed, the sweep sends no statement.</summary>
     /// <param name="table">The table.</param>
@@ -66,38 +69,32 @@ internal sealed class RowKeeper
         var hasStarted = !await _flood.Invoke(node => node.State.Subscribers.Positions.IsStarting).ConfigureAwait(false)
             && !GroupRegistry.IsAnyStarting(_flood);
         await _groups.UpdateAsync(table, cancellation).ConfigureAwait(false);
-        if (hasStarted) await _groups.SaveAsync(table, cancellation).ConfigureAwait(false);
         var firstPosition = await _log.UpdateAsync(_rows.Published, _groups.All, cancellation).ConfigureAwait(false);
-        var oldBefore = _flood.ScheduleTime - KeptRowReporter.StallThreshold;
-        foreach (var message in _rows.Published.Values)
-            if (IsFinished(message, firstPosition, oldBefore)
-                && (hasStarted || (isLast && _groups.Of(message.Topic).Any())))
-                _rows.Finish(message);
+        var finished = _rows.Published.Values.Where(IsDeletable).ToList();
+        // An unlinked instance may have added a group. Only a deletion needs to know, so an idle sweep does not ask.
+        if (finished.Count > 0) await _groups.RecallAsync(table, cancellation).ConfigureAwait(false);
+        foreach (var message in finished.Where(IsDeletable)) _rows.Finish(message);
         await RewriteAsync(table, cancellation).ConfigureAwait(false);
         // In the order of the ids, a cancellation is deleted after the rows that it cancels.
         foreach (var chunk in _rows.Finished.OrderBy(row => row.Id).Chunk(RowBatchReader.MaxRows))
             await table.DeleteAsync([.. chunk.Select(row => row.ToRow())], cancellation).ConfigureAwait(false);
         _rows.Finished.Clear();
         await _recurring.SaveAsync(table, cancellation).ConfigureAwait(false);
-        return await _reporter.ReportAsync(_rows.Count, _groups.All, cancellation).ConfigureAwait(false);
+        return await _reporter.ReportAsync(_rows, _groups, firstPosition, cancellation).ConfigureAwait(false);
+
+        bool IsDeletable(KeptMessage message) => IsFinished(message, firstPosition)
+            && (hasStarted || (isLast && _groups.Of(message.Topic).Any()));
     }
 
-    /// <summary>Returns whether every group has finished a message, and reports the groups that have not.</summary>
-    private bool IsFinished(KeptMessage message, long firstPosition, DateTimeOffset oldBefore)
+    private bool IsFinished(KeptMessage message, long firstPosition)
     {
-        var (groups, isInLog) = (_groups.Of(message.Topic), message.IsInLog(firstPosition));
+        var groups = _groups.Of(message.Topic);
         // Retention keeps a message for every group that needs it. Once only copies are left, the other groups have
         // finished it or have started later, and their records may be gone.
-        var hasCopy = !isInLog && groups.Any(group => _groups.HasCopy(group, message.Id));
-        var isFinished = true;
-        foreach (var group in groups)
-        {
-            if (hasCopy && !_groups.HasCopy(group, message.Id)) message.OnFinished(group.Id);
-            if (message.IsFinishedIn(group)) continue;
-            _reporter.Add(group, message.TrackedAt <= oldBefore, isInLog || hasCopy);
-            isFinished = false;
-        }
-        return isFinished;
+        if (!message.IsInLog(firstPosition) && groups.Any(group => _groups.HasCopy(group, message.Id)))
+            foreach (var group in groups.Where(group => !_groups.HasCopy(group, message.Id)))
+                message.OnFinished(group.Id);
+        return groups.All(message.IsFinishedIn);
     }
 
     /// <summary>

@@ -45,6 +45,9 @@ internal sealed class OutboxRelay(
         var (stores, logEnd) =
             await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
+        // The takeover's query scans the kept rows, so it runs only while another run has left rows.
+        if (keeper is not null && !_hasTakenOver)
+            _hasTakenOver = !await table.HasRowsOfOtherRunsAsync(_id, cancellation).ConfigureAwait(false);
         var (rows, hasMore) =
             await _reader.ReadAsync(table, all => SelectDue(all, stores), cancellation).ConfigureAwait(false);
         foreignRows?.ObserveNodes();
@@ -126,8 +129,7 @@ internal sealed class OutboxRelay(
                 .ConfigureAwait(false);
         return (results.Length, finished.Length);
 
-        byte[] HeaderOf(FloodOutboxMessage row) =>
-            keeper?.Mark(sequencer.HeaderOf(row), row) ?? sequencer.HeaderOf(row);
+        byte[] HeaderOf(FloodOutboxMessage row) => keeper?.HeaderOf(row) ?? sequencer.HeaderOf(row);
 
         bool IsFinished(FloodOutboxMessage row, AppendResult result) => result is Appended appended
             && (IsDurable(appended) || keeper?.OutlivesMessage(row) == true)

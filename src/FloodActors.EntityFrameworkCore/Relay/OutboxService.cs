@@ -89,7 +89,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             _ = stopping.CancelAsync();
             // An unfinished batch is safe to repeat, so a database that does not answer gets little time.
             abandoning.CancelAfter(KeepsRows ? StopTimeoutWithLease : StopTimeout);
-            using (deadline.Register(abandoning.Cancel)) await running.ConfigureAwait(false);
+            // A long job can use up the host's time. The successor must get the lease at once all the same.
+            using (KeepsRows ? default : deadline.Register(abandoning.Cancel)) await running.ConfigureAwait(false);
         };
     }
 
@@ -198,6 +199,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         {
             var value = await table.GetIdentityAsync(stopping).ConfigureAwait(false);
             _usage.Connected = table.ConnectedAddress;
+            if (Keeping is { } keeping) await keeping.RememberGroupsAsync(table, stopping).ConfigureAwait(false);
             return value;
         }
 

@@ -128,6 +128,10 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
         rows => rows.AnyAsync(row => row.Id == id && row.KeptBy >= FloodOutboxMessage.NoRelay, cancellation),
         cancellation);
 
+    public Task<bool> HasRowsOfOtherRunsAsync(long relay, CancellationToken cancellation) => ReadAsync(
+        rows => rows.AnyAsync(row => row.KeptBy > FloodOutboxMessage.NoRelay && row.KeptBy != relay, cancellation),
+        cancellation);
+
     public Task InsertAsync(FloodOutboxMessage row, CancellationToken cancellation) =>
         Sql.InsertAsync(row, cancellation);
 

@@ -51,10 +51,13 @@ internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
     }
 
     /// <summary>Returns the header with which a row is published. A change of the schedule names its row.</summary>
-    public byte[] HeaderOf(FloodOutboxMessage row)
+    public byte[] HeaderOf(FloodOutboxMessage row) => HeaderOf(row, outbox);
+
+    /// <inheritdoc cref="HeaderOf(FloodOutboxMessage)"/>
+    public static byte[] HeaderOf(FloodOutboxMessage row, long outbox)
     {
         var header = MessageHeader.WithoutOutboxWriter(row.Header);
-        return ReservedTopics.IsScheduled(header) ? MessageHeader.WithOutboxRow(header, IdOf(row)) : header;
+        return ReservedTopics.IsScheduled(header) ? MessageHeader.WithOutboxRow(header, new(outbox, row.Id)) : header;
     }
 
     private OutboxRowId IdOf(FloodOutboxMessage row) => new(outbox, row.Id);

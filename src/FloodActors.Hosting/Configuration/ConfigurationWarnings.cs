@@ -45,7 +45,8 @@ internal sealed class ConfigurationWarnings(ActorSystem system, FloodHostingOpti
         if ((options.Configuration ?? options.InstanceSection) is not { } section) return;
         if (section is IConfigurationSection { Path: var path } named && !named.Exists() && settings.Peers.Count == 0
             && options is not (ClusteredFloodHostingOptions or DiscoveredFloodHostingOptions)
-            && settings.Seeds.Count == 0 && options.Name == Flood.DefaultName)
+            && settings.Seeds.Count == 0 && options.Name == Flood.DefaultName
+            && !HostedFloodRegistry.KeepsRows(system, options.Name))
             _log.Warning(
                 "The configuration section '{Section}' does not exist, so the node dials no peers. Check the name of "
                     + "the section, and that the content root has the appsettings.json with it",

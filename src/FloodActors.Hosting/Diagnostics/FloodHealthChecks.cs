@@ -69,12 +69,11 @@ internal static class FloodHealthChecks
         if (await MessageScheduler.FindProblemAsync(flood).WaitAsync(QueryTimeout, cancellation).ConfigureAwait(false)
             is { } overdue)
             warning = warning is null ? overdue : $"{warning}\n{overdue}";
+        var leases = string.Concat(OutboxFences.Of(flood).DescribeLeases().Select(lease => $"\n{lease}"));
         return warning is not null
-            ? HealthCheckResult.Degraded(warning, data: data)
+            ? HealthCheckResult.Degraded(warning + leases, data: data)
             : HealthCheckResult.Healthy(
-                $"{Plural.Count(stats.LogCount, "message")}, {Plural.Count(stats.Peers, "peer")}"
-                    + string.Concat(OutboxFences.Of(flood).DescribeLeases().Select(lease => $". {lease}")),
-                data);
+                $"{Plural.Count(stats.LogCount, "message")}, {Plural.Count(stats.Peers, "peer")}{leases}", data);
     }
 
     private static async Task<HealthCheckResult> IsReady(

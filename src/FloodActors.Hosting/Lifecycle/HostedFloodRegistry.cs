@@ -24,8 +24,7 @@ internal sealed class HostedFloodRegistry : Setup
         new(system => ServicesOf(system).GetService<IHostEnvironment>()?.ApplicationName);
 
     /// <summary>Lets a flood omit its store's path if its outbox keeps the unfinished work.</summary>
-    public static TemporaryStoreSetup TemporaryStores { get; } = new((system, name) =>
-        ServicesOf(system).GetServices<IOutboxStatus>().Any(outbox => outbox.FloodName == name && outbox.KeepsRows));
+    public static TemporaryStoreSetup TemporaryStores { get; } = new(KeepsRows);
 
     /// <summary>The names of the registered floods.</summary>
     public IEnumerable<string> Names => _starts.Keys;
@@ -56,6 +55,10 @@ internal sealed class HostedFloodRegistry : Setup
     /// <summary>Returns the services of the host that created an actor system.</summary>
     public static IServiceProvider ServicesOf(ActorSystem system) =>
         DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
+
+    /// <summary>Whether a flood has an outbox that keeps its rows. Such a flood needs no settings.</summary>
+    public static bool KeepsRows(ActorSystem system, string name) =>
+        ServicesOf(system).GetServices<IOutboxStatus>().Any(outbox => outbox.FloodName == name && outbox.KeepsRows);
 
     /// <summary>Returns a token that fires when the host of an actor system begins to stop.</summary>
     public static CancellationToken StoppingOf(ActorSystem system) =>

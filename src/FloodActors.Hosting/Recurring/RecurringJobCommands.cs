@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Recurring;
 
@@ -40,6 +41,7 @@ internal static class RecurringJobCommands
     public static async Task<RecurringJobStatus> OverrideAsync(
         Flood flood, RecurringJobStatus job, JobDefinitionDto? schedule, CancellationToken cancellation)
     {
+        OutboxFences.Of(flood).ThrowIfStandby("An override");
         var name = job.Group.Name;
         // Repeating a call is no change, and so must not omit an occurrence that is due.
         if ((job.Override?.Schedule == schedule ? job.Override : new(job.Now, schedule)) is not { } change) return job;

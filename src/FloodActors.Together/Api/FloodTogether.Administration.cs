@@ -26,6 +26,7 @@ public static partial class FloodTogether
     /// <exception cref="KeyNotFoundException">This node knows no such group or task.</exception>
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
     /// <exception cref="TimeoutException">The change is applied, but no store has confirmed it.</exception>
+    /// <exception cref="InvalidOperationException">Another flood holds the lease of this node's outbox.</exception>
     public static async Task<GroupPauseResult> PauseGroupAsync(
         this Flood flood, string name, TimeSpan? duration = null, string? topic = null,
         CancellationToken cancellation = default)

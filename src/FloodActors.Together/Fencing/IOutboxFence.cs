@@ -26,11 +26,16 @@ internal interface IOutboxFence
     /// <summary>Whether another flood may hold the lease, as far as this node can tell.</summary>
     bool IsExcluded { get; }
 
+    /// <summary>Whether another flood is known to hold the lease.</summary>
+    bool IsStandby { get; }
+
     /// <summary>Says in a sentence which instance works for the database.</summary>
     string Description { get; }
 
     /// <summary>Judges a message. The call does not throw, and delivers the messages of other outboxes.</summary>
-    ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark);
+    /// <param name="mark">The message's row.</param>
+    /// <param name="group">The group that is about to handle the message; null for the scheduler.</param>
+    ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, GroupNameDto? group);
 
     /// <summary>Returns a recurring job's schedule as of its last finished run; null if none is saved.</summary>
     Task<JobScheduleDto?> ReadScheduleAsync(string job, CancellationToken cancellation);

@@ -1,4 +1,5 @@
 using System.Collections.Immutable;
+using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Fencing;
 
@@ -12,19 +13,32 @@ internal sealed class OutboxFences
     /// <summary>The fence of the first outbox, whose lease also decides which flood runs recurring jobs.</summary>
     public IOutboxFence? OfRecurringJobs => _all.FirstOrDefault();
 
+    /// <summary>Names the instance to ask instead of this one, after a space; empty if this flood may work.</summary>
+    public string StandbyHint => OfRecurringJobs is { IsStandby: true } fence ? $" {fence.Description}" : "";
+
     public static OutboxFences Of(Flood flood) => flood.StateOf<OutboxFences>();
 
     public void Add(IOutboxFence fence) => ImmutableInterlocked.Update(ref _all, all => all.Add(fence));
 
     public IEnumerable<string> DescribeLeases() => _all.Select(fence => fence.Description);
 
-    /// <param name="mark">The message's kept row; null if it has none.</param>
-    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark? mark)
+    /// <summary>Refuses a command that would not reach the flood that does the work.</summary>
+    /// <exception cref="InvalidOperationException">Another flood holds the lease.</exception>
+    public void ThrowIfStandby(string command)
+    {
+        if (StandbyHint is { Length: > 0 } hint)
+            throw new InvalidOperationException($"{command} would have no effect here.{hint}");
+    }
+
+    /// <summary>Asks each fence. A message without a kept row is always delivered.</summary>
+    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark? mark, GroupNameDto? group)
     {
         if (mark is null) return FenceVerdict.Deliver;
         foreach (var fence in _all)
-            if (await fence.CheckAsync(mark.Value).ConfigureAwait(false) is not FenceVerdict.Deliver and var verdict)
-                return verdict;
+        {
+            var verdict = await fence.CheckAsync(mark.Value, group).ConfigureAwait(false);
+            if (verdict != FenceVerdict.Deliver) return verdict;
+        }
         return FenceVerdict.Deliver;
     }
 }

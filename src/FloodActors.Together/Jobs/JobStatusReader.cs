@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using FloodActors.Jobs;
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Presence;
 
@@ -47,7 +48,8 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
         if (message is null && await ScheduledJob.FindCancelledAsync(flood, id).ConfigureAwait(false) is { } cancelled)
             return await DescribeCancelledAsync(cancelled.Topic, cancelled.Tombstone).ConfigureAwait(false);
         if ((message?.Topic ?? await FindTopicElsewhereAsync().ConfigureAwait(false)) is not { } topic)
-            return JobLookup.NotFound(message is null ? NotFound : "The message has no topic, so it is no job.");
+            return JobLookup.NotFound(message is null
+                ? NotFound + OutboxFences.Of(flood).StandbyHint : "The message has no topic, so it is no job.");
         for (long? awaitedSince = null; ;)
         {
             var groups = await _catalog.GroupsOfAsync(topic).ConfigureAwait(false);

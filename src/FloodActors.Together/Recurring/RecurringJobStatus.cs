@@ -73,9 +73,8 @@ internal sealed record RecurringJobStatus(
     public static async Task<RecurringJobStatus> FindAsync(Flood flood, string name, CancellationToken cancellation) =>
         (await ListAsync(flood, cancellation, name).ConfigureAwait(false)).FirstOrDefault()
             ?? throw new KeyNotFoundException(UntrustedTextSanitizer.EscapeMessage(
-                $"This node knows no recurring job '{name}'. "
-                + (OutboxFences.Of(flood).OfRecurringJobs is { IsExcluded: true } fence
-                    ? fence.Description : "'flood recurring' lists the jobs.")));
+                $"This node knows no recurring job '{name}'. 'flood recurring' lists the jobs."
+                + OutboxFences.Of(flood).StandbyHint));
 
     /// <summary>Returns the flood's recurring jobs, or only the one with the given name.</summary>
     public static async Task<List<RecurringJobStatus>> ListAsync(

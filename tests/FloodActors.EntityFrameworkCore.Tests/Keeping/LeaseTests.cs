@@ -26,6 +26,9 @@ public class LeaseTests : KeptRowTest
             await other.WaitForHealthAsync(HealthStatus.Healthy, "The instance holder on ");
             await other.WhenIdleAsync();
             Assert.Empty(WorkerOf(other).Calls);
+            await Assert.ThrowsAsync<InvalidOperationException>(() => other.Flood.PauseGroupAsync("workers"));
+            var status = await new FloodJobClient(other.Flood).GetStatusAsync(new MessageId(1, 2));
+            Assert.Contains("The instance holder on ", status.Note, StringComparison.Ordinal);
         }
         Assert.All(all, one => Assert.Empty(one.Log.Warnings));
     }
@@ -63,6 +66,37 @@ public class LeaseTests : KeptRowTest
         await second.DisposeAsync();
         await WaitForKeptAsync(0);
         Assert.Equal(["a1", "a3 stays", "wanted"], WorkerOf(first).Calls.Order());
+    }
+
+    [Fact]
+    public async Task Group_that_a_later_version_adds_reads_the_history_whose_rows_are_gone()
+    {
+        string[] sameStore = [$"Store:Path={Folder}/lasting.db"];
+        var first = await StartAsync(settings: sameStore);
+        await SweepAsync(first, kept: 0);
+        await PublishAsync(first, "history");
+        await WaitForKeptAsync(0);
+        await first.DisposeAsync();
+
+        var second = await StartAsync(settings: sameStore, configure: AddAudit);
+        await Eventually.Holds(() => second.Notes is ["history"], "the new group gets the message");
+        Assert.Empty(WorkerOf(second).Calls);
+    }
+
+    [Fact]
+    public async Task Holder_keeps_the_rows_for_a_group_that_only_its_unlinked_successor_has()
+    {
+        var first = await StartAsync();
+        await SweepAsync(first, kept: 0);
+        var second = await StartAsync(configure: AddAudit);
+        await WaitUntilExcludedAsync(second);
+        await PublishAsync(second, "during the overlap");
+        await WaitForCallsAsync(first, "during the overlap");
+        await SweepAsync(first, kept: 1);
+        await first.DisposeAsync();
+
+        await WaitForKeptAsync(0);
+        Assert.Equal(["during the overlap"], second.Notes);
     }
 
     [Fact]
@@ -129,6 +163,9 @@ public class LeaseTests : KeptRowTest
         await Eventually.Holds(() => !RunsOf(third).IsEmpty, "the unfinished run is repeated");
         Assert.Equal([midnight.AddDays(1)], RunsOf(third));
     }
+
+    private static void AddAudit(IServiceCollection services) =>
+        services.AddFloodConsumer<Recorder<string>, string>(Topic, "audit");
 
     private static ConcurrentQueue<DateTimeOffset> RunsOf(Instance instance) =>
         instance.Services.GetRequiredService<Nightly>().Runs;

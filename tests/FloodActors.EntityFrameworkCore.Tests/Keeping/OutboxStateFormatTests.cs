@@ -11,8 +11,8 @@ public sealed class OutboxStateFormatTests
         """{"term":1,"incarnation":18446744073709551615,"instance":"a on b"}""", OutboxStateJson.Default.LeaseHolder);
 
     [Fact]
-    public void Groups_keep_their_format() =>
-        AssertRoundTrip("""[{"group":"audit","topic":"orders"}]""", OutboxStateJson.Default.ListGroupNameDto);
+    public void Groups_keep_their_format() => AssertRoundTrip(
+        """[{"group":"audit","topic":"orders","since":1}]""", OutboxStateJson.Default.ListRememberedGroup);
 
     [Fact]
     public void Schedule_keeps_its_format() => AssertRoundTrip(

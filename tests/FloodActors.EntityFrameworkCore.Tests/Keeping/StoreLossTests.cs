@@ -68,6 +68,27 @@ public class StoreLossTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Reminders_that_are_not_due_return_without_a_change_of_their_rows_and_can_be_cancelled()
+    {
+        var first = await StartAsync();
+        await first.SaveAsync(async outbox =>
+        {
+            foreach (var id in Numbers(2500)) await outbox.ScheduleAsync(Topic, id, NextMonth, new() { Id = id });
+        });
+        await WaitForKeptAsync(2500);
+        await first.DisposeAsync();
+
+        var updates = new DatabaseFaults { FailingText = "SET \"KeptBy\"" };
+        var second = await StartAsync(configure: services => services
+            .AddDbContext<ShopDb>(options => Use(options).AddInterceptors(updates)));
+        await second.WhenIdleAsync();
+        Assert.Equal((2500, 0), ((await second.Flood.GetScheduledAsync()).Count, updates.Count));
+        updates.FailingText = null;
+        await CancelAsync(second, "7");
+        await WaitForKeptAsync(2499);
+    }
+
+    [Fact]
     public async Task Dead_letter_of_a_reminder_returns_although_its_id_has_been_scheduled_again()
     {
         var first = await StartAsync(Worker.ByName);
@@ -137,6 +158,18 @@ public class StoreLossTests : KeptRowTest
 
         await SweepAsync(second, kept: 0);
         Assert.Empty(WorkerOf(second).Calls);
+    }
+
+    [Fact]
+    public async Task Stop_that_interrupts_a_job_still_releases_the_lease()
+    {
+        var first = await StartAsync(Worker.ByName, configure: StopAtOnce);
+        await PublishAsync(first, "running");
+        await WaitForCallsAsync(first, "running");
+        await first.DisposeAsync();
+        await using (var db = Open())
+            Assert.Equal("null", (await db.Set<FloodOutboxState>().SingleAsync(row => row.Name == "lease")).Value);
+        await WaitForCallsAsync(await StartAsync(), "running");
     }
 
     [Fact]

@@ -55,7 +55,7 @@ public abstract class OutboxTest : InFolder, IAsyncLifetime
             [$"Port={port}", $"Store:Path={Folder}/{port}.db", "PeerTimeout=2m", .. settings ?? []]).Build());
         builder.Services.AddSingleton<Recorder<string>>()
             .AddFloodSubscriber<Recorder<string>, string>("notes").AddHealthChecks();
-        if (keepsRows) builder.Services.AddFloodOutbox<ShopDb>(new FloodOutboxOptions { KeepUntilFinished = true });
+        if (keepsRows) builder.Services.AddFloodOutbox<ShopDb>(new() { KeepUntilFinished = true });
         else builder.Services.AddFloodOutbox<ShopDb>();
         configure?.Invoke(builder.Services);
         if (builder.Services.All(service => service.ServiceType != typeof(ShopDb)))

@@ -25,7 +25,7 @@ internal sealed class ScheduledMessage
     private const int IdOffset = 13;
 
     private ScheduledMessage(FloodMessage record) =>
-        (Record, DueTicks) = (record, BinaryPrimitives.ReadInt64BigEndian(record.Encoded.Span[DueOffset..]));
+        (Record, DueTicks) = (record, DueTicksOf(record.Encoded.Span));
 
     /// <summary>The keyed value.</summary>
     public FloodMessage Record { get; }
@@ -96,6 +96,9 @@ internal sealed class ScheduledMessage
         BinaryPrimitives.WriteUInt16BigEndian(bytes.AsSpan(HeaderLengthOffset), checked((ushort)message.Header.Length));
         return bytes;
     }
+
+    /// <summary>Returns the due time in a result of <see cref="Encode"/>.</summary>
+    public static long DueTicksOf(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt64BigEndian(bytes[DueOffset..]);
 
     /// <summary>Returns the message in a result of <see cref="Encode"/>; null if the bytes are malformed.</summary>
     public static (PayloadKind Kind, byte[] Header, byte[] Body)? TryDecode(ReadOnlySpan<byte> bytes)

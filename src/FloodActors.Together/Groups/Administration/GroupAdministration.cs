@@ -1,4 +1,5 @@
 using FloodActors.Storage;
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Presence;
 using FloodActors.Together.Recurring;
 
@@ -45,6 +46,7 @@ internal sealed class GroupAdministration(Flood flood, string topic, string grou
 
     public async Task<bool> DeleteAsync()
     {
+        OutboxFences.Of(flood).ThrowIfStandby("Deleting a group");
         var state = await LoadAsync().ConfigureAwait(false);
         var job = topic == RecurringJobStore.TopicOf(group) ? new RecurringJobStore(flood, group) : null;
         // A job that is added again must not resume the run that it had left unfinished.

@@ -1,4 +1,5 @@
 using FloodActors.Storage;
+using FloodActors.Together.Fencing;
 
 namespace FloodActors.Together.Groups;
 
@@ -47,6 +48,7 @@ internal sealed class GroupDeadLetterQueue(Flood flood, string topic, string gro
 
     protected override async Task ApplyAsync(IReadOnlySet<MessageId>? ids, DeadLetterCause change)
     {
+        if (change == DeadLetterCause.Asked) OutboxFences.Of(flood).ThrowIfStandby("A retry");
         var selected = ids?.ToList() ?? await IdsAsync(null).ConfigureAwait(false);
         if (change == DeadLetterCause.Asked && !TryEnterMember(member => member.RetryDeadLetters(selected)))
             await _administration.RetryAsync(selected).ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using FloodActors.Together.Fencing;
 using FloodActors.Together.Presence;
 
 namespace FloodActors.Together.Groups;
@@ -20,6 +21,7 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
 
     public async Task<GroupPauseResult> RunAsync()
     {
+        if (Pauses) OutboxFences.Of(flood).ThrowIfStandby("A pause");
         // A node that has just started knows no groups yet. Its peers may also have gone for good, so limit the wait.
         using (var timeout = new CancellationTokenSource(StepTimeout))
         {

@@ -268,6 +268,23 @@ public sealed class DeliveryRuleTests
     }
 
     [Fact]
+    public void Crashing_message_is_dead_lettered_although_each_restart_first_withholds_it()
+    {
+        var log = new List<(Member Author, GroupMessage Record)>();
+        for (var process = 1; process <= 4; process++)
+        {
+            var node = new GroupMemberTestHarness(new() { MaxAttempts = 2 }, id: (ulong)process);
+            node.Publish();
+            foreach (var (author, record) in log) node.Receive(author, record, isFromThisStore: true);
+            node.Handler = _ => new(HandlerCallOutcome.Withheld);
+            node.Run(20_000).Handler = _ => null;
+
+            Assert.Equal(process <= 3 ? 0 : 1, node.Run(5_000).Member.Status.DeadLetters);
+            log.AddRange(node.Records.Select(record => (node.Self, record)));
+        }
+    }
+
+    [Fact]
     public void A_retry_carries_the_current_fencing_token()
     {
         var node = new GroupMemberTestHarness { Handler = _ => Failure };

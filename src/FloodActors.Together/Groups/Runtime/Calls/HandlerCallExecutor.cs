@@ -27,6 +27,7 @@ internal sealed class HandlerCallExecutor(
     private readonly HashSet<MessageHandlerInvocation> _running = []; // guarded by the member's lock
     private readonly OutboxFences _fences = OutboxFences.Of(flood);
     private readonly bool _isRecurringJob = definition.Topic == RecurringJobStore.TopicOf(definition.Name);
+    private readonly GroupNameDto _group = new(definition.Name, definition.Topic);
     private CallSupervisor? _supervisor;
 
     /// <summary>Whether the caller runs inside one of this member's calls.</summary>
@@ -118,7 +119,7 @@ internal sealed class HandlerCallExecutor(
     {
         if (message is null || _fences.IsEmpty) return null;
         var verdict = _isRecurringJob && _fences.OfRecurringJobs!.IsExcluded ? FenceVerdict.Withhold
-            : _fences.CheckAsync(MessageHeader.KeptRowOf(message.Header)).AsTask().GetAwaiter().GetResult();
+            : _fences.CheckAsync(MessageHeader.KeptRowOf(message.Header), _group).AsTask().GetAwaiter().GetResult();
         return verdict == FenceVerdict.Deliver ? null
             : new(verdict == FenceVerdict.Withhold ? HandlerCallOutcome.Withheld : HandlerCallOutcome.Obsolete);
     }

@@ -109,8 +109,7 @@ internal sealed class AttemptLifecycle(
             return maySucceedLate ? AwaitAbandonedCall(item) : OnCancelled(item, call, result.Error);
         if (result.Outcome == HandlerCallOutcome.Missing) return OnMissing(item);
         if (result.Outcome == HandlerCallOutcome.Obsolete) return OnObsolete(item);
-        if (result.Outcome == HandlerCallOutcome.Withheld)
-            return OnInconclusive(call, result) ?? context.Now + WithheldRetryMs;
+        if (result.Outcome == HandlerCallOutcome.Withheld) return OnWithheld(call);
         item.Route ??= call.Route;
         if (context.Types.TryHold(item)) return OnInconclusive(call, result) ?? context.Now + HoldMs;
         if (result.Outcome == HandlerCallOutcome.Sibling) return OnSibling(item);
@@ -248,6 +247,22 @@ internal sealed class AttemptLifecycle(
         else if (!TryDeadLetter(item, reason!, count: 1, error: null, mayBeOutage: false))
             return context.Now + StoreRetryMs;
         return null;
+    }
+
+    /// <summary>
+    /// Undoes the start of a call that has not reached its handler. The message stays suspected of an earlier crash,
+    /// because a restarted process withholds it until the crashed one's lease has expired.
+    /// </summary>
+    private long OnWithheld(MessageHandlerInvocation call)
+    {
+        if (call.IsRecorded && attempts.Find(call.Item.Id) is { } history)
+        {
+            history.Count = call.Attempt - 1;
+            history.State = call.RunsAlone ? AttemptState.Started : AttemptState.Ended;
+            attempts.Publish(call.Item.Id, history);
+            if (!call.RunsAlone) attempts.ReturnRecordedStart(call.Item);
+        }
+        return context.Now + WithheldRetryMs;
     }
 
     /// <summary>Finishes a message without an outcome, because another flood has decided that.</summary>

@@ -106,6 +106,9 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         return true;
     }
 
+    /// <summary>Reverses <see cref="TakeRecordedStart"/> for an attempt that has not taken place.</summary>
+    public void ReturnRecordedStart(WorkItem item) => _startsToRecord[item.Partition]++;
+
     /// <summary>
     /// Merges an attempt count that another member, or an earlier member on this node, wrote to the log.
     /// </summary>

@@ -1,0 +1,49 @@
+using System.Text.Json.Serialization;
+using FloodActors.Together.Groups;
+
+namespace FloodActors.EntityFrameworkCore;
+
+/// <summary>A consumer group that the database knows.</summary>
+/// <param name="Group">The group's name.</param>
+/// <param name="Topic">The group's topic.</param>
+/// <param name="SinceUnixMs">When the group was added. Every later <see cref="LeaseHolder.Term"/> awaits it.</param>
+internal sealed record RememberedGroup(
+    [property: JsonPropertyName("group")] string Group, [property: JsonPropertyName("topic")] string Topic,
+    [property: JsonPropertyName("since")] long SinceUnixMs)
+{
+    [JsonIgnore]
+    public GroupNameDto Name => new(Group, Topic);
+}
+
+/// <summary>
+/// The consumer groups for which rows wait even in a flood that has not met them. That flood may be new, or may run
+/// the previous version of the application during a deployment.
+/// </summary>
+internal static class RememberedGroups
+{
+    private const string RowName = "groups";
+
+    public static async Task<List<RememberedGroup>> ReadAsync(OutboxTable table, CancellationToken cancellation) =>
+        (await ReadRowAsync(table, cancellation).ConfigureAwait(false)).Value ?? [];
+
+    /// <summary>Adds and removes groups, and returns the new list. It writes nothing if nothing changes.</summary>
+    public static async Task<List<RememberedGroup>> ChangeAsync(
+        OutboxTable table, IReadOnlyCollection<GroupNameDto> added, IReadOnlyCollection<GroupNameDto> removed,
+        CancellationToken cancellation)
+    {
+        while (true)
+        {
+            var row = await ReadRowAsync(table, cancellation).ConfigureAwait(false);
+            var (before, now) = (row.Value ?? [], DateTimeOffset.UtcNow.ToUnixTimeMilliseconds());
+            var after = before.Concat(added.Select(name => new RememberedGroup(name.Group, name.Topic!, now)))
+                .DistinctBy(one => one.Name).ExceptBy(removed, one => one.Name).ToList();
+            if (after.SequenceEqual(before) || await table.State.TryWriteAsync(
+                RowName, row.Version, after, OutboxStateJson.Default.ListRememberedGroup, cancellation)
+                .ConfigureAwait(false) is not null) return after;
+        }
+    }
+
+    private static Task<Versioned<List<RememberedGroup>>> ReadRowAsync(
+        OutboxTable table, CancellationToken cancellation) =>
+        table.State.ReadAsync(RowName, OutboxStateJson.Default.ListRememberedGroup, cancellation);
+}
