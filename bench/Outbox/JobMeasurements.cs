@@ -13,13 +13,16 @@ internal sealed class JobMeasurements(Deployment deployment)
     /// <summary>Lets the outbox delete the rows of finished jobs, which it does once a second.</summary>
     private static readonly TimeSpan SettlingTime = TimeSpan.FromSeconds(3);
 
-    /// <summary>Starts the hosts, and returns the seconds until the first job has been handled.</summary>
-    public async Task<double> StartAsync()
+    /// <summary>Starts the hosts. Returns the seconds until a job is handled, and until a flood is idle.</summary>
+    public async Task<(double FirstJob, double Idle)> StartAsync(bool isFlood)
     {
         var clock = Stopwatch.StartNew();
         await deployment.StartAsync();
         await RunJobAsync(replica: 0);
-        return clock.Elapsed.TotalSeconds;
+        var firstJob = clock.Elapsed.TotalSeconds;
+        if (!isFlood) return (firstJob, double.NaN);
+        await deployment.AskAllAsync("await-idle");
+        return (firstJob, clock.Elapsed.TotalSeconds);
     }
 
     /// <summary>Returns the jobs a second, from the first enqueue until the last job has been handled.</summary>

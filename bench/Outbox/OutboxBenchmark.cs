@@ -43,7 +43,8 @@ internal sealed class OutboxBenchmark(ParseResult options, CancellationToken can
 
         Print(_latencies, "system", "commits/s", "p50 ms", "p99 ms", "CPU ms/row");
         Print(_drains, "system, backlog", "first row, s", "relayed/s", "handled/s", "peak MiB", "CPU ms/row");
-        Print(_jobs, "system", "first job, s", "jobs/s", "p50 ms", "p99 ms", "idle statements/s", "failover, s");
+        Print(
+            _jobs, "system", "first job, s", "restored, s", "jobs/s", "p50 ms", "p99 ms", "idle SQL/s", "failover, s");
         foreach (var line in _notes.Distinct().Concat(_failures).Append($"{Machine.This()}.")) Console.WriteLine(line);
         return _failures.Count == 0 ? 0 : 1;
     }
@@ -91,14 +92,14 @@ internal sealed class OutboxBenchmark(ParseResult options, CancellationToken can
 
     private async Task<double[]> MeasureJobsAsync(Deployment deployment, string system)
     {
-        var jobs = new JobMeasurements(deployment);
-        var firstJob = await jobs.StartAsync();
-        // The first saturation only warms up the JIT compiler.
-        await jobs.MeasureThroughputAsync();
+        var (jobs, isFlood) = (new JobMeasurements(deployment), IOutboxSystem.All[system] is FloodSystem);
+        var (firstJob, restored) = await jobs.StartAsync(isFlood);
+        // The first saturations only warm up the JIT compiler.
+        for (var round = 0; round < 3; round++) await jobs.MeasureThroughputAsync();
         var latency = await MeasureLatencyAsync(deployment);
         var (idle, throughput) = (await jobs.MeasureIdleStatementsAsync(), await jobs.MeasureThroughputAsync());
-        var failover = IOutboxSystem.All[system] is FloodSystem ? await jobs.MeasureFailoverAsync() : double.NaN;
-        return [firstJob, throughput, latency[1], latency[2], idle, failover];
+        var failover = isFlood ? await jobs.MeasureFailoverAsync() : double.NaN;
+        return [firstJob, restored, throughput, latency[1], latency[2], idle, failover];
     }
 
     private async Task<double[]> StartAndMeasureLatencyAsync(Deployment deployment)

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
+using FloodActors.Hosting;
 using Microsoft.EntityFrameworkCore;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -83,6 +84,7 @@ internal sealed class Replica(IHost host, ReplicaSettings settings, SharedMemory
     {
         ["fill", var rows] => FillAsync(Number(rows)),
         ["start"] => host.StartAsync(),
+        ["await-idle"] => host.Services.WhenFloodIdleAsync(Timeout.InfiniteTimeSpan),
         ["stop"] => host.StopAsync(),
         ["enqueue"] => EnqueueAsync(),
         ["write", var first, var count, var rate] => WriteAsync(Number(first), Number(count), Number(rate)),

@@ -15,6 +15,9 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     /// <summary>One search of the log looks for this many messages.</summary>
     private const int MaxCandidates = 50_000;
 
+    /// <summary>A message counts as due if it might become due while a full schedule is being restored.</summary>
+    private static readonly TimeSpan DueSoon = TimeSpan.FromMinutes(2);
+
     private readonly RowBatchReader _reader = new();
     private readonly KeptMessageLogReader _log = new(flood);
     private readonly HashSet<long> _notDue = []; // the rows that RestoreAsync has left to RescheduleAsync
@@ -63,9 +66,9 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             candidates.AddRange(await FindUnknownAsync(kept).ConfigureAwait(false));
             if (hasMore && candidates.Count < MaxCandidates) continue;
             var lacking = await FindLackingAsync(candidates, cancellation).ConfigureAwait(false);
-            var now = flood.ScheduleTicks;
-            _notDue.UnionWith(lacking.Where(row => row.DueTicks > now).Select(row => row.Key.Id));
-            await ResetAsync(RowsOf(lacking.Where(row => row.DueTicks <= now)), cancellation).ConfigureAwait(false);
+            var soon = flood.ScheduleTicks + DueSoon.Ticks;
+            _notDue.UnionWith(lacking.Where(row => row.DueTicks > soon).Select(row => row.Key.Id));
+            await ResetAsync(RowsOf(lacking.Where(row => row.DueTicks <= soon)), cancellation).ConfigureAwait(false);
             restored += lacking.Count;
             candidates.Clear();
         }
