@@ -4,21 +4,22 @@ namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
 /// Knows the consumer groups for which a topic's rows wait: those of the flood, and the <see cref="RememberedGroups"/>.
-/// It copies each side's groups to the other, for the topics that have had kept rows in this term.
+/// It creates the remembered groups that the flood lacks, and remembers the flood's groups of the outbox's topics.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="registered">The groups of this application's handler classes, which may not have started yet.</param>
 internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDto> registered)
 {
     private readonly HashSet<string> _topics = [];
-    private HashSet<GroupNameDto> _remembered = [];
+    private List<RememberedGroup> _remembered = [];
     private Dictionary<(string? Topic, string Group), GroupProgress> _progress = [];
-    private HashSet<string> _keys = [];
+    private Dictionary<string, FloodMessage> _values = [];
     private long _keyChanges = -1;
     private volatile ILookup<string, AwaitedGroup> _byTopic = Array.Empty<AwaitedGroup>().ToLookup(one => one.Topic);
 
     /// <summary>The groups of the topics that have had kept rows in this term.</summary>
-    public IEnumerable<AwaitedGroup> All => _byTopic.SelectMany(topic => topic);
+    public IEnumerable<AwaitedGroup> All =>
+        _byTopic.Where(topic => _topics.Contains(topic.Key)).SelectMany(one => one);
 
     /// <summary>Returns the groups as of the latest update. Any thread may call it.</summary>
     public IEnumerable<AwaitedGroup> Of(string topic) => _byTopic[topic];
@@ -27,13 +28,13 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
 
     /// <summary>Whether a group has a replicated dead letter or mirror of a message.</summary>
     public bool HasCopy(AwaitedGroup group, MessageId id) =>
-        _keys.Contains(ConsumerGroupKeyFormat.DeadLetter(group.Hash, id))
-        || _keys.Contains(ConsumerGroupKeyFormat.Postponed(group.Hash, id));
+        _values.ContainsKey(ConsumerGroupKeyFormat.DeadLetter(group.Hash, id))
+        || _values.ContainsKey(ConsumerGroupKeyFormat.Postponed(group.Hash, id));
 
     /// <summary>Reads the groups that other instances have added to the database.</summary>
     public async Task RecallAsync(OutboxTable table, CancellationToken cancellation)
     {
-        _remembered = NamesOf(await RememberedGroups.ReadAsync(table, cancellation).ConfigureAwait(false));
+        _remembered = await RememberedGroups.ReadAsync(table, cancellation).ConfigureAwait(false);
         await UpdateAsync(table, cancellation).ConfigureAwait(false);
     }
 
@@ -45,7 +46,7 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
             node.State.Keys.Changes == _keyChanges ? null : node.State.Keys.Latest(GroupMessageDto.Topic)))
             .ConfigureAwait(false);
         if (values is not null)
-            (_progress, _keys) = (GroupProgress.Load(values), [.. values.Select(value => value.Key!)]);
+            (_progress, _values) = (GroupProgress.Load(values), values.ToDictionary(value => value.Key!));
         _keyChanges = changes;
         HashSet<GroupNameDto> own =
         [
@@ -53,29 +54,30 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
             .. GroupRegistry.Of(flood).Select(one => new GroupNameDto(one.Definition.Name, one.Definition.Topic)),
         ];
         var present = own.Union(_progress.Keys.Select(key => new GroupNameDto(key.Group, key.Topic)))
-            .Where(IsUsed).ToHashSet();
+            .Where(name => name.Topic is not null).ToHashSet();
+        // A group that an unlinked instance has added again after its deletion stays.
+        var deleted = _remembered.Where(one => !present.Contains(one.Name) && DeletedAt(one.Name) >= one.SinceUnixMs)
+            .Select(one => one.Name).ToList();
+        var added = present.Where(name => _topics.Contains(name.Topic!)).Except(_remembered.Select(one => one.Name))
+            .ToList();
+        if (deleted.Count + added.Count > 0)
+            _remembered = await RememberedGroups.ChangeAsync(table, added, deleted, cancellation).ConfigureAwait(false);
         // The topic of a job names its group, even if no worker has ever started.
-        var jobs = _topics.Where(topic => JobTopics.NameIn(topic) is not null)
-            .Select(topic => new GroupNameDto(JobTopics.NameIn(topic)!, topic));
-        var absent = jobs.Union(_remembered).Where(IsUsed).Except(present).ToLookup(IsDeleted);
-        foreach (var (group, topic) in absent[false])
+        var absent = _topics.Where(topic => JobTopics.NameIn(topic) is not null)
+            .Select(topic => new GroupNameDto(JobTopics.NameIn(topic)!, topic)).Where(name => DeletedAt(name) is null)
+            .Union(_remembered.Select(one => one.Name)).Except(present).ToList();
+        foreach (var (group, topic) in absent)
             await new GroupAdministration(flood, topic!, group).CreateAsync().ConfigureAwait(false);
-        var deleted = _remembered.Where(name => IsDeleted(name) && !own.Contains(name)).ToList();
-        if (deleted.Count > 0 || !present.IsSubsetOf(_remembered))
-            _remembered = NamesOf(
-                await RememberedGroups.ChangeAsync(table, present, deleted, cancellation).ConfigureAwait(false));
-        _byTopic = present.Concat(absent[false])
+        _byTopic = present.Concat(absent)
             .Select(name => new AwaitedGroup(
                 name.Topic!, name.Group, own.Contains(name), _progress.GetValueOrDefault((name.Topic, name.Group))))
             .ToLookup(group => group.Topic);
     }
 
-    private static HashSet<GroupNameDto> NamesOf(List<RememberedGroup> groups) => [.. groups.Select(one => one.Name)];
-
-    private bool IsUsed(GroupNameDto name) => name.Topic is { } topic && _topics.Contains(topic);
-
-    private bool IsDeleted(GroupNameDto name) => !_progress.ContainsKey((name.Topic, name.Group))
-        && _keys.Contains(ConsumerGroupKeyFormat.Deletion(ConsumerGroupKeyFormat.Hash(name.Topic, name.Group)));
+    /// <summary>Returns when an operator last deleted a group, in Unix milliseconds; null if that is unknown.</summary>
+    private long? DeletedAt(GroupNameDto name) =>
+        _values.GetValueOrDefault(ConsumerGroupKeyFormat.Deletion(ConsumerGroupKeyFormat.Hash(name.Topic, name.Group)))
+            is { } deletion ? (deletion.Appended ?? deletion.Received).ToUnixTimeMilliseconds() : null;
 }
 
 /// <summary>A consumer group for which rows wait.</summary>

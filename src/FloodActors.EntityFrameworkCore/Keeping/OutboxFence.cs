@@ -35,11 +35,11 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
         { IsAvailable: true } => $"No instance holds the lease of {name}.",
         { IsInThisFlood: true, Holder: { } holder } =>
             $"This flood works for the database of {name}. The instance {OutboxLease.NameOf(holder)} holds the lease.",
-        var other => $"The instance {OutboxLease.NameOf(other.Holder!)} works for the database of {name}. This "
-            + "instance has no link to it, and only writes rows.",
+        var other => $"The instance {OutboxLease.NameOf(other.Holder!)} holds the lease of {name}. This instance "
+            + "has no link to it, and only writes rows.",
     };
 
-    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, GroupNameDto? group)
+    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
         // The first messages after a start should not have to be offered again.
         if (!lease.Known.IsCompleted)
@@ -50,7 +50,7 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
         if (view.IsInThisFlood && view.Holder!.Term == mark.Term) return FenceVerdict.Deliver;
         try
         {
-            if (!await IsFinishedAsync(mark, group).ConfigureAwait(false))
+            if (!await IsFinishedAsync(mark, delivery).ConfigureAwait(false))
                 return IsExcluded ? FenceVerdict.Withhold : FenceVerdict.Deliver;
         }
         // The provider, the application's interceptors and its context may throw any exception.
@@ -69,16 +69,15 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
         (await database.UseAsync(table => RecurringProgressSaver.ReadAsync(table, job, cancellation))
             .ConfigureAwait(false)).Value;
 
-    private async ValueTask<bool> IsFinishedAsync(KeptRowMark mark, GroupNameDto? group)
+    private async ValueTask<bool> IsFinishedAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
         var (id, known, now) = (mark.Row.Id, _existing, Environment.TickCount64);
         // Only the presence of a row is cached, because a missing one may have been committed since.
         if (now - known.ReadAt < CacheMs && known.Ids.Contains(id)) return false;
         var isFinished = await database.UseAsync(async table =>
         {
-            // A group that was added later reads the log's history, for which no row has waited.
-            if (group is not null && !(await RememberedGroups.ReadAsync(table, CancellationToken.None)
-                .ConfigureAwait(false)).Exists(one => one.Name == group && one.SinceUnixMs <= mark.Term)) return false;
+            if (delivery is { } pending && !await HasWaitedAsync(table, mark, pending).ConfigureAwait(false))
+                return false;
             var ids = await table.ReadAsync(
                 rows => rows.Select(row => row.Id).Where(one => one >= id).OrderBy(one => one).Take(IdsPerQuery)
                     .ToHashSetAsync(),
@@ -89,6 +88,17 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
         }).WaitAsync(QueryTimeout).ConfigureAwait(false);
         _isFailing = false;
         return isFinished;
+    }
+
+    /// <summary>
+    /// Returns whether a row has waited for a group. A group that was added later reads the log's history, and must get
+    /// those messages although their rows are gone.
+    /// </summary>
+    private static async Task<bool> HasWaitedAsync(OutboxTable table, KeptRowMark mark, PendingDelivery delivery)
+    {
+        var keptAt = Math.Max(mark.Term, delivery.PublishedAt?.ToUnixTimeMilliseconds() ?? 0);
+        return (await RememberedGroups.ReadAsync(table, CancellationToken.None).ConfigureAwait(false))
+            .Exists(group => group.Name == delivery.Group && group.SinceUnixMs <= keptAt);
     }
 
     private sealed record ExistingRows(HashSet<long> Ids, long ReadAt);

@@ -6,7 +6,7 @@ namespace FloodActors.EntityFrameworkCore;
 /// <summary>A consumer group that the database knows.</summary>
 /// <param name="Group">The group's name.</param>
 /// <param name="Topic">The group's topic.</param>
-/// <param name="SinceUnixMs">When the group was added. Every later <see cref="LeaseHolder.Term"/> awaits it.</param>
+/// <param name="SinceUnixMs">When the group was added. Each row that is deleted later has waited for it.</param>
 internal sealed record RememberedGroup(
     [property: JsonPropertyName("group")] string Group, [property: JsonPropertyName("topic")] string Topic,
     [property: JsonPropertyName("since")] long SinceUnixMs)

@@ -42,7 +42,8 @@ internal sealed class ScheduleRowSequencer(Flood flood, long outbox)
             {
                 if (!await FollowsAsync(table, row, latest, cancellation).ConfigureAwait(false)) continue;
                 change = Reissue(change, above: latest.Version);
-                if (!await table.TryRewriteAsync(row, row.Kind, change.Header, change.EncodeAuthorAndBody(), cancellation)
+                var body = change.EncodeAuthorAndBody();
+                if (!await table.TryRewriteAsync(row, row.Kind, change.Header, body, cancellation)
                     .ConfigureAwait(false)) return index;
             }
             inBatch[change.Key] = new ScheduleVersion(change.Version, change.Author.Incarnation, IdOf(row));

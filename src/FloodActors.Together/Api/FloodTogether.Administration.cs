@@ -63,7 +63,8 @@ public static partial class FloodTogether
 
     /// <summary>
     /// Deletes a consumer group that has no running member. Every node discards the group's dead letters, stops keeping
-    /// messages for the group, and stops listing it. The call works on any node of the flood.
+    /// messages for the group, and stops listing it. The call works on any node of the flood, unless another
+    /// flood holds the lease of that node's outbox.
     /// </summary>
     /// <remarks>
     /// A member that joins later creates the group again, and skips the messages that the group had finished. To handle

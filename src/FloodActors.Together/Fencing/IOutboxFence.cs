@@ -14,6 +14,9 @@ internal enum FenceVerdict
     Skip,
 }
 
+/// <summary>Names the group that is about to handle a message, and when that message was published.</summary>
+internal readonly record struct PendingDelivery(GroupNameDto Group, DateTimeOffset? PublishedAt);
+
 /// <summary>
 /// Keeps a node from working for a database while another flood holds that database's lease. An outbox that keeps its
 /// rows implements the interface. See docs/internals/kept-rows.md.
@@ -34,8 +37,8 @@ internal interface IOutboxFence
 
     /// <summary>Judges a message. The call does not throw, and delivers the messages of other outboxes.</summary>
     /// <param name="mark">The message's row.</param>
-    /// <param name="group">The group that is about to handle the message; null for the scheduler.</param>
-    ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, GroupNameDto? group);
+    /// <param name="delivery">Null if the scheduler is about to publish the message.</param>
+    ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, PendingDelivery? delivery);
 
     /// <summary>Returns a recurring job's schedule as of its last finished run; null if none is saved.</summary>
     Task<JobScheduleDto?> ReadScheduleAsync(string job, CancellationToken cancellation);

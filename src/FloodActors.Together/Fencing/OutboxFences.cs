@@ -1,5 +1,4 @@
 using System.Collections.Immutable;
-using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Fencing;
 
@@ -13,8 +12,8 @@ internal sealed class OutboxFences
     /// <summary>The fence of the first outbox, whose lease also decides which flood runs recurring jobs.</summary>
     public IOutboxFence? OfRecurringJobs => _all.FirstOrDefault();
 
-    /// <summary>Names the instance to ask instead of this one, after a space; empty if this flood may work.</summary>
-    public string StandbyHint => OfRecurringJobs is { IsStandby: true } fence ? $" {fence.Description}" : "";
+    /// <summary>Names the instance to ask instead of this one, after a space; empty if this flood has any lease.</summary>
+    public string StandbyHint => !IsEmpty && _all.All(fence => fence.IsStandby) ? $" {_all[0].Description}" : "";
 
     public static OutboxFences Of(Flood flood) => flood.StateOf<OutboxFences>();
 
@@ -31,12 +30,12 @@ internal sealed class OutboxFences
     }
 
     /// <summary>Asks each fence. A message without a kept row is always delivered.</summary>
-    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark? mark, GroupNameDto? group)
+    public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark? mark, PendingDelivery? delivery)
     {
         if (mark is null) return FenceVerdict.Deliver;
         foreach (var fence in _all)
         {
-            var verdict = await fence.CheckAsync(mark.Value, group).ConfigureAwait(false);
+            var verdict = await fence.CheckAsync(mark.Value, delivery).ConfigureAwait(false);
             if (verdict != FenceVerdict.Deliver) return verdict;
         }
         return FenceVerdict.Deliver;

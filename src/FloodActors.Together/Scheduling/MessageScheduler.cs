@@ -106,7 +106,7 @@ internal sealed class MessageScheduler : IMessageScheduler
         var verdicts = new Dictionary<ScheduledMessage, FenceVerdict>();
         // A fence reads ranges of rows, so it needs fewer queries in their order.
         foreach (var message in batch.OrderBy(one => one.KeptRow?.Row.Id))
-            verdicts[message] = await fences.CheckAsync(message.KeptRow, group: null).ConfigureAwait(false);
+            verdicts[message] = await fences.CheckAsync(message.KeptRow, delivery: null).ConfigureAwait(false);
         var judged = batch.ToLookup(message => verdicts[message]);
         _flood.Tell((node, at) => node.HoldBackScheduled(judged[FenceVerdict.Withhold], judged[FenceVerdict.Skip], at));
         return [.. judged[FenceVerdict.Deliver].Where(message => !message.IsSuperseded)];

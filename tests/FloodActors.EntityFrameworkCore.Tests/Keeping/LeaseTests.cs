@@ -100,6 +100,27 @@ public class LeaseTests : KeptRowTest
     }
 
     [Fact]
+    public async Task Removed_group_can_be_deleted_at_once_and_is_awaited_again_when_a_rollback_returns_it()
+    {
+        var first = await StartAsync(configure: AddAudit);
+        await WaitUntilWorkingAsync(first);
+        await first.DisposeAsync();
+        var second = await StartAsync();
+        await Eventually.HoldsAsync(() => second.Flood.DeleteGroupAsync(Topic, "audit"), "the group is deleted");
+        await PublishAsync(second, "without the group");
+        await WaitForKeptAsync(0);
+
+        var rolledBack = await StartAsync(configure: AddAudit);
+        await WaitUntilExcludedAsync(rolledBack);
+        await PublishAsync(rolledBack, "with the group");
+        await WaitForCallsAsync(second, "with the group");
+        await SweepAsync(second, kept: 1);
+        await second.DisposeAsync();
+        await WaitForKeptAsync(0);
+        Assert.Equal(["with the group"], rolledBack.Notes);
+    }
+
+    [Fact]
     public async Task Rows_that_a_relay_without_the_option_has_deleted_still_run_when_the_option_returns()
     {
         string[] sameStore = [$"Store:Path={Folder}/lasting.db"];

@@ -85,7 +85,7 @@ internal sealed class FaultInjector(
         await LastAsync(0, 3000);
         log("Fault: the other replicas are frozen");
         foreach (var replica in linked) await replica.SetFrozenAsync(true);
-        await LastAsync(20_000, 24_000);
+        await LastAsync(2 * ReplicaProgram.Lease.DurationMs, 3 * ReplicaProgram.Lease.DurationMs);
         foreach (var replica in linked) await replica.SetFrozenAsync(false);
         await LastAsync(3000, 6000);
         log("Fault: the unlinked replicas are killed, and lose their disks");

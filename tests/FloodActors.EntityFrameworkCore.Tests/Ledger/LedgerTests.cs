@@ -45,7 +45,8 @@ public sealed class LedgerTests(ITestOutputHelper output) : InFolder
         Log($"FLOOD_LEDGER_SEED={seed}");
         var (random, lateReminder) = (new Random(seed), length + TimeSpan.FromHours(1));
         await using var deployment = await LedgerDeployment.CreateAsync(Folder, random, Log, keepsRows);
-        var generator = new TransferGenerator(deployment.Payments, lateReminder);
+        // The run with kept rows lasts about twice as long, and has the same number of transfers.
+        var generator = new TransferGenerator(deployment.Payments, lateReminder, clients: keepsRows ? 2 : 4);
         await RunFaultsAsync(deployment, generator, chooseFaults, random, length);
 
         // The late reminders become due only when every cancellation has arrived, however slow the machine is.

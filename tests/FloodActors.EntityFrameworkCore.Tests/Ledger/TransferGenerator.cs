@@ -5,10 +5,9 @@ namespace FloodActors.EntityFrameworkCore.Tests.Ledger;
 /// <summary>Concurrent clients that send transfers, and cancel some of their reminders on the other replica.</summary>
 /// <param name="payments">The two replicas that accept requests.</param>
 /// <param name="lateReminder">The delay of a reminder that is not due before the faults have ended.</param>
-internal sealed class TransferGenerator(IReadOnlyList<Replica> payments, TimeSpan lateReminder)
+/// <param name="clients">The number of clients.</param>
+internal sealed class TransferGenerator(IReadOnlyList<Replica> payments, TimeSpan lateReminder, int clients)
 {
-    private const int Clients = 4;
-
     private int _lastId;
 
     public int LastId => Volatile.Read(ref _lastId);
@@ -16,7 +15,7 @@ internal sealed class TransferGenerator(IReadOnlyList<Replica> payments, TimeSpa
     public TimeSpan LateReminder => lateReminder;
 
     public Task RunAsync(Random random, CancellationToken finish) =>
-        Task.WhenAll([.. Enumerable.Range(0, Clients).Select(_ => RunClientAsync(new Random(random.Next()), finish))]);
+        Task.WhenAll([.. Enumerable.Range(0, clients).Select(_ => RunClientAsync(new Random(random.Next()), finish))]);
 
     private async Task RunClientAsync(Random random, CancellationToken finish)
     {

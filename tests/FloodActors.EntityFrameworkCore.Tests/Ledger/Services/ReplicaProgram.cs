@@ -7,13 +7,17 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.EntityFrameworkCore.Tests.Ledger.Services;
 
 /// <summary>
-/// One replica of a service, with default settings. It runs the lines of its input concurrently. Each is a number and
-/// a <see cref="Command"/>, and gets a reply with that number. A command that fails ends the process.
+/// One replica of a service, with default settings except for <see cref="Lease"/>. It runs the lines of its input
+/// concurrently. Each is a number and a <see cref="Command"/>, and gets a reply with that number. A command that fails
+/// ends the process.
 /// </summary>
 internal static class ReplicaProgram
 {
     /// <summary>The first argument, which makes the test assembly run this program.</summary>
     public const string Name = "ledger";
+
+    /// <summary>A short lease moves in more of the faults, and shortens the wait after each.</summary>
+    public static LeaseTiming Lease { get; } = new(PollMs: 1_000, ValidityMs: 3_500, DurationMs: 5_000);
 
     public static async Task RunAsync(string[] args)
     {
@@ -22,7 +26,7 @@ internal static class ReplicaProgram
         builder.Logging.AddSimpleConsole(console => console.SingleLine = true)
             .AddFilter(DbLoggerCategory.Name, LogLevel.None);
         builder.Services.AddFloodNode(settings.GetSection("Flood"))
-            .AddSingleton<HandlerGate>().AddScoped<HandlerGate.Call>();
+            .AddSingleton<HandlerGate>().AddScoped<HandlerGate.Call>().AddSingleton(new KeptRowLimits(Lease));
         var outbox = settings.GetSection("Outbox").Get<FloodOutboxOptions>() ?? new();
         if (settings["Service"] == PaymentsService.Name)
             PaymentsService.Register(builder.Services, settings["Database"]!, outbox);

@@ -119,7 +119,8 @@ internal sealed class HandlerCallExecutor(
     {
         if (message is null || _fences.IsEmpty) return null;
         var verdict = _isRecurringJob && _fences.OfRecurringJobs!.IsExcluded ? FenceVerdict.Withhold
-            : _fences.CheckAsync(MessageHeader.KeptRowOf(message.Header), _group).AsTask().GetAwaiter().GetResult();
+            : _fences.CheckAsync(MessageHeader.KeptRowOf(message.Header), new(_group, message.Appended))
+                .AsTask().GetAwaiter().GetResult();
         return verdict == FenceVerdict.Deliver ? null
             : new(verdict == FenceVerdict.Withhold ? HandlerCallOutcome.Withheld : HandlerCallOutcome.Obsolete);
     }
