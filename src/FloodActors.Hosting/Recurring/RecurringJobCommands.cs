@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using FloodActors.Together.Fencing;
 using FloodActors.Together.Groups;
 using FloodActors.Together.Recurring;
 
@@ -41,7 +40,8 @@ internal static class RecurringJobCommands
     public static async Task<RecurringJobStatus> OverrideAsync(
         Flood flood, RecurringJobStatus job, JobDefinitionDto? schedule, CancellationToken cancellation)
     {
-        OutboxFences.Of(flood).ThrowIfStandby("An override");
+        if (job.Fence is { IsStandby: true } fence)
+            throw new InvalidOperationException($"An override would have no effect here. {fence.Description}");
         var name = job.Group.Name;
         // Repeating a call is no change, and so must not omit an occurrence that is due.
         if ((job.Override?.Schedule == schedule ? job.Override : new(job.Now, schedule)) is not { } change) return job;
