@@ -33,7 +33,8 @@ public sealed class TrimmingAnnotationTests
     [Fact]
     public void Trimmed_service_calls_every_registration()
     {
-        var program = File.ReadAllText(Repository.Beside("Trimmed/Program.cs"));
+        var program = File.ReadAllText(Repository.Beside("Trimmed/Program.cs"))
+            + File.ReadAllText(Repository.Beside("Trimmed/Types.cs"));
         var registrations = Methods.Where(method =>
                 method is { IsPublic: true, DeclaringType.IsPublic: true }
                 && method.IsDefined(typeof(ExtensionAttribute))

@@ -63,7 +63,7 @@ internal sealed class HandlerFilter : IFloodHandlerFilter
 internal sealed class Shop(DbContextOptions<Shop> options) : DbContext(options)
 {
     protected override void OnModelCreating(ModelBuilder modelBuilder) =>
-        modelBuilder.AddFloodOutbox().AddFloodInbox();
+        modelBuilder.AddFloodOutbox().AddFloodOutboxState().AddFloodInbox();
 }
 
 internal sealed class Chat : Hub;
