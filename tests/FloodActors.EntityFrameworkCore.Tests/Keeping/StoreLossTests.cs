@@ -40,7 +40,7 @@ public class StoreLossTests : KeptRowTest
         var first = await StartAsync(_ => throw new RetryAfterException(TimeSpan.FromDays(1)), maxRowsPerTopic: 20);
         await PublishAsync(first, values[..100]);
         await WaitForKeptAsync(100);
-        await Eventually.Holds(() => first.ReadGauges().GetValueOrDefault("flood.outbox.kept") == 20, "20 are watched");
+        await WaitForGaugeAsync(first, "kept", 20);
         await first.DisposeAsync();
 
         var writer = Build(keepsRows: true);
@@ -179,6 +179,7 @@ public class StoreLossTests : KeptRowTest
         await PublishAsync(shop, "postponed");
         await RemindAsync(shop, "later", NextMonth);
         await SweepAsync(shop, kept: 2);
+        await WaitForGaugeAsync(shop, "kept", 2);
         await using (var db = Open())
             await db.Outbox.ExecuteUpdateAsync(set => set.SetProperty(row => row.CreatedAtUnixMs, 0));
         await shop.WhenIdleAsync();
@@ -233,8 +234,8 @@ public class StoreLossTests : KeptRowTest
             settings: ["Isolated=true", $"NodeName={UniqueName("n")}"], configure: Using(clock));
         await WaitForCallsAsync(second, "only ours");
         await SweepAsync(second, kept: 1);
-        Assert.Equal(1, second.ReadGauges()["flood.outbox.awaited work audit"]);
-        Assert.Equal(0, second.ReadGauges()["flood.outbox.awaited work workers"]);
+        await WaitForGaugeAsync(second, "awaited work audit", 1);
+        await WaitForGaugeAsync(second, "awaited work workers", 0);
         await second.WaitForHealthAsync(HealthStatus.Healthy);
         clock.Set(clock.GetUtcNow() + (3 * KeptRowReporter.StallThreshold));
         await second.WaitForHealthAsync(HealthStatus.Degraded, "keeps 1 row for the group 'audit' of the topic 'work'");
@@ -286,6 +287,10 @@ public class StoreLossTests : KeptRowTest
         await WaitForKeptAsync(0);
         Assert.Equal(["dead"], WorkerOf(second).Calls);
     }
+
+    /// <summary>A sweep reports its counts after it has deleted its rows.</summary>
+    private static Task WaitForGaugeAsync(Instance instance, string name, int value) => Eventually.Holds(
+        () => instance.ReadGauges().GetValueOrDefault($"flood.outbox.{name}", -1) == value, $"{name} is {value}");
 
     private static Action<IServiceCollection> Using(WallClock clock) =>
         services => services.AddSingleton<TimeProvider>(clock);
