@@ -83,10 +83,9 @@ internal sealed class ScheduledMessage
     /// <summary>True once the message has been replaced or removed. Any thread may read it.</summary>
     public bool IsSuperseded { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
-    private int HeaderOffset => IdOffset + Record.Encoded.Span[IdLengthOffset];
+    private int HeaderOffset => HeaderOffsetIn(Record.Encoded.Span);
 
-    private int BodyOffset =>
-        HeaderOffset + BinaryPrimitives.ReadUInt16BigEndian(Record.Encoded.Span[HeaderLengthOffset..]);
+    private int BodyOffset => BodyOffsetIn(Record.Encoded.Span);
 
     public static byte[] Encode(ReadOnlySpan<byte> id, DateTimeOffset dueAt, in AppendRequest message)
     {
@@ -104,11 +103,15 @@ internal sealed class ScheduledMessage
     public static (PayloadKind Kind, byte[] Header, byte[] Body)? TryDecode(ReadOnlySpan<byte> bytes)
     {
         if (bytes is not ([Format, ..] and { Length: >= IdOffset })) return null;
-        var header = IdOffset + bytes[IdLengthOffset];
-        var body = header + BinaryPrimitives.ReadUInt16BigEndian(bytes[HeaderLengthOffset..]);
+        var (header, body) = (HeaderOffsetIn(bytes), BodyOffsetIn(bytes));
         return body > bytes.Length ? null
             : ((PayloadKind)bytes[KindOffset], bytes[header..body].ToArray(), bytes[body..].ToArray());
     }
+
+    private static int HeaderOffsetIn(ReadOnlySpan<byte> bytes) => IdOffset + bytes[IdLengthOffset];
+
+    private static int BodyOffsetIn(ReadOnlySpan<byte> bytes) =>
+        HeaderOffsetIn(bytes) + BinaryPrimitives.ReadUInt16BigEndian(bytes[HeaderLengthOffset..]);
 
     /// <summary>Returns null if the value is malformed or has a later format.</summary>
     public static ScheduledMessage? TryRead(FloodMessage record)

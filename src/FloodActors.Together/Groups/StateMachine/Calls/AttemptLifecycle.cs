@@ -255,13 +255,8 @@ internal sealed class AttemptLifecycle(
     /// </summary>
     private long OnWithheld(MessageHandlerInvocation call)
     {
-        if (call.IsRecorded && attempts.Find(call.Item.Id) is { } history)
-        {
-            history.Count = call.Attempt - 1;
-            history.State = call.RunsAlone ? AttemptState.Started : AttemptState.Ended;
-            attempts.Publish(call.Item.Id, history);
-            if (!call.RunsAlone) attempts.ReturnRecordedStart(call.Item);
-        }
+        if (TryUndoStart(call, call.RunsAlone ? AttemptState.Started : AttemptState.Ended) && !call.RunsAlone)
+            attempts.ReturnRecordedStart(call.Item);
         return context.Now + WithheldRetryMs;
     }
 
@@ -290,16 +285,21 @@ internal sealed class AttemptLifecycle(
     /// <summary>The call was cancelled, or never reached the handler. It does not count as an attempt.</summary>
     private long? OnInconclusive(MessageHandlerInvocation call, HandlerCallResult result)
     {
-        if (call.IsRecorded && attempts.Find(call.Item.Id) is { } history)
-        {
-            (history.Count, history.State) = (call.Attempt - 1, AttemptState.Ended);
-            attempts.Publish(call.Item.Id, history);
-        }
+        TryUndoStart(call, AttemptState.Ended);
         if (result.Outcome != HandlerCallOutcome.StoreFailed) return null;
         context.Report(
             GroupDiagnosticEventKind.AttemptFailed, $"Message {call.Item.Id} cannot be read from the store; retrying",
             result.Error);
         return context.Now + StoreRetryMs;
+    }
+
+    /// <summary>Takes back the attempt that a call has recorded. Returns false if it has recorded none.</summary>
+    private bool TryUndoStart(MessageHandlerInvocation call, AttemptState state)
+    {
+        if (!call.IsRecorded || attempts.Find(call.Item.Id) is not { } history) return false;
+        (history.Count, history.State) = (call.Attempt - 1, state);
+        attempts.Publish(call.Item.Id, history);
+        return true;
     }
 
     private bool MustDeadLetter(AttemptHistory history, HandlerCallResult result, bool hasSucceededSince)
