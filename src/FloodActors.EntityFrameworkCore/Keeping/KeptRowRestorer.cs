@@ -56,7 +56,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             {
                 var (decoded, isKept) = (KeptRow.Of(flood, row), row.KeptBy == FloodOutboxMessage.UntilFinished);
                 var isReplaced = decoded.Change is { } change && !laterKeys.Add(change.Key);
-                if (isKept || isRelayWaiting) (isReplaced ? replaced : isKept ? kept : null)?.Add(decoded);
+                if (isReplaced && (isKept || isRelayWaiting)) replaced.Add(decoded);
+                else if (isKept) kept.Add(decoded);
             }
             // An overdue message would be published before the relay reaches the row that cancels or replaces it.
             var obsolete = await flood.Invoke(node => replaced
@@ -83,15 +84,10 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     /// <param name="cancellation">Cancels the pass. The next takeover repeats it.</param>
     public async Task RescheduleAsync(Func<FloodOutboxMessage, byte[]> headerOf, CancellationToken cancellation)
     {
-        for (var (afterId, hasMore) = (long.MinValue, true); hasMore && _notDue.Count > 0;)
+        if (_notDue.Count == 0) return;
+        await foreach (var rows in _reader.ReadKeptAsync(table, topic: null, _notDue.Min(), cancellation)
+            .ConfigureAwait(false))
         {
-            var start = afterId;
-            (var rows, hasMore) = await _reader.ReadAsync(
-                table,
-                all => all.Where(row => row.KeptBy == FloodOutboxMessage.UntilFinished && row.Id > start)
-                    .OrderBy(row => row.Id),
-                cancellation).ConfigureAwait(false);
-            afterId = rows.LastOrDefault()?.Id ?? afterId;
             rows.RemoveAll(row => !_notDue.Remove(row.Id) || !ReservedTopics.IsScheduled(row.Header));
             var latest = await flood.Invoke(node => rows.ToDictionary(
                 row => row, row => node.State.Keys.FindLatest(ScheduleChange.TryDecode(row.Header, row.Body)!)))
@@ -106,6 +102,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             // The relay decides between two versions of a message, and reports a rejection.
             var applied = unknown.Zip(results).Where(pair => pair.Second is Appended).Select(pair => pair.First);
             await ResetAsync([.. rows.Except(replaced).Except(applied)], cancellation).ConfigureAwait(false);
+            if (_notDue.Count == 0) break;
         }
     }
 

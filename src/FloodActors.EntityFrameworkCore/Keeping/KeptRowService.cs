@@ -8,7 +8,8 @@ namespace FloodActors.EntityFrameworkCore;
 /// <summary>The limits of an outbox that keeps its rows. Only tests register other values.</summary>
 /// <param name="Lease">The periods of the lease.</param>
 /// <param name="MaxRowsPerTopic">See <see cref="KeptRowTracker"/>.</param>
-internal sealed record KeptRowLimits(LeaseTiming Lease, int MaxRowsPerTopic = 50_000);
+/// <param name="MaxUnsweptRows">The relay pauses while this many published rows await their first sweep.</param>
+internal sealed record KeptRowLimits(LeaseTiming Lease, int MaxRowsPerTopic = 50_000, int MaxUnsweptRows = 100_000);
 
 /// <summary>
 /// Adds the lease and the kept rows to an outbox on one instance. In each term of the lease, it restores the rows that
@@ -50,9 +51,16 @@ internal sealed class KeptRowService
     public bool IsTakingOver =>
         !Lease.Known.IsCompleted || (!Fence.IsExcluded && (_isRestoring || !Fence.IsWorking));
 
-    /// <summary>Adds the handler classes' groups to the database, because the lease's holder may lack them.</summary>
-    public Task RememberGroupsAsync(OutboxTable table, CancellationToken cancellation) => RememberedGroups.ChangeAsync(
-        table, _registered.FindAll(one => one.Topic != RecurringJobStore.TopicOf(one.Group)), [], cancellation);
+    /// <summary>
+    /// Prepares this instance to watch and hold the lease. It adds the handler classes' groups to the database, because
+    /// the lease's holder may lack them.
+    /// </summary>
+    public Task JoinAsync(long outbox, CancellationToken cancellation)
+    {
+        Lease.Outbox = outbox;
+        var groups = _registered.FindAll(one => one.Topic != RecurringJobStore.TopicOf(one.Group));
+        return _database.UseAsync(table => RememberedGroups.ChangeAsync(table, groups, [], cancellation));
+    }
 
     /// <summary>
     /// Waits for the handler classes' running calls at a stop. An instance without a successor in its flood keeps the
@@ -64,14 +72,13 @@ internal sealed class KeptRowService
         select member.Lifetime).WaitAsync(deadline).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
 
     /// <summary>Relays whenever this instance holds the lease. Ends only with an exception.</summary>
-    public async Task RunAsync(
-        long outbox, Func<RowKeeper, CancellationToken, Task> relay, CancellationToken cancellation)
+    public async Task RunAsync(Func<RowKeeper, CancellationToken, Task> relay, CancellationToken cancellation)
     {
         try
         {
             while (true)
             {
-                (Lease.Outbox, _isRestoring) = (outbox, true);
+                _isRestoring = true;
                 await Lease.HoldAsync((holder, term) => RunTermAsync(holder, relay, term), cancellation)
                     .ConfigureAwait(false);
             }
@@ -88,7 +95,7 @@ internal sealed class KeptRowService
         using var unsampled = OutboxTable.StartUnsampledActivity();
         var table = await _database.OpenAsync().ConfigureAwait(false);
         await using var closing = table.ConfigureAwait(false);
-        var keeper = new RowKeeper(_flood, Lease, holder, new(_flood, _registered), _limits.MaxRowsPerTopic);
+        var keeper = new RowKeeper(_flood, Lease, holder, new(_flood, _registered), _limits);
         var restorer = new KeptRowRestorer(_flood, table, Lease.Outbox);
         await MarkerRow.EnsureAsync(_flood, table, cancellation).ConfigureAwait(false);
         var hasNewest = await restorer.HasNewestAsync(cancellation).ConfigureAwait(false);

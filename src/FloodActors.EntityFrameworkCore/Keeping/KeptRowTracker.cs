@@ -3,11 +3,11 @@ using FloodActors.Keys;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Holds the kept rows that are being watched, without their payloads. A scheduled row only refers to the schedule's
-/// entry. Of each topic's published rows, the oldest are watched, and the others are read when there is room.
+/// Holds the kept rows that the sweeps watch, without their payloads. A scheduled row only refers to the schedule's
+/// entry. The tracker holds the oldest published rows of each topic, and reads later rows when those are finished.
 /// </summary>
 /// <param name="flood">The flood.</param>
-/// <param name="groups">Is told the rows' topics.</param>
+/// <param name="groups">The tracker adds each row's topic to these groups.</param>
 /// <param name="maxPerTopic">The limit on the published rows of one topic.</param>
 internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxPerTopic)
 {
@@ -25,16 +25,10 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
     /// <summary>Reads the kept rows of all topics, or of one topic until its window is full.</summary>
     public async Task LoadAsync(OutboxTable table, string? topic, long fromId, CancellationToken cancellation)
     {
-        for (var hasMore = true; hasMore && (topic is null || _windows[topic].UnwatchedFrom is null);)
+        await foreach (var rows in _reader.ReadKeptAsync(table, topic, fromId, cancellation).ConfigureAwait(false))
         {
-            var from = fromId;
-            (var rows, hasMore) = await _reader.ReadAsync(
-                table,
-                all => all.Where(row => row.KeptBy == FloodOutboxMessage.UntilFinished && row.Id >= from
-                    && (topic == null || row.Topic == topic)).OrderBy(row => row.Id),
-                cancellation).ConfigureAwait(false);
             await AddAsync(rows.ConvertAll(row => KeptRow.Of(flood, row)), isArriving: false).ConfigureAwait(false);
-            fromId = rows.LastOrDefault()?.Id + 1 ?? fromId;
+            if (topic is not null && _windows[topic].UnwatchedFrom is not null) break;
         }
     }
 
@@ -43,7 +37,7 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
     {
         foreach (var chunk in added.Chunk(RowBatchReader.MaxRows))
             await AddAsync(chunk, isArriving: false).ConfigureAwait(false);
-        // This follows the new rows, so that a cancellation is not finished before the row that it cancels.
+        // The schedule is checked after the new rows, so that a cancellation never finishes before the cancelled row.
         foreach (var chunk in _scheduled.Where(one => one.Key.IsSuperseded).ToList().Chunk(RowBatchReader.MaxRows))
         {
             await AddAsync([.. chunk.Select(one => RowOf(one.Key.Record, one.Value))], isArriving: true)

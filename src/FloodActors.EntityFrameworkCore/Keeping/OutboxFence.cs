@@ -19,7 +19,8 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
 
     private static readonly TimeSpan QueryTimeout = TimeSpan.FromSeconds(2);
 
-    private volatile ExistingRows _existing = new([], ReadAt: 0);
+    private volatile Cached<HashSet<long>> _existing = new([], ReadAt: 0);
+    private volatile Cached<List<RememberedGroup>> _groups = new([], ReadAt: 0);
     private long _warnedInTerm = -1;
     private bool _isFailing;
 
@@ -71,13 +72,18 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
 
     private async ValueTask<bool> IsFinishedAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
-        var (id, known, now) = (mark.Row.Id, _existing, Environment.TickCount64);
-        // Only the presence of a row is cached, because a missing one may have been committed since.
-        if (now - known.ReadAt < CacheMs && known.Ids.Contains(id)) return false;
+        var (id, now) = (mark.Row.Id, Environment.TickCount64);
+        // A cache can only let a message pass. A skip needs a query, because a missing row may be committed by now.
+        if (_existing.FreshAt(now)?.Contains(id) == true) return false;
+        if (_groups.FreshAt(now) is { } groups && !HasWaited(groups, mark, delivery)) return false;
         var isFinished = await database.UseAsync(async table =>
         {
-            if (delivery is { } pending && !await HasWaitedAsync(table, mark, pending).ConfigureAwait(false))
-                return false;
+            if (delivery is not null)
+            {
+                var current = await RememberedGroups.ReadAsync(table, CancellationToken.None).ConfigureAwait(false);
+                _groups = new(current, now);
+                if (!HasWaited(current, mark, delivery)) return false;
+            }
             var ids = await table.ReadAsync(
                 rows => rows.Select(row => row.Id).Where(one => one >= id).OrderBy(one => one).Take(IdsPerQuery)
                     .ToHashSetAsync(),
@@ -91,15 +97,19 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
     }
 
     /// <summary>
-    /// Returns whether a row has waited for a group. A group that was added later reads the log's history, and must get
-    /// those messages although their rows are gone.
+    /// Returns whether a row has waited for the delivery's group, or for the scheduler if there is no delivery. A group
+    /// that was added later reads the log's history, and must get those messages although their rows are gone.
     /// </summary>
-    private static async Task<bool> HasWaitedAsync(OutboxTable table, KeptRowMark mark, PendingDelivery delivery)
+    private static bool HasWaited(List<RememberedGroup> groups, KeptRowMark mark, PendingDelivery? delivery)
     {
-        var keptAt = Math.Max(mark.Term, delivery.PublishedAt?.ToUnixTimeMilliseconds() ?? 0);
-        return (await RememberedGroups.ReadAsync(table, CancellationToken.None).ConfigureAwait(false))
-            .Exists(group => group.Name == delivery.Group && group.SinceUnixMs <= keptAt);
+        if (delivery is not { } pending) return true;
+        var keptAt = Math.Max(mark.Term, pending.PublishedAt?.ToUnixTimeMilliseconds() ?? 0);
+        return groups.Exists(group => group.Name == pending.Group && group.SinceUnixMs <= keptAt);
     }
 
-    private sealed record ExistingRows(HashSet<long> Ids, long ReadAt);
+    private sealed record Cached<T>(T Value, long ReadAt)
+        where T : class
+    {
+        public T? FreshAt(long now) => now - ReadAt < CacheMs ? Value : null;
+    }
 }

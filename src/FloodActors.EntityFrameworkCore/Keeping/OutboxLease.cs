@@ -29,9 +29,9 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
         _view is { } view && view.Holder == holder && view.IsFresh(Environment.TickCount64);
 
     /// <summary>Keeps the view current while the relay does not. Ends only with an exception.</summary>
-    public async Task WatchAsync(long outbox, CancellationToken cancellation)
+    public async Task WatchAsync(CancellationToken cancellation)
     {
-        for (Outbox = outbox; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
+        for (; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))
             if (!_isContending) await ReadAsync(cancellation).ConfigureAwait(false);
     }
 

@@ -21,15 +21,19 @@ internal sealed class RowKeeper
     private readonly KeptRowReporter _reporter;
     private readonly RecurringProgressSaver _recurring;
     private readonly ConcurrentQueue<KeptRow> _added = new();
+    private readonly int _maxUnswept;
 
-    public RowKeeper(Flood flood, OutboxLease lease, LeaseHolder holder, AwaitedGroups groups, int maxRowsPerTopic)
+    public RowKeeper(Flood flood, OutboxLease lease, LeaseHolder holder, AwaitedGroups groups, KeptRowLimits limits)
     {
-        (_flood, _lease, _holder, _groups) = (flood, lease, holder, groups);
-        _rows = new KeptRowTracker(flood, groups, maxRowsPerTopic);
+        (_flood, _lease, _holder, _groups, _maxUnswept) = (flood, lease, holder, groups, limits.MaxUnsweptRows);
+        _rows = new KeptRowTracker(flood, groups, limits.MaxRowsPerTopic);
         (_log, _reporter, _recurring) = (new(flood), new(flood), new(flood));
     }
 
-    public bool HoldsLease => _lease.IsHeld(_holder);
+    /// <summary>Whether the relay may publish another batch. Otherwise new rows wait in the table.</summary>
+    public bool AcceptsRows => HoldsLease && _added.Count < _maxUnswept;
+
+    private bool HoldsLease => _lease.IsHeld(_holder);
 
     /// <summary>Returns the header with which a row is published. A fence finds the row by it.</summary>
     public byte[] HeaderOf(FloodOutboxMessage row) => MessageHeader.WithKeptRow(

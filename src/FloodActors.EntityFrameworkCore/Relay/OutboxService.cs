@@ -150,6 +150,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
     private async Task ParticipateAsync(CancellationToken stopping, CancellationToken abandoning)
     {
         var identity = await QueryAsync(GetIdentityAsync).ConfigureAwait(false);
+        if (Keeping is not null)
+            await Keeping.JoinAsync(identity, stopping).WaitAsync(abandoning).ConfigureAwait(false);
         var self = await Flood.Invoke(node => node.State.Self).ConfigureAwait(false);
         var task = Waker.RelayName = $"outbox-{Name[..Math.Min(Name.Length, 64)]}-{identity:x16}";
         var relayFailure = new TaskCompletionSource<Exception>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -186,8 +188,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         {
             try
             {
-                if (Keeping is { } keeping)
-                    await keeping.Lease.WatchAsync(identity, participation.Token).ConfigureAwait(false);
+                if (Keeping is { } keeping) await keeping.Lease.WatchAsync(participation.Token).ConfigureAwait(false);
             }
             catch (Exception e) when (e is not OutOfMemoryException)
             {
@@ -199,7 +200,6 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         {
             var value = await table.GetIdentityAsync(stopping).ConfigureAwait(false);
             _usage.Connected = table.ConnectedAddress;
-            if (Keeping is { } keeping) await keeping.RememberGroupsAsync(table, stopping).ConfigureAwait(false);
             return value;
         }
 
@@ -229,7 +229,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             await using var listening = (await Waker.ListenAsync(Flood).ConfigureAwait(false)).ConfigureAwait(false);
             if (Keeping is { } keeping)
             {
-                await keeping.RunAsync(identity, (keeper, term) => RelayRowsAsync(identity, keeper, term), cancellation)
+                await keeping.RunAsync((keeper, term) => RelayRowsAsync(identity, keeper, term), cancellation)
                     .ConfigureAwait(false);
                 return;
             }
@@ -260,7 +260,7 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
         while (true)
         {
             using var unsampled = OutboxTable.StartUnsampledActivity();
-            var hasMore = keeper?.HoldsLease != false
+            var hasMore = keeper?.AcceptsRows != false
                 && await relay.RelayAsync(table, cancellation).ConfigureAwait(false);
             _monitor.OnSuccess();
             if (!hasMore) await Waker.WaitAsync(PollInterval, cancellation).ConfigureAwait(false);

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Microsoft.EntityFrameworkCore;
 
 namespace FloodActors.EntityFrameworkCore;
@@ -16,6 +17,23 @@ internal sealed class RowBatchReader
     public Task<(List<FloodOutboxMessage> Rows, bool HasMore)> ReadAsync(
         OutboxTable table, Func<IQueryable<FloodOutboxMessage>, IQueryable<FloodOutboxMessage>> select,
         CancellationToken cancellation) => table.ReadAsync(all => ReadAsync(select(all), cancellation), cancellation);
+
+    /// <summary>Reads the kept rows of one topic, or of all topics, in batches and in the order of their ids.</summary>
+    public async IAsyncEnumerable<List<FloodOutboxMessage>> ReadKeptAsync(
+        OutboxTable table, string? topic, long fromId, [EnumeratorCancellation] CancellationToken cancellation)
+    {
+        for (var hasMore = true; hasMore;)
+        {
+            var from = fromId;
+            (var rows, hasMore) = await ReadAsync(
+                table,
+                all => all.Where(row => row.KeptBy == FloodOutboxMessage.UntilFinished && row.Id >= from
+                    && (topic == null || row.Topic == topic)).OrderBy(row => row.Id),
+                cancellation).ConfigureAwait(false);
+            fromId = rows.LastOrDefault()?.Id + 1 ?? fromId;
+            yield return rows;
+        }
+    }
 
     private async Task<(List<FloodOutboxMessage> Rows, bool HasMore)> ReadAsync(
         IQueryable<FloodOutboxMessage> query, CancellationToken cancellation)

@@ -7,8 +7,8 @@ namespace FloodActors.EntityFrameworkCore.Tests.Keeping;
 public sealed record Export(string Text);
 
 /// <summary>
-/// Runs instances whose outboxes keep their rows. Each has a new store, and no link unless a test adds one. They
-/// consume the topic <c>work</c> and the job <see cref="Export"/>, with a short lease.
+/// Runs instances whose outboxes keep their rows. Each instance has a new store, and has no link unless a test adds
+/// one. Every instance consumes the topic <c>work</c> and the job <see cref="Export"/>.
 /// </summary>
 public abstract class KeptRowTest : OutboxTest
 {
@@ -18,7 +18,7 @@ public abstract class KeptRowTest : OutboxTest
 
     protected static DateTimeOffset NextMonth { get; } = DateTimeOffset.UtcNow.AddDays(30);
 
-    /// <summary>A lease that expires only in the tests that ask for it, so that a busy machine moves none.</summary>
+    /// <summary>The default lease, which is so long that it cannot expire on a busy machine.</summary>
     protected static LeaseTimingChoice Lasting => new(new(PollMs: 100, ValidityMs: 600_000, DurationMs: 900_000));
 
     protected static LeaseTimingChoice Expiring => new(Timing);
@@ -57,13 +57,14 @@ public abstract class KeptRowTest : OutboxTest
     /// <summary>Starts an instance. The worker is given its behaviour before the first message arrives.</summary>
     protected async Task<Instance> StartAsync(
         Func<MessageContext<string>, Task>? handle = null, LeaseTimingChoice? lease = null, string[]? settings = null,
-        Action<IServiceCollection>? configure = null, bool keepsRows = true, int maxRowsPerTopic = 50_000)
+        Action<IServiceCollection>? configure = null, bool keepsRows = true, int maxRowsPerTopic = 50_000,
+        int maxUnsweptRows = 100_000)
     {
         var instance = Build(
             settings,
             services =>
             {
-                services.AddSingleton(new KeptRowLimits((lease ?? Lasting).Timing, maxRowsPerTopic))
+                services.AddSingleton(new KeptRowLimits((lease ?? Lasting).Timing, maxRowsPerTopic, maxUnsweptRows))
                     .AddSingleton(new Worker { Handle = handle })
                     .AddFloodConsumer<Worker, string>(Topic, "workers", new() { OrderingKey = text => text[..1] })
                     .AddFloodJob<Export, Worker>("export");
@@ -79,7 +80,7 @@ public abstract class KeptRowTest : OutboxTest
             && rows.Count == count && rows.TrueForAll(row => row.KeptBy == FloodOutboxMessage.UntilFinished),
         $"{count} rows are kept");
 
-    /// <summary>Waits for a sweep that has seen everything so far, by sending a job through.</summary>
+    /// <summary>Enqueues a job and waits until its row is deleted. A sweep has then seen all earlier rows.</summary>
     protected async Task SweepAsync(Instance instance, int kept)
     {
         var text = $"sweep {Guid.NewGuid()}";
@@ -87,7 +88,7 @@ public abstract class KeptRowTest : OutboxTest
         await WaitForKeptAsync(kept);
     }
 
-    /// <summary>Wraps the internal type, so that it can appear in a protected signature.</summary>
+    /// <summary>Wraps <see cref="LeaseTiming"/>, which is internal and so cannot be a protected parameter.</summary>
     protected sealed class LeaseTimingChoice
     {
         internal LeaseTimingChoice(LeaseTiming timing) => Timing = timing;

@@ -1,6 +1,9 @@
 using System.Collections.Concurrent;
+using System.Data.Common;
 using FloodActors.Jobs;
 using FloodActors.Together;
+using FloodActors.Together.Fencing;
+using FloodActors.Together.Groups;
 using FloodActors.Together.Recurring;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -81,6 +84,29 @@ public class LeaseTests : KeptRowTest
         var second = await StartAsync(settings: sameStore, configure: AddAudit);
         await Eventually.Holds(() => second.Notes is ["history"], "the new group gets the message");
         Assert.Empty(WorkerOf(second).Calls);
+    }
+
+    [Fact]
+    public async Task New_group_does_not_query_the_database_for_each_message_of_the_history()
+    {
+        const int History = 1000;
+        string[] sameStore = [$"Store:Path={Folder}/lasting.db"];
+        var first = await StartAsync(settings: sameStore);
+        await PublishAsync(first, Numbers(History));
+        await WaitForKeptAsync(0);
+        await first.DisposeAsync();
+
+        var reads = 0;
+        var second = await StartAsync(settings: sameStore);
+        second.Faults.Before = command =>
+        {
+            if (command.Parameters is [DbParameter { Value: "groups" }]) Interlocked.Increment(ref reads);
+            return Task.CompletedTask;
+        };
+        var audit = second.Recorded<string>();
+        await using var member = await second.Flood.Topic<string>(Topic).ConsumeAsync("audit", audit.HandleAsync);
+        await Eventually.Holds(() => audit.Calls.Count == History, "the new group gets the history");
+        Assert.InRange(reads, 1, History / 2);
     }
 
     [Fact]
@@ -185,16 +211,52 @@ public class LeaseTests : KeptRowTest
         Assert.Equal([midnight.AddDays(1)], RunsOf(third));
     }
 
+    [Fact]
+    public async Task Replaced_holder_refuses_an_override_even_if_it_has_the_lease_of_a_second_outbox()
+    {
+        var clock = new WallClock(DateTimeOffset.UtcNow);
+        var first = await StartWithJobAsync(clock, Expiring);
+        await WaitUntilWorkingAsync(first);
+        var jobs = first.Services.GetRequiredService<IFloodRecurringJobs>();
+        await jobs.OverrideAsync("nightly", "0 3 * * *");
+        first.Faults.FailingText = "Flood";
+        await WaitUntilWorkingAsync(await StartWithJobAsync(clock, Expiring));
+        first.Faults.FailingText = null;
+        await WaitUntilExcludedAsync(first);
+        OutboxFences.Of(first.Flood).Add(new WorkingFence());
+
+        var refusal = await Assert.ThrowsAsync<InvalidOperationException>(() => jobs.TurnOffAsync("nightly"));
+        Assert.StartsWith("An override would have no effect here. The instance ", refusal.Message);
+    }
+
     private static void AddAudit(IServiceCollection services) =>
         services.AddFloodConsumer<Recorder<string>, string>(Topic, "audit");
 
     private static ConcurrentQueue<DateTimeOffset> RunsOf(Instance instance) =>
         instance.Services.GetRequiredService<Nightly>().Runs;
 
-    private Task<Instance> StartWithJobAsync(WallClock clock) => StartAsync(
-        settings: ["Isolated=true"],
+    private Task<Instance> StartWithJobAsync(WallClock clock, LeaseTimingChoice? lease = null) => StartAsync(
+        lease: lease, settings: ["Isolated=true"],
         configure: services => services.AddSingleton<TimeProvider>(clock).AddSingleton<Nightly>()
             .AddFloodRecurringJob<Nightly>("nightly", "@daily"));
+
+    /// <summary>Stands for an outbox whose lease this instance holds.</summary>
+    private sealed class WorkingFence : IOutboxFence
+    {
+        public bool IsWorking => true;
+
+        public bool IsExcluded => false;
+
+        public bool IsStandby => false;
+
+        public string Description => "This flood works for a second database.";
+
+        public ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, PendingDelivery? delivery) =>
+            new(FenceVerdict.Deliver);
+
+        public Task<JobScheduleDto?> ReadScheduleAsync(string job, CancellationToken cancellation) =>
+            Task.FromResult<JobScheduleDto?>(null);
+    }
 
     private sealed class Nightly : IFloodHandler<JobOccurrence>
     {

@@ -105,6 +105,29 @@ public class StoreLossTests : KeptRowTest
     }
 
     [Fact]
+    public async Task New_rows_wait_in_the_table_while_too_many_await_their_first_sweep()
+    {
+        var instance = await StartAsync(maxUnsweptRows: 2);
+        var (isDeleting, mayDelete) = (new TaskCompletionSource(), new TaskCompletionSource());
+        instance.Faults.Before = command =>
+        {
+            if (!command.CommandText.StartsWith("DELETE", StringComparison.Ordinal)) return Task.CompletedTask;
+            isDeleting.TrySetResult();
+            return mayDelete.Task.WaitAsync(Eventually.DefaultTimeout);
+        };
+        await PublishAsync(instance, "first");
+        await isDeleting.Task.WaitAsync(Eventually.DefaultTimeout);
+        await PublishAsync(instance, "second", "third");
+        await WaitForKeptAsync(3);
+
+        await PublishAsync(instance, "late");
+        await Task.Delay(500);
+        Assert.Equal(FloodOutboxMessage.NoRelay, (await RowsAsync())[^1].KeptBy);
+        mayDelete.SetResult();
+        await WaitForCallsAsync(instance, "late");
+    }
+
+    [Fact]
     public async Task Job_that_is_cancelled_by_its_id_loses_its_row()
     {
         var shop = await StartAsync();

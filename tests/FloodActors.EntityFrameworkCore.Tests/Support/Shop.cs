@@ -56,6 +56,25 @@ public sealed class DatabaseFaults : DbCommandInterceptor
 
     public int Count => _count;
 
+    /// <summary>Runs before each asynchronous statement, which it can count or delay.</summary>
+    public Func<DbCommand, Task> Before { get; set; } = _ => Task.CompletedTask;
+
+    public override async ValueTask<InterceptionResult<DbDataReader>> ReaderExecutingAsync(
+        DbCommand command, CommandEventData eventData, InterceptionResult<DbDataReader> result,
+        CancellationToken cancellationToken = default)
+    {
+        await Before(command);
+        return result;
+    }
+
+    public override async ValueTask<InterceptionResult<int>> NonQueryExecutingAsync(
+        DbCommand command, CommandEventData eventData, InterceptionResult<int> result,
+        CancellationToken cancellationToken = default)
+    {
+        await Before(command);
+        return result;
+    }
+
     public override DbCommand CommandInitialized(CommandEndEventData eventData, DbCommand result)
     {
         Assert.IsType<ShopDb>(eventData.Context);
