@@ -24,7 +24,8 @@ internal static partial class OutboxLog
         LogLevel.Warning,
         "Another flood uses the database of {Context}, such as a developer's copy of the service, or instances that "
             + "cannot reach this one. Each relay publishes messages of the other flood too. Give each flood its own "
-            + "database, or connect the instances")]
+            + "database, or link the instances with Flood:Seeds. If they cannot link, set KeepUntilFinished in "
+            + "AddFloodOutbox")]
     public static partial void Contested(this ILogger logger, string context);
 
     [LoggerMessage(

@@ -20,6 +20,7 @@ public sealed class SecondFloodTests : OutboxTest
         await copy.WaitForHealthAsync(HealthStatus.Degraded, "another flood");
         Assert.Equal(1, copy.ReadGauges()["flood.outbox.contested"]);
         Assert.Single(copy.Log.With(Warning));
+        Assert.Single(copy.Log.With("link the instances with Flood:Seeds. If they cannot link, set KeepUntilFinished"));
         await deployed.Flood.ResumeGroupAsync(deployed.Relay!.Name);
         await deployed.ExpectAsync(Numbers(2));
         await WaitUntilEmptyAsync();

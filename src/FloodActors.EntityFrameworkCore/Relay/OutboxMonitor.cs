@@ -52,7 +52,8 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
     {
         ({ } failure, _, _) => $"the outbox of {name} is failing: {failure}",
         _ when IsContested =>
-            $"the outbox of {name} has rows of another flood that uses the same database; give each flood its own",
+            $"the outbox of {name} has rows of another flood that uses the same database; give each flood its own, "
+            + "link the instances with Flood:Seeds, or set KeepUntilFinished",
         (_, { } failure, _) => $"the outbox of {name} cannot be measured: {failure}",
         (_, _, { } rows) when rows.Age >= StallThreshold && !isPaused =>
             $"the outbox of {name} has {(rows.IsPartial ? "at least " : "")}"
