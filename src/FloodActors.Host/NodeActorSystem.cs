@@ -9,6 +9,7 @@ using FloodActors.Discovery;
 using FloodActors.Host.Configuration;
 using FloodActors.Host.Output;
 using FloodActors.Hosting.Admin;
+using FloodActors.Remoting;
 using FloodActors.Sections;
 using FloodActors.Streams;
 
@@ -27,6 +28,8 @@ internal sealed class NodeActorSystem
     public LocalNodeDescription Profile { get; }
 
     public Flood Flood => Profile.Flood;
+
+    public DialResultRegistry Dials => DialResultRegistry.Of(_system);
 
     /// <summary>HOST:PORT, as other nodes dial it.</summary>
     public string Address => Profile.Address;

@@ -54,6 +54,12 @@ internal sealed record NodeOptions
     public string? Hocon { get; init; }
 
     /// <summary>
+    /// Whether the node only serves one command. Such a node may run in a service's container, so it ignores the
+    /// variables that set the service's own address, such as <c>Flood__Port</c>.
+    /// </summary>
+    public bool IsTransient { get; init; }
+
+    /// <summary>
     /// Builds the node's configuration. From highest to lowest precedence, the sources are the command line,
     /// environment variables, the configuration file and the program's defaults.
     /// </summary>
@@ -119,9 +125,10 @@ internal sealed record NodeOptions
     /// <summary>
     /// Applies environment variables such as <c>FLOOD__PEER_TIMEOUT</c>, following .NET configuration conventions.
     /// </summary>
-    private static Config WithVariables(Config config)
+    private Config WithVariables(Config config)
     {
         var environment = new ConfigurationBuilder().AddEnvironmentVariables().Build();
+        if (IsTransient) environment = WithoutServiceKeys(environment);
         var variables = environment.GetSection("flood");
         if (!variables.GetChildren().Any()) return config;
         var overrides = ConfigurationToHoconConverter.Under("flood", variables, root: environment);
@@ -129,6 +136,15 @@ internal sealed record NodeOptions
             StandardError.WriteLine(
                 $"flood: an empty environment variable erases {path} of the configuration file. Remove one of them.");
         return overrides.WithFallback(config);
+    }
+
+    /// <summary>Removes the keys that only <c>AddFloodNode</c> knows.</summary>
+    private static IConfigurationRoot WithoutServiceKeys(IConfigurationRoot environment)
+    {
+        var settings = environment.GetSection("flood").GetChildren()
+            .Where(child => !NodeConfigurationReader.Keys.Any(key => ConfigurationToHoconConverter.IsKey(child, key)));
+        var values = settings.SelectMany(child => child.AsEnumerable()).Where(pair => pair.Value is not null);
+        return new ConfigurationBuilder().AddInMemoryCollection(values).Build();
     }
 
     private static Config Override(Config config, string hocon) =>

@@ -197,13 +197,15 @@ internal sealed record DeadLetterSelection(
 
     /// <summary>
     /// Returns true if <c>--node</c> leads to a consumer group's replicated dead letters. A local node with a member is
-    /// read through its store instead, which also has the dead letters that are not replicated.
+    /// read through its store instead, which also has the dead letters that are not replicated. That file must be
+    /// visible, which it is not from another container of the node's pod.
     /// </summary>
     private async Task<bool> IsReplicatedGroupAsync()
     {
         if (Node is null || Topic is null) return false;
         var isUrl = DashboardClient.IsUrl(Node, out _);
-        if (!isUrl && (await LocalNodeFinder.FindAsync(Node)).Matching(Node).Count == 0) return true;
+        if (!isUrl && (await LocalNodeFinder.FindAsync(Node)).Matching(Node)
+            .All(local => local.Store is { } file && !File.Exists(file))) return true;
         return await FindGroupAsync() is { } group && (isUrl || !group.GetProperty("local").GetBoolean());
     }
 

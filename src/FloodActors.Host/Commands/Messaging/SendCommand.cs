@@ -28,10 +28,11 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
     {
         _rejectedLines = rejectedLines;
         using var deadline = new CancellationTokenSource();
+        var transient = new TransientNode(options, peer) { Input = messages as ReadAheadQueue };
         NodeActorSystem? node = null;
         try
         {
-            node = await new TransientNode(options, peer) { Input = messages as ReadAheadQueue }.JoinAsync(
+            node = await transient.JoinAsync(
                 flood =>
                 {
                     // Start the --timeout clock only now, so that it excludes the program's startup time.
@@ -40,7 +41,8 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
                 },
                 deadline.Token);
             await WaitForAck(deadline.Token);
-            if (node.Flood.Settings.MessageId == MessageIdMode.Content) await ResendDuplicates(deadline.Token);
+            if (node.Flood.Settings.MessageId == MessageIdMode.Content)
+                await ResendDuplicates(transient.Peer, deadline.Token);
             _initialMessages.Clear();
             await foreach (var message in messages.ReadAllAsync()) await Append(message);
             using var last = new CancellationTokenSource(timeout);
@@ -131,7 +133,7 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
     /// the same content before. If all of them were duplicates, they are sent again with new ids. If only some were, a
     /// warning is printed.
     /// </summary>
-    private async Task ResendDuplicates(CancellationToken deadline)
+    private async Task ResendDuplicates(string address, CancellationToken deadline)
     {
         while (true)
         {
@@ -151,7 +153,7 @@ internal sealed class SendCommand(NodeOptions options, string peer, TimeSpan tim
                         ?? throw HostException.Failed(DeduplicationBypass.CannotRepeatError);
             foreach (var linked in await _flood.PeersAsync()) await _flood.DisconnectAsync(linked.Id);
             foreach (var message in _initialMessages.Where(message => message.Key is null)) await Append(message);
-            await _flood.ConnectAsync(peer, cancellation: deadline);
+            await _flood.ConnectAsync(address, cancellation: deadline);
             await WaitForAck(deadline);
         }
     }

@@ -23,12 +23,18 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
     /// <summary>The lines that the node will send, if any. Its log must have room for their read-ahead.</summary>
     public ReadAheadQueue? Input { get; init; }
 
+    /// <summary>The address that the node dials. It changes if the given one is a DNS name of the peer.</summary>
+    public string Peer { get; private set; } = peer;
+
+    /// <summary>Why the peer is unreachable, in parentheses after a space; empty if no reason is known.</summary>
+    public string Diagnosis { get; private set; } = "";
+
     /// <summary>
     /// Starts the node and connects it to the peer. Both must deduplicate messages in the same way, by content or by
     /// sequence number (<c>--message-id</c>). If they differ and the user did not choose a mode, the node restarts in
-    /// the peer's mode.
+    /// the peer's mode. It also restarts if it has to dial the peer's advertised address instead of a DNS name.
     /// </summary>
-    /// <param name="prepare">Called before connecting, and again if the node restarts in the peer's mode.</param>
+    /// <param name="prepare">Called before connecting, and again after each restart.</param>
     /// <param name="cancellation">Cancels the wait for the link.</param>
     /// <exception cref="HostException">A setting is invalid, or the peer refuses the link.</exception>
     public async Task<NodeActorSystem> JoinAsync(Func<Flood, Task> prepare, CancellationToken cancellation)
@@ -36,24 +42,27 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
         var mode = options.MessageId;
         while (true)
         {
-            var node = await StartAsync(mode);
+            var (node, dialled) = (await StartAsync(mode), Peer);
             try
             {
                 await prepare(node.Flood);
-                if (await node.Flood.ConnectAsync(peer, cancellation: cancellation) is not ConnectRefused refused)
-                    return node;
-                if (refused.Cause != LinkEnd.MessageIdMode || mode is not null)
-                    throw HostException.Failed($"no link with {peer}: {refused.Reason}{HintOn(refused.Cause)}");
-                mode = node.Flood.Settings.MessageId == MessageIdMode.Content
-                    ? MessageIdMode.Sequence
-                    : MessageIdMode.Content;
+                var result = await ConnectAsync(node, cancellation);
+                if (result is Connected) return node;
+                if (result is ConnectRefused refused)
+                {
+                    if (refused.Cause != LinkEnd.MessageIdMode || mode is not null)
+                        throw HostException.Failed($"no link with {Peer}: {refused.Reason}{HintOn(refused.Cause)}");
+                    mode = node.Flood.Settings.MessageId == MessageIdMode.Content
+                        ? MessageIdMode.Sequence
+                        : MessageIdMode.Content;
+                }
             }
             catch
             {
-                await AbandonAsync(node);
+                await AbandonAsync(node, dialled);
                 throw;
             }
-            await AbandonAsync(node);
+            await AbandonAsync(node, dialled);
         }
     }
 
@@ -78,10 +87,11 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
             : new NodeOptions { Port = 0, ConfigFile = local.ConfigFile, Hocon = local.Settings };
         var peer = local?.Address ?? selector!;
         using var timeout = new CancellationTokenSource(wait);
+        var transient = new TransientNode(options, peer);
         NodeActorSystem? node = null;
         try
         {
-            node = await new TransientNode(options, peer).JoinAsync(_ => Task.CompletedTask, timeout.Token);
+            node = await transient.JoinAsync(_ => Task.CompletedTask, timeout.Token);
             await node.Flood.WhenCaughtUpAsync(timeout.Token);
             timeout.CancelAfter(Timeout.Infinite);
             var result = await action(node.Flood);
@@ -91,7 +101,8 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
         }
         catch (OperationCanceledException)
         {
-            throw HostException.Failed($"{peer} does not answer: timed out after {wait.TotalSeconds:0} s.");
+            throw HostException.Failed(
+                $"{peer} does not answer: timed out after {wait.TotalSeconds:0} s{transient.Diagnosis}.");
         }
         catch (Exception e) when (e is InvalidOperationException or FloodRejectedException)
         {
@@ -103,12 +114,44 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
         }
     }
 
+    /// <summary>Dials <see cref="Peer"/>. Returns null if that has been replaced by the address to dial next.</summary>
+    private async Task<ConnectResult?> ConnectAsync(NodeActorSystem node, CancellationToken cancellation)
+    {
+        using var dialling = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        var finding = FindAdvertisedAddressAsync(node, dialling.Token);
+        var connecting = node.Flood.ConnectAsync(Peer, cancellation: dialling.Token);
+        try
+        {
+            await Task.WhenAny(connecting, finding);
+            if (connecting.IsCompleted || await finding is not { } advertised) return await connecting;
+            (Peer, Diagnosis) = (advertised, "");
+            return null;
+        }
+        finally
+        {
+            await dialling.CancelAsync();
+        }
+    }
+
+    /// <summary>Waits until the dialled name proves to be an alias. Returns null if the node stops first.</summary>
+    private async Task<string?> FindAdvertisedAddressAsync(NodeActorSystem node, CancellationToken cancellation)
+    {
+        await foreach (var happened in node.Flood.ObserveEventsAsync(cancellation))
+        {
+            if (happened is not PeerUnreachable unreachable) continue;
+            Diagnosis = unreachable.Hint is { } hint ? $" ({hint})" : "";
+            if (await PeerAliasResolver.ResolveAsync(node.Dials, unreachable.Address, cancellation) is { } advertised)
+                return advertised;
+        }
+        return null;
+    }
+
     /// <summary>
     /// Stops a node that has no link. It must stop dialling first, or it would still try to hand over its messages.
     /// </summary>
-    private async Task AbandonAsync(NodeActorSystem node)
+    private static async Task AbandonAsync(NodeActorSystem node, string dialled)
     {
-        if (!node.Flood.Completion.IsCompleted) await node.Flood.DisconnectAsync(peer);
+        if (!node.Flood.Completion.IsCompleted) await node.Flood.DisconnectAsync(dialled);
         await node.LeaveSilentlyAsync();
     }
 
@@ -120,7 +163,7 @@ internal sealed class TransientNode(NodeOptions options, string peer, FloodCallb
     /// ignored.
     /// </summary>
     private Task<NodeActorSystem> StartAsync(MessageIdMode? mode) => NodeActorSystem.Start(
-        (options with { Hocon = $"{options.Hocon}\n{IsolationHocon}" }).ToConfig(),
+        (options with { Hocon = $"{options.Hocon}\n{IsolationHocon}", IsTransient = true }).ToConfig(),
         callbacks ?? new FloodCallbacks(),
         settings => WithRoomForInput(settings with
         {
