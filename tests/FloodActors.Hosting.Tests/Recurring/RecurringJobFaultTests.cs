@@ -211,12 +211,17 @@ public sealed class RecurringJobFaultTests : RecurringJobTest
             Work = _ => release.Task;
 
             var atOnce = await Task.WhenAll(nodes.Concat(nodes).Select(node => Task.Run(() => TryTriggerAsync(node))));
+            Assert.Equal(1, atOnce.Count(isAccepted => isAccepted));
             await Eventually.Holds(() => Calls.Count == round, "the run begins");
             var isLaterAccepted = await TryTriggerAsync(nodes[2]);
             release.SetResult();
 
-            Assert.Equal((1, false), (atOnce.Count(isAccepted => isAccepted), isLaterAccepted));
-            await Eventually.HoldsAsync(async () => await ResultAsync(worker) == "succeeded", "the run succeeds");
+            Assert.False(isLaterAccepted);
+            // Until this run's first record arrives, the node still lists the previous round's success.
+            await Eventually.HoldsAsync(
+                async () => (await RecurringJobStatus.FindAsync(FloodOf(worker), Name, default)).LastRun is { } run
+                    && run.Id == Calls.Last().Id && run.Result == JobRunDto.Success,
+                "the run succeeds");
         }
     }
 
