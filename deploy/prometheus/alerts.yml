@@ -1,7 +1,7 @@
 # Alert rules for FloodActors metrics, from the CLI's /metrics endpoint or the OpenTelemetry Prometheus exporter.
 # docs/reference/metrics.md explains each metric. Adapt the thresholds to your traffic.
-# Every rule keeps jobs apart. A rule about shared work combines the instances of a job, so that a pause which any of
-# them reports applies to all.
+# Every rule keeps jobs and Kubernetes namespaces apart. A rule about shared work combines the instances of a job in one
+# namespace, so that a pause which any of them reports applies to all.
 groups:
   - name: flood
     rules:
@@ -119,7 +119,7 @@ groups:
         # FloodRecurringJobOverdue covers a recurring job, for as long as an instance has the job.
         expr: >-
           flood_subscriber_age_seconds{flood_topic!~"flood-recurring[.].*"} > 900
-          unless on (job, flood_name, flood_subscriber, flood_topic)
+          unless on (job, namespace, flood_name, flood_subscriber, flood_topic)
           (label_replace(flood_group_paused_seconds{flood_topic!=""} > 0,
           "flood_subscriber", "$1", "flood_group", "(.*)")
           or label_replace(flood_group_paused_seconds > 0, "flood_subscriber", "$$group:$1", "flood_group", "(.*)"))
@@ -146,7 +146,7 @@ groups:
             flood.seen.max-origins."
       - alert: FloodDeliverySlow
         # `for` exceeds the window, because a node that starts receives old messages.
-        expr: histogram_quantile(0.99, sum by (le, job, instance, flood_name, flood_node)
+        expr: histogram_quantile(0.99, sum by (le, job, namespace, instance, flood_name, flood_node)
           (rate(flood_delivery_duration_seconds_bucket[5m]))) > 5
         for: 10m
         labels:
@@ -178,7 +178,8 @@ groups:
             invalid record."
       - alert: FloodGroupUnhealthy
         # The alert of the whole group stays while failing work moves between nodes, or a rollout replaces them.
-        expr: flood_group_problems > 0 or max by (job, flood_name, flood_group, flood_topic) (flood_group_problems) > 0
+        expr: flood_group_problems > 0
+          or max by (job, namespace, flood_name, flood_group, flood_topic) (flood_group_problems) > 0
         for: 1m
         labels:
           severity: critical
@@ -198,9 +199,9 @@ groups:
           description: "The group stops when it loses the majority of its voters. `flood groups` names the missing
             voters."
       - alert: FloodGroupFallsBehind
-        expr: max by (job, flood_name, flood_group, flood_topic)
+        expr: max by (job, namespace, flood_name, flood_group, flood_topic)
           (flood_group_lag > 1000 and deriv(flood_group_lag[5m]) > 0)
-          unless on (job, flood_name, flood_group, flood_topic) flood_group_paused_seconds > 0
+          unless on (job, namespace, flood_name, flood_group, flood_topic) flood_group_paused_seconds > 0
         for: 5m
         labels:
           severity: warning
@@ -209,7 +210,7 @@ groups:
             growing."
           description: "The handlers are too slow for the traffic. Add members, or raise MaxConcurrency."
       - alert: FloodGroupPauseForgotten
-        expr: max by (job, flood_name, flood_group, flood_topic) (flood_group_paused_seconds) > 3600
+        expr: max by (job, namespace, flood_name, flood_group, flood_topic) (flood_group_paused_seconds) > 3600
         labels:
           severity: warning
         annotations:
@@ -218,8 +219,8 @@ groups:
             End the pause in the dashboard, or with `flood resume`."
       - alert: FloodGroupDeadLetters
         # The dead letters of a recurring job need no attention once a later run has succeeded.
-        expr: max by (job, flood_name, flood_group, flood_topic) (flood_group_dead_letters) > 0
-          unless max by (job, flood_name, flood_group, flood_topic) (flood_recurring_failing) == 0
+        expr: max by (job, namespace, flood_name, flood_group, flood_topic) (flood_group_dead_letters) > 0
+          unless max by (job, namespace, flood_name, flood_group, flood_topic) (flood_recurring_failing) == 0
         for: 5m
         labels:
           severity: warning
@@ -237,7 +238,7 @@ groups:
           description: "A keyed value is state, which a group does not handle. Publish without a key, and set
             OrderingKey."
       - alert: FloodRecurringJobOverdue
-        expr: max by (job, flood_name, flood_group) (flood_recurring_overdue_seconds) > 300
+        expr: max by (job, namespace, flood_name, flood_group) (flood_recurring_overdue_seconds) > 300
         for: 1m
         labels:
           severity: warning
@@ -249,10 +250,10 @@ groups:
       - alert: FloodOutboxStalled
         # FloodGroupPauseForgotten covers a paused relay, whose name has the first 64 characters of the outbox's.
         expr: >-
-          max by (job, flood_name, flood_outbox) (
+          max by (job, namespace, flood_name, flood_outbox) (
           label_replace(flood_outbox_waiting and flood_outbox_age_seconds > 60,
           "relay", "$1", "flood_outbox", "(.{1,64}).*")
-          unless on (job, flood_name, relay) label_replace(flood_group_paused_seconds{flood_topic=""} > 0,
+          unless on (job, namespace, flood_name, relay) label_replace(flood_group_paused_seconds{flood_topic=""} > 0,
           "relay", "$1", "flood_group", "outbox-(.+)-[0-9a-f]{16}"))
         for: 1m
         labels:
@@ -263,7 +264,7 @@ groups:
           description: "The relay is not running or is behind, or no second store confirms its messages. See
             `flood groups` and the flood-live health check."
       - alert: FloodOutboxRejectedRows
-        expr: max by (job, flood_name, flood_outbox) (flood_outbox_rejected) > 0
+        expr: max by (job, namespace, flood_name, flood_outbox) (flood_outbox_rejected) > 0
         labels:
           severity: warning
         annotations:
@@ -278,15 +279,15 @@ groups:
           summary: "{{ $labels.flood_node }} cannot relay the outbox of {{ $labels.flood_outbox }}."
           description: "The log and the flood-live health check have the error. Check the database."
       - alert: FloodOutboxContested
-        expr: max by (job, flood_name, flood_outbox) (flood_outbox_contested) > 0
+        expr: max by (job, namespace, flood_name, flood_outbox) (flood_outbox_contested) > 0
         labels:
           severity: critical
         annotations:
           summary: "The relay of another flood uses the database of the outbox of {{ $labels.flood_outbox }}."
           description: "Each relay also publishes rows of the other flood, so both floods can handle them. Give each
-            flood its own database."
+            flood its own database, link the instances with Flood:Seeds, or set KeepUntilFinished."
       - alert: FloodScheduleNearlyFull
-        expr: max by (job, flood_name) (flood_schedule_usage) > 0.9
+        expr: max by (job, namespace, flood_name) (flood_schedule_usage) > 0.9
         for: 1m
         labels:
           severity: warning
@@ -297,7 +298,8 @@ groups:
       - alert: FloodScheduleOverdue
         # FloodGroupPauseForgotten covers a paused scheduler.
         expr: >-
-          max by (job, flood_name) (flood_schedule_overdue_seconds) > 60 unless on (job, flood_name)
+          max by (job, namespace, flood_name) (flood_schedule_overdue_seconds) > 60
+          unless on (job, namespace, flood_name)
           flood_group_paused_seconds{flood_group="flood-scheduler", flood_topic=""} > 0
         for: 1m
         labels:

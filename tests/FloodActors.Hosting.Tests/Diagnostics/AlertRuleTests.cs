@@ -78,6 +78,24 @@ public sealed class AlertRuleTests : InFolder
             ],
             alert, "shop", "mail");
 
+    [ToolFact("promtool")]
+    public Task Namespaces_with_the_same_job_stay_apart_and_every_alert_keeps_the_label()
+    {
+        var faults = Rules.Keys.SelectMany(alert => SeriesOf(alert, "shop")).Distinct().ToList();
+        Series[] silencers =
+        [
+            Pause("shop", Billing), Pause("shop", Relay), Pause("shop", Scheduler),
+            new("flood_recurring_failing", Billing, Zero),
+        ];
+        // Production's own pause, which is a fault too, must not silence the alerts of its group.
+        var production = faults.Select(one => one.Metric == "flood_group_paused_seconds"
+            ? one with { Labels = "flood_group='audit',flood_topic='orders'" } : one);
+        return AssertResults(
+            [.. production.Select(one => one.In("production")), .. silencers.Select(one => one.In("staging"))],
+            ["group by (alertname, namespace) (ALERTS{alertstate='firing'})"],
+            [.. Rules.Keys.Select(alert => $"{{alertname='{alert}',namespace='production'}}")]);
+    }
+
     [ToolTheory("promtool")]
     [InlineData("FloodGroupFallsBehind", "flood_group='billing',flood_topic='refunds'")]
     [InlineData("FloodSubscriberFallsBehind", "flood_group='audit',flood_topic='orders'")]
@@ -199,5 +217,7 @@ public sealed class AlertRuleTests : InFolder
     {
         public string Selector =>
             $"{Metric}{{job='{Job}',instance='{Job}-{Replica}',flood_name='{Flood}',flood_node='{Replica}',{Labels}}}";
+
+        public Series In(string space) => this with { Labels = $"namespace='{space}',{Labels}" };
     }
 }
