@@ -42,7 +42,7 @@ services:
       # The time that a new replica may take to copy the data.
       start_period: 10m
   # The database that all replicas share. If you have a database server or need none, remove this service, its volume
-  # and depends_on. Scheduled messages are in the replicas' stores, not in this database.
+  # and depends_on.
   db:
     image: postgres:17
     restart: unless-stopped

@@ -2,7 +2,8 @@
 # That is safe if all work goes through an outbox with KeepUntilFinished, as in samples/JobService with its database.
 # See docs/guides/no-lasting-disk.md. Otherwise use statefulset.yaml: if all pods crash, the rollout of the fix loses
 # every unfinished job, scheduled message and key, even those that were accepted as OnDisk.
-#   kubectl create secret generic shop-database --from-literal=connection='Host=...;Username=...;Password=...'
+#   connection='Host=...;Username=...;Password=...;GSS Encryption Mode=Disable'
+#   kubectl create secret generic shop-database --from-literal=connection="$connection"
 #   kubectl apply -f deploy/service/deployment.yaml
 # The replicas find each other through this Service. Send HTTP requests through another, ordinary Service.
 apiVersion: v1
@@ -44,6 +45,12 @@ spec:
     spec:
       # Handlers get up to 30 s (HostOptions.ShutdownTimeout), and the node then leaves within 4 s.
       terminationGracePeriodSeconds: 45
+      # With the container's settings below, the pod meets the Pod Security level "restricted".
+      securityContext:
+        runAsNonRoot: true
+        # The unprivileged user (APP_UID) of the .NET images.
+        runAsUser: 1654
+        seccompProfile: {type: RuntimeDefault}
       # Prefer different machines, so that a failed machine does not take every copy of the data.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
@@ -57,6 +64,12 @@ spec:
       containers:
         - name: shop
           image: shop
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          # A machine that runs out of memory first evicts the pods that use more than they request.
+          resources:
+            requests: {cpu: 250m, memory: 512Mi}
           env:
             - name: Flood__Seeds
               value: shop-flood:4053

@@ -1,5 +1,6 @@
 # Replicas of your own service with a store, which outlasts their pods. See docs/guides/containers.md.
-#   kubectl create secret generic shop-database --from-literal=connection='Host=...;Username=...;Password=...'
+#   connection='Host=...;Username=...;Password=...;GSS Encryption Mode=Disable'
+#   kubectl create secret generic shop-database --from-literal=connection="$connection"
 #   kubectl apply -f deploy/service/statefulset.yaml
 # The replicas find each other through this Service. Send HTTP requests through another, ordinary Service.
 apiVersion: v1
@@ -40,8 +41,13 @@ spec:
     spec:
       # Handlers get up to 30 s (HostOptions.ShutdownTimeout), and the node then leaves within 4 s.
       terminationGracePeriodSeconds: 45
+      # With the container's settings below, the pod meets the Pod Security level "restricted".
       securityContext:
-        # Makes the volume writable for an unprivileged user.
+        runAsNonRoot: true
+        # The unprivileged user (APP_UID) of the .NET images.
+        runAsUser: 1654
+        seccompProfile: {type: RuntimeDefault}
+        # Makes the volume writable for that user.
         fsGroup: 1654
       # Prefer different machines, so that a failed machine does not take the service down.
       topologySpreadConstraints:
@@ -54,6 +60,12 @@ spec:
       containers:
         - name: shop
           image: shop
+          securityContext:
+            allowPrivilegeEscalation: false
+            capabilities: {drop: [ALL]}
+          # A machine that runs out of memory first evicts the pods that use more than they request.
+          resources:
+            requests: {cpu: 250m, memory: 512Mi}
           env:
             - name: Flood__Seeds
               value: shop-flood:4053

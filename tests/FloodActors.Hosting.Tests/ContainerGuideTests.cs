@@ -55,6 +55,22 @@ public sealed class ContainerGuideTests : IDisposable
     }
 
     [Theory]
+    [InlineData("deployment.yaml"), InlineData("statefulset.yaml")]
+    public void Template_meets_restricted_Pod_Security_and_requests_resources(string file)
+    {
+        var template = File.ReadAllText(Repository.PathOf($"deploy/service/{file}"));
+        var workload = KubernetesYaml.LoadAllFromString(template)[1];
+        var pod = ((workload as V1Deployment)?.Spec.Template ?? ((V1StatefulSet)workload).Spec.Template).Spec;
+        var container = Assert.Single(pod.Containers);
+
+        Assert.True(pod.SecurityContext.RunAsNonRoot);
+        Assert.Equal("RuntimeDefault", pod.SecurityContext.SeccompProfile.Type);
+        Assert.False(container.SecurityContext.AllowPrivilegeEscalation);
+        Assert.Equal(["ALL"], container.SecurityContext.Capabilities.Drop);
+        Assert.Equal(["cpu", "memory"], container.Resources.Requests.Keys);
+    }
+
+    [Theory]
     [InlineData("deploy/service/statefulset.yaml"), InlineData("deploy/README.md")]
     [InlineData("docs/guides/containers.md")]
     public void File_that_relies_on_minReadySeconds_of_a_StatefulSet_names_the_Kubernetes_version(string file) =>
