@@ -60,6 +60,22 @@ jobs:
           name: results-${{ matrix.stage }}
           path: artifacts/ci
 
+  kubernetes:
+    runs-on: ubuntu-latest
+    timeout-minutes: 45
+    steps:
+      - uses: actions/checkout@v5
+      - uses: helm/kind-action@v1
+        with:
+          cluster_name: flood
+          # The StatefulSet's minReadySeconds needs Kubernetes 1.34.
+          version: v0.30.0
+          node_image: kindest/node:v1.34.0
+      # A tag other than "latest" makes the kubelet use the loaded image instead of pulling it.
+      - run: docker build --file samples/JobService/Dockerfile --tag shop:check .
+      - run: kind load docker-image shop:check --name flood
+      - run: tests/containers/kubernetes kind-flood shop:check
+
   sql-server:
     runs-on: ubuntu-latest
     timeout-minutes: 45
