@@ -11,6 +11,7 @@
   items:
     - href: guides/develop-locally.md
     - href: guides/jobs.md
+    - href: guides/from-hangfire.md
     - href: guides/consumer-groups.md
     - href: guides/outbox.md
     - href: guides/inbox.md
@@ -55,6 +56,7 @@
     - href: reference/metrics.md
     - href: reference/serialization.md
     - href: reference/delivery.md
+    - href: reference/jobs.md
     - href: reference/inbox.md
     - href: reference/hosting.md
     - href: reference/storage.md

@@ -22,7 +22,8 @@ public sealed class OrderTests : IAsyncLifetime
         _app = new WebApplicationFactory<Program>().WithWebHostBuilder(web => web
             .UseSetting("Flood:Isolated", "true")
             .UseSetting("ConnectionStrings:Shop", $"Data Source={_folder.FullName}/shop.db;Pooling=False")
-            .ConfigureTestServices(services => services.AddSingleton<TimeProvider>(_clock)));
+            .ConfigureTestServices(services => services
+                .AddSingleton<TimeProvider>(_clock).AddScoped<IFloodHandlerFilter, RepeatFilter>()));
         _client = _app.CreateClient();
     }
 
@@ -55,6 +56,22 @@ public sealed class OrderTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Order_whose_invoice_cannot_be_inserted_uses_up_its_attempts()
+    {
+        using var scope = _app.Services.CreateScope();
+        var db = scope.ServiceProvider.GetRequiredService<ShopDb>();
+        db.Invoices.Add(new Invoice { Id = 1 });
+        await db.SaveChangesAsync();
+
+        await _client.PostAsJsonAsync("/orders", new Order(1, "Ann"));
+        await _app.Services.WhenFloodIdleAsync(skipBackoff: true);
+
+        var flood = _app.Services.GetRequiredService<Flood>();
+        var letter = Assert.Single(await flood.GroupDeadLetters("orders", "billing").ListAsync());
+        Assert.Equal(21, letter.Attempts);
+    }
+
+    [Fact]
     public async Task Invoice_is_committed_with_a_receipt()
     {
         await _client.PostAsJsonAsync("/orders", new Order(1, "Ann"));
@@ -79,5 +96,15 @@ public sealed class OrderTests : IAsyncLifetime
         _clock.Advance(TimeSpan.FromDays(days));
         await _app.Services.WhenFloodIdleAsync();
         return Assert.Single((await _client.GetFromJsonAsync<Invoice[]>("/invoices"))!).State;
+    }
+
+    /// <summary>Calls every handler twice, so that each test also checks the inbox.</summary>
+    private sealed class RepeatFilter : IFloodHandlerFilter
+    {
+        public async Task InvokeAsync<T>(MessageContext<T> context, Func<Task> handler)
+        {
+            await handler();
+            await handler();
+        }
     }
 }

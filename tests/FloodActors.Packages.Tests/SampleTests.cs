@@ -63,7 +63,7 @@ public sealed partial class SampleTests(NuGetFeedFixture packages)
     {
         var folder = await RunCurrentSamples();
         Assert.Matches(@"Passed:\s+6\b", await TestAsync(Path.Combine(folder, "OrderService.Tests")));
-        Assert.Matches(@"Passed:\s+8\b", await TestAsync(Path.Combine(folder, "JobService.Tests")));
+        Assert.Matches(@"Passed:\s+9\b", await TestAsync(Path.Combine(folder, "JobService.Tests")));
     }
 
     [PostgresFact]
