@@ -28,9 +28,9 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
     private const int DisconnectChecks = 5;
 
     /// <summary>
-    /// How much longer a link stays open if it leads to a new process at a departed member's address. That process is
-    /// redialled, and so is ready before it has joined. Akka refuses its first attempt to join and downs the old
-    /// member. By default, the second attempt follows after 10 s.
+    /// How much longer a link stays open if it leads to a new process at a departed member's address. The flood redials
+    /// that address, so the process links before it has joined the cluster. Akka refuses its first attempt to join and
+    /// downs the old member. By default, the second attempt follows after 10 s.
     /// </summary>
     private const long RejoinTimeoutMs = 30_000;
 
@@ -152,7 +152,8 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         {
             if (changed is ClusterEvent.MemberRemoved { PreviousStatus: MemberStatus.Leaving or MemberStatus.Exiting })
                 _exitDeadlinesMs[address] = Now + (long)_flood.Settings.LeaveTimeout.TotalMilliseconds;
-            // A downed member gets no time, but the next list of peers must show which process has the link.
+            // A downed member gets no grace period. The next list of peers must still show which process has the link,
+            // because that may be a new process at the same address.
             else if (_leavingProcesses.ContainsKey(address)) _exitDeadlinesMs.TryAdd(address, Now);
             else OnMemberRemoved(address);
         }
@@ -215,7 +216,10 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         if (dial.Count + released.Count > 0) _flood.Tell((node, now) => node.OnClusterNeighbours(dial, released, now));
     }
 
-    /// <summary>Ends the wait for each departed member, or its successor, whose link or time has ended.</summary>
+    /// <summary>
+    /// Stops waiting for each departed member, or for the new process at its address, once the link has closed or the
+    /// grace period has passed.
+    /// </summary>
     private void CheckDepartures(IReadOnlyList<PeerInfo> peers)
     {
         foreach (var address in _members.Leaving) _leavingProcesses.TryAdd(address, ProcessAt(address));

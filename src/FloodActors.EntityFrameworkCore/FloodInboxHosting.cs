@@ -55,7 +55,8 @@ public static class FloodInboxHosting
         InboxEventObserver.EnsureSubscribed();
         services.TryAddKeyedSingleton<InboxMetrics>(flood);
         services.AddKeyedSingleton(flood, (root, _) => create(root)).AddSingleton<IHandlerInbox>(Resolve);
-        // The host resolves each registration's type without a key, so this one names the interface, and not TInbox.
+        // The host resolves each registration's type without a service key. TInbox is a keyed service, so this
+        // registration names the interface instead.
         return services.AddRegistration(new(
             typeof(IHandlerInbox), Topic: "", flood, durableName,
             (root, _, _) => Task.FromResult(Resolve(root).Start()))

@@ -34,9 +34,8 @@ public class FloodInboxReceipt
     internal bool IsUnfinished => Nonce < 0;
 
     /// <summary>
-    /// Returns a receipt's key, which compares exactly under every collation. Tables hold these keys, so the function
-    /// must never change. It includes the topic and the key of a map value, whose id is unique only within these.
-    /// A step's text starts with a letter that no id has, so it never equals a text without a step.
+    /// The hashed text of a step starts with a letter that no message id has. It therefore never equals the hashed text
+    /// of a receipt without a step.
     /// </summary>
     internal static Guid KeyOf(string consumer, MessageId id, string? topic, string? key, string? step = null)
     {

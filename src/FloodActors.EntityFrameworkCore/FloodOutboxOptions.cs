@@ -5,8 +5,9 @@ public sealed record FloodOutboxOptions
 {
     /// <summary>
     /// Keeps each row until every consumer group of its topic has finished its message, so that the work survives the
-    /// loss of all stores. One flood at a time then works for the database, and the store's path may be omitted. The
-    /// model needs <see cref="FloodOutboxExtensions.AddFloodOutboxState"/>. The default is false.
+    /// loss of all stores. Only the flood that holds a lease in the database then handles that work, and the store's
+    /// path may be omitted. The model needs <see cref="FloodOutboxExtensions.AddFloodOutboxState"/>. The default is
+    /// false.
     /// </summary>
     public bool KeepUntilFinished { get; init; }
 }

@@ -79,7 +79,8 @@ public static class FloodJobHosting
         var topic = JobTopics.Of(name);
         var job = new JobRegistration(name, typeof(TJob), flood, EncodeAsync);
         services.AddJobService(flood == Flood.DefaultName ? null : flood);
-        // This registration starts no handler. A service without one must still check the flood and know the job.
+        // This registration starts no handler. It checks the flood's settings and announces the job's group, which a
+        // service that only enqueues needs too.
         return services.AddSingleton(job).AddRegistration(new(typeof(JobCatalog), Topic: "", flood, topic, CheckAsync)
         {
             Kind = HandlerKind.Service, Description = job.Description,
@@ -103,8 +104,9 @@ public static class FloodJobHosting
     }
 
     /// <summary>
-    /// Registers the job services of the flood with this service key, which is null for the default.
-    /// <see cref="IFloodJobs"/> is transient, so that it knows its caller's scope and still suits a singleton.
+    /// Registers the job services of one flood under a service key, which is null for the default flood.
+    /// <see cref="IFloodJobs"/> is transient, so that it gets its caller's scope, and can still be injected into a
+    /// singleton.
     /// </summary>
     internal static IServiceCollection AddJobService(this IServiceCollection services, string? key)
     {

@@ -29,8 +29,9 @@ public static class FloodPublishingHosting
     }
 
     /// <summary>
-    /// Registers the publisher and the jobs of the flood with this service key, which is null for the default. Without
-    /// scoped filters the publisher is a singleton, because a decorator inherits that lifetime and may rely on it.
+    /// Registers <see cref="IFloodPublisher"/> and the job services of one flood under a service key, which is null for
+    /// the default flood. The publisher is transient if there are scoped filters, and otherwise a singleton. An
+    /// application's decorator gets the same lifetime, and may keep state that must not be lost between calls.
     /// </summary>
     internal static IServiceCollection AddPublisher(this IServiceCollection services, string? key)
     {

@@ -13,7 +13,7 @@ namespace FloodActors.AspNetCore;
 /// <param name="prefix">The segments before the route's own name, such as <c>/flood/api</c>.</param>
 internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] prefix) : IRouteConstraint
 {
-    /// <summary>A constraint needs a key, which need not name a parameter of the route.</summary>
+    /// <summary>ASP.NET Core requires a key for each constraint. This key names no parameter of the route.</summary>
     private const string Key = nameof(NoApplicationRouteConstraint);
 
     /// <param name="pattern">The route's pattern, with the prefixes and constraints of all enclosing groups.</param>
@@ -50,7 +50,9 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         || hosts.Select(host => new HostString(host)).Any(host => HostString.MatchesAny(request.Host.Host, [host.Host])
             && (host.Port is null || host.Port == (request.Host.Port ?? (request.IsHttps ? 443 : 80))));
 
-    /// <summary>A controller's route requires its name, although the pattern has a parameter there.</summary>
+    /// <summary>
+    /// A controller's route matches only that controller's name, although the pattern has a parameter in that segment.
+    /// </summary>
     private static string? RequiredValueOf(RoutePattern pattern, string parameter) =>
         pattern.RequiredValues.GetValueOrDefault(parameter) as string;
 

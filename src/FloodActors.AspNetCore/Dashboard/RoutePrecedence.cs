@@ -29,8 +29,8 @@ internal static class RoutePrecedence
     public static void Apply(EndpointBuilder endpoint, string path)
     {
         if (endpoint is not RouteEndpointBuilder route || NeverYield.Contains(path)) return;
-        // Without a prefix, the path belongs to the application, so only a fallback route ranks lower. ASP.NET Core
-        // accepts "~/" as another spelling of the root.
+        // A dashboard without a prefix shares its paths with the application, so its route yields to every route except
+        // a fallback. ASP.NET Core accepts "~/" as another spelling of the root.
         if (route.RoutePattern.RawText?.TrimStart('~') == path) route.Order = int.MaxValue - 1;
         else if (!YieldOnlyAtRoot.Contains(path))
             route.RoutePattern = NoApplicationRouteConstraint.AddTo(route.RoutePattern, path);

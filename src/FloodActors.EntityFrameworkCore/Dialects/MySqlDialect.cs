@@ -18,7 +18,9 @@ internal class MySqlDialect : SqlDialect
 
     private volatile string _levelQuery = LevelQuery; // the query that the last server has accepted
 
-    /// <summary>True for both drivers with <c>ConnectionReset=false</c>, which is Oracle's default.</summary>
+    /// <summary>
+    /// Both drivers keep a pooled connection's level with <c>ConnectionReset=false</c>, which is Oracle's default.
+    /// </summary>
     public override bool KeepsIsolationLevel => true;
 
     public override KeyHintSyntax KeyHint { get; } = new(
@@ -75,7 +77,10 @@ internal class MySqlDialect : SqlDialect
     /// <summary>Both drivers put the server's error number into the exception's data.</summary>
     protected static int? NumberOf(DbException error) => error.Data["Server Error Code"] as int?;
 
-    /// <summary><c>SHOW VARIABLES</c> would find either variable, but takes about a millisecond.</summary>
+    /// <summary>
+    /// The query tries each name of the variable in turn. <c>SHOW VARIABLES</c> would find either name, but takes about
+    /// a millisecond.
+    /// </summary>
     private async Task<object?> ReadLevelAsync(DbCommand command, CancellationToken cancellation)
     {
         command.CommandText = _levelQuery;

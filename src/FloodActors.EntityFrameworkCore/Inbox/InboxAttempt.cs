@@ -55,7 +55,8 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
                 await new UnawaitedOperationGuard(_context).RunAsync(work.RunAsync).ConfigureAwait(false);
                 await work.FinishAsync().ConfigureAwait(false);
             }).ConfigureAwait(false);
-            // Work that returns after a cancellation may have stopped halfway, or its message may be a dead letter.
+            // Do not commit after a cancellation. The work may have returned halfway, or the message may already be a
+            // dead letter.
             cancellation.ThrowIfCancellationRequested();
             await PrepareCommitAsync(cancellation).ConfigureAwait(false);
         }
@@ -96,7 +97,8 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         catch (Exception e) when (e is not OutOfMemoryException)
         {
             // The caller throws the attempt's own exception, so that an outage of the database leads to a retry.
-            // EF Core's own statements never commit, so an outage alone is no reason to doubt the rollback.
+            // Only the handler's own SQL can have committed the receipt early, because EF Core's statements never
+            // commit. Without such SQL, a rollback that fails in an outage has still left nothing behind.
             var isOutage = e is DbException or OperationCanceledException
                 || _context.Database.GetDbConnection().State != ConnectionState.Open;
             if (isOutage && !hasRunRawSql)

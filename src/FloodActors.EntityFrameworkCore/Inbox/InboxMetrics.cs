@@ -6,7 +6,8 @@ using FloodActors.Together.Presence;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Counts the duplicates of a flood's inboxes for each consumer, starting at zero so that the first one shows.
+/// Counts the duplicates that a flood's inboxes skip, for each consumer. Each counter is first reported as zero, so
+/// that monitoring sees its first increase.
 /// </summary>
 internal sealed class InboxMetrics
 {

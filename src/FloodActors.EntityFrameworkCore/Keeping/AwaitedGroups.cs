@@ -17,7 +17,7 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
     private long _keyChanges = -1;
     private volatile ILookup<string, AwaitedGroup> _byTopic = Array.Empty<AwaitedGroup>().ToLookup(one => one.Topic);
 
-    /// <summary>The groups of the topics that have had kept rows in this term.</summary>
+    /// <summary>The groups of the topics that have had kept rows since this instance acquired the lease.</summary>
     public IEnumerable<AwaitedGroup> All =>
         _byTopic.Where(topic => _topics.Contains(topic.Key)).SelectMany(one => one);
 
@@ -26,7 +26,9 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
 
     public void AddTopic(string topic) => _topics.Add(topic);
 
-    /// <summary>Whether a group has a replicated dead letter or mirror of a message.</summary>
+    /// <summary>
+    /// Whether a group has a replicated copy of a message, as a dead letter or as a postponed message.
+    /// </summary>
     public bool HasCopy(AwaitedGroup group, MessageId id) =>
         _values.ContainsKey(ConsumerGroupKeyFormat.DeadLetter(group.Hash, id))
         || _values.ContainsKey(ConsumerGroupKeyFormat.Postponed(group.Hash, id));
@@ -55,14 +57,15 @@ internal sealed class AwaitedGroups(Flood flood, IReadOnlyCollection<GroupNameDt
         ];
         var present = own.Union(_progress.Keys.Select(key => new GroupNameDto(key.Group, key.Topic)))
             .Where(name => name.Topic is not null).ToHashSet();
-        // A group that an unlinked instance has added again after its deletion stays.
+        // Forget a deleted group only if the deletion is later than its entry, because an instance of another flood may
+        // have added the group again since.
         var deleted = _remembered.Where(one => !present.Contains(one.Name) && DeletedAt(one.Name) >= one.SinceUnixMs)
             .Select(one => one.Name).ToList();
         var added = present.Where(name => _topics.Contains(name.Topic!)).Except(_remembered.Select(one => one.Name))
             .ToList();
         if (deleted.Count + added.Count > 0)
             _remembered = await RememberedGroups.ChangeAsync(table, added, deleted, cancellation).ConfigureAwait(false);
-        // The topic of a job names its group, even if no worker has ever started.
+        // A job's topic contains the name of its group, so rows can wait for that group before any worker has started.
         var absent = _topics.Where(topic => JobTopics.NameIn(topic) is not null)
             .Select(topic => new GroupNameDto(JobTopics.NameIn(topic)!, topic)).Where(name => DeletedAt(name) is null)
             .Union(_remembered.Select(one => one.Name)).Except(present).ToList();

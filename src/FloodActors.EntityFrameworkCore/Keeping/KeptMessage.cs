@@ -16,7 +16,10 @@ internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTi
 
     public DateTimeOffset TrackedAt => trackedAt;
 
-    /// <summary>The change that the row still holds, although the scheduler has published the message.</summary>
+    /// <summary>
+    /// The change of the schedule that the row still holds, although the scheduler has published the message. Null once
+    /// the row holds the message itself.
+    /// </summary>
     public ScheduleChange? Change { get; set; }
 
     /// <summary>The message in this node's log; null if it has not been found.</summary>
@@ -31,7 +34,10 @@ internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTi
         if (!_finishedIn.Contains(group)) _finishedIn = [.. _finishedIn, group];
     }
 
-    /// <summary>Whether a record or a checkpoint shows the end. A dead letter is not finished.</summary>
+    /// <summary>
+    /// Whether the group's completion record or checkpoint shows that it has finished the message. A dead letter is not
+    /// finished.
+    /// </summary>
     public bool IsFinishedIn(AwaitedGroup group) => _finishedIn.Contains(group.Id)
         || group.Progress?.Finished.Contains(id, Logged?.SequenceId ?? id) == true
         || Logged?.Appended < group.StartFrom;

@@ -19,7 +19,10 @@ internal sealed class KeptMessageLogReader(Flood flood)
         await SearchAsync(ids, first, before, _ => { }, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Reads what is new in the log, and the earlier parts for new messages.</summary>
+    /// <summary>
+    /// Reads the log's new entries. It also searches the earlier entries for messages that the previous call did not
+    /// have.
+    /// </summary>
     /// <returns>The position of the oldest message in the log.</returns>
     public async Task<long> UpdateAsync(
         Dictionary<MessageId, KeptMessage> messages, IEnumerable<AwaitedGroup> groups, CancellationToken cancellation)
@@ -31,7 +34,8 @@ internal sealed class KeptMessageLogReader(Flood flood)
         await SearchAsync(wanted, known, end, OnFound, cancellation).ConfigureAwait(false);
         wanted.RemoveWhere(id => messages[id].IsSearched);
         await SearchAsync(wanted, first, known, OnFound, cancellation).ConfigureAwait(false);
-        // The record of a dead letter or of a postponed message can outlive that message in the log.
+        // A dead letter or a postponed message can be completed after retention has deleted it from the log. If a
+        // message was not found, its completion record can therefore be anywhere.
         if (wanted.Count > 0) recordsFrom = first;
         var groupIds = groups.Select(group => group.Id).ToHashSet();
         if (messages.Count > 0)

@@ -3,7 +3,10 @@ using FloodActors.Nodes;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Identifies a row without holding its message. A restored database assigns the ids again.</summary>
+/// <summary>
+/// Identifies a row without holding its message. The creation time is a part of the key, because a restored database
+/// assigns the same ids to other rows.
+/// </summary>
 internal readonly record struct RowKey(long Id, long CreatedAtUnixMs)
 {
     public FloodOutboxMessage ToRow() =>
@@ -22,7 +25,10 @@ internal enum KeptRowState
     /// <summary>The row's change of the schedule has not reached this flood.</summary>
     Unapplied,
 
-    /// <summary>The row is an applied cancellation, or its message has been cancelled or replaced in time.</summary>
+    /// <summary>
+    /// The row has no work left. It is a cancellation that has been applied, or its message was cancelled or replaced
+    /// before its due time.
+    /// </summary>
     Void,
 }
 
@@ -64,7 +70,8 @@ internal sealed record KeptRow(RowKey Key, string Topic, MessageId? Id, Schedule
         if (Id is not { } id) return (KeptRowState.Void, null);
         if (latest.Supersedes(change))
             return (node.State.HasSeen(id) ? KeptRowState.Published : KeptRowState.Void, null);
-        // The latest version is the row's own, or the tombstone that the scheduler has written after its publish.
+        // The row is still valid if the schedule's latest version is the row's own change, or is the tombstone that the
+        // scheduler writes after it has published the message.
         return keys.EntryOf(change.Header) is { } entry && keys.Schedule.Find(entry) is { } waiting
             ? (KeptRowState.Scheduled, waiting) : (KeptRowState.Published, null);
     }

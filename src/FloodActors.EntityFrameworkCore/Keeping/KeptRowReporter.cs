@@ -12,7 +12,10 @@ internal sealed class KeptRowReporter(Flood flood)
 {
     internal static readonly TimeSpan StallThreshold = TimeSpan.FromMinutes(5);
 
-    /// <summary>The status of a group without members is read from the log, so not every sweep asks for it.</summary>
+    /// <summary>
+    /// How often a sweep asks for the groups' status. The status of a group without members must be read from the log,
+    /// which is too slow for every sweep.
+    /// </summary>
     private const long StatusIntervalMs = 5_000;
 
     private IReadOnlyList<GroupStatus> _statuses = [];
@@ -49,7 +52,10 @@ internal sealed class KeptRowReporter(Flood flood)
             problems.Count == 0 ? null : UntrustedTextSanitizer.EscapeMessage(string.Join("; it also ", problems)));
     }
 
-    /// <summary>This application's groups report their own backlog, and so do all groups their dead letters.</summary>
+    /// <summary>
+    /// Describes why a group holds rows up, or returns null. The backlog of this application's groups, and the dead
+    /// letters of any group, are left out, because the groups report those themselves.
+    /// </summary>
     private string? Describe(AwaitedGroup group, int rows, int outOfLog)
     {
         var status = _statuses.FirstOrDefault(one => (one.Topic, one.Name) == (group.Topic, group.Name));
@@ -72,7 +78,10 @@ internal sealed class KeptRowReporter(Flood flood)
         /// <summary>Whether a row has been watched for the <see cref="StallThreshold"/>.</summary>
         public bool HasOld { get; set; }
 
-        /// <summary>The number of such rows whose messages neither the log nor a copy has.</summary>
+        /// <summary>
+        /// The number of rows that have waited that long, and whose messages are no longer in the log, dead-lettered or
+        /// postponed.
+        /// </summary>
         public int OutOfLog { get; set; }
     }
 }

@@ -4,8 +4,9 @@ using FloodActors.Together.Groups;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Finds the kept rows whose work this flood lacks. Those that are due become new rows again, which the relay publishes
-/// in the order of their ids. The others return to the schedule afterwards. One instance serves one takeover.
+/// Finds the kept rows whose messages this flood lacks. A row that is due is marked as new again, so the relay
+/// publishes it in the order of the ids. The other rows return to the schedule afterwards. A new restorer is created
+/// whenever this node acquires the lease.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="table">The table.</param>
@@ -59,7 +60,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
                 if (isReplaced && (isKept || isRelayWaiting)) replaced.Add(decoded);
                 else if (isKept) kept.Add(decoded);
             }
-            // An overdue message would be published before the relay reaches the row that cancels or replaces it.
+            // Delete a row that a later row cancels or replaces. If its message is overdue, the scheduler would
+            // otherwise publish it before the relay reaches the later row.
             var obsolete = await flood.Invoke(node => replaced
                 .FindAll(row => row.StateIn(node).State == KeptRowState.Unapplied && row.Id is { } id
                     && !node.State.HasSeen(id))).ConfigureAwait(false);
@@ -99,7 +101,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             var unknown = rows.FindAll(row => latest[row] is null);
             var results = await flood.AppendDeferredAsync(
                 unknown.Select(row => (row.Kind, headerOf(row), row.Body)), Saved.OnDisk).ConfigureAwait(false);
-            // The relay decides between two versions of a message, and reports a rejection.
+            // Mark the remaining rows as new. The relay then decides between two versions of a scheduled message, and
+            // reports a rejection.
             var applied = unknown.Zip(results).Where(pair => pair.Second is Appended).Select(pair => pair.First);
             await ResetAsync([.. rows.Except(replaced).Except(applied)], cancellation).ConfigureAwait(false);
             if (_notDue.Count == 0) break;
@@ -120,7 +123,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         .Where(row => row.StateIn(node).State switch
         {
             KeptRowState.Scheduled => false,
-            // A flood that regains the lease can have a stale change whose version is higher by a wrong clock.
+            // The schedule's entry comes from an earlier row, so this row must be applied again. After a flood regains
+            // the lease, a wrong clock can make its outdated entry look newer.
             KeptRowState.Void => row.Id is not null
                 && node.State.Keys.FindLatest(row.Change!)!.Row is { } other && other.Outbox == outbox
                 && other.Id < row.Key.Id,
@@ -128,7 +132,10 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
         })
         .Select(row => row with { Change = null }).ToList());
 
-    /// <summary>Returns the rows whose messages are neither in the log, nor a dead letter, nor a mirror.</summary>
+    /// <summary>
+    /// Returns the rows whose messages the flood does not hold: not in the log, not as a dead letter, and not as the
+    /// replicated copy of a postponed message.
+    /// </summary>
     private async Task<List<KeptRow>> FindLackingAsync(List<KeptRow> rows, CancellationToken cancellation)
     {
         var ids = rows.Select(row => row.Id).OfType<MessageId>().ToHashSet();

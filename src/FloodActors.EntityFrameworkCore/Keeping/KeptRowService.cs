@@ -12,8 +12,8 @@ namespace FloodActors.EntityFrameworkCore;
 internal sealed record KeptRowLimits(LeaseTiming Lease, int MaxRowsPerTopic = 50_000, int MaxUnsweptRows = 100_000);
 
 /// <summary>
-/// Adds the lease and the kept rows to an outbox on one instance. In each term of the lease, it restores the rows that
-/// the flood lacks, and then runs the relay and the sweeps side by side.
+/// Adds the lease and the kept rows to an outbox on one instance. Whenever the instance acquires the lease, the service
+/// publishes the rows that the flood lacks again. It then runs the relay beside a loop that deletes finished rows.
 /// </summary>
 internal sealed class KeptRowService
 {
@@ -63,8 +63,8 @@ internal sealed class KeptRowService
     }
 
     /// <summary>
-    /// Waits for the handler classes' running calls at a stop. An instance without a successor in its flood keeps the
-    /// lease until then, because another flood would start the same jobs.
+    /// Waits at a stop until the running calls of the handler classes have ended. The last instance of a flood keeps
+    /// the lease for that time, because another flood would otherwise start the same jobs.
     /// </summary>
     public async Task WhenConsumersHaveStoppedAsync(CancellationToken deadline) => await Task.WhenAll(
         from member in GroupRegistry.Of(_flood)
@@ -118,7 +118,10 @@ internal sealed class KeptRowService
         }
     }
 
-    /// <summary>Sweeps until the term ends, and once more, so that the next flood repeats no finished work.</summary>
+    /// <summary>
+    /// Deletes finished rows every second while this instance holds the lease. One last pass follows before the
+    /// release, so that the next flood repeats no finished work.
+    /// </summary>
     private async Task SweepAsync(RowKeeper keeper, OutboxTable table, CancellationToken term)
     {
         using var overdue = new CancellationTokenSource();

@@ -22,7 +22,7 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
 
     public int Count => _scheduled.Count + Published.Count;
 
-    /// <summary>Reads the kept rows of all topics, or of one topic until its window is full.</summary>
+    /// <summary>Reads the kept rows of all topics, or those of one topic until the topic's limit is reached.</summary>
     public async Task LoadAsync(OutboxTable table, string? topic, long fromId, CancellationToken cancellation)
     {
         await foreach (var rows in _reader.ReadKeptAsync(table, topic, fromId, cancellation).ConfigureAwait(false))
@@ -32,7 +32,10 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
         }
     }
 
-    /// <summary>Adds the relay's new rows, follows the schedule, and refills the windows that are half empty.</summary>
+    /// <summary>
+    /// Adds the relay's new rows, and updates the rows whose scheduled messages have been published or cancelled. It
+    /// also reads further rows of each topic that has fallen to half of its limit.
+    /// </summary>
     public async Task UpdateAsync(OutboxTable table, List<KeptRow> added, CancellationToken cancellation)
     {
         foreach (var chunk in added.Chunk(RowBatchReader.MaxRows))
@@ -106,12 +109,16 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
 
     private sealed class TopicWindow(string topic)
     {
-        /// <summary>The topic's name, which its messages share.</summary>
+        /// <summary>
+        /// The topic's name. All tracked messages of the topic refer to this string, which saves memory.
+        /// </summary>
         public string Topic => topic;
 
         public int Count { get; set; }
 
-        /// <summary>The lowest id of a row for which the window had no room; null if all rows are watched.</summary>
+        /// <summary>
+        /// The lowest id of a row that was left out because of the topic's limit; null if all rows are tracked.
+        /// </summary>
         public long? UnwatchedFrom { get; set; }
     }
 }

@@ -46,8 +46,9 @@ internal sealed record LeaseView(
     public bool IsExcluded(long now) => !IsFresh(now) || !(IsInThisFlood || IsAvailable);
 
     /// <summary>
-    /// Continues the count of an earlier view if the row is unchanged. After a gap the count starts again, so that a
-    /// holder gets a whole period to renew its lease when the database returns from an outage.
+    /// Keeps an earlier view's <see cref="UnchangedSince"/> if the row has not changed. If this instance has not read
+    /// the row for a while, the time starts again, so that a holder gets a whole period to renew its lease when the
+    /// database returns from an outage.
     /// </summary>
     public LeaseView After(LeaseView? earlier) =>
         earlier is not null && earlier.Row.Version == Row.Version && earlier.IsFresh(UnchangedSince)

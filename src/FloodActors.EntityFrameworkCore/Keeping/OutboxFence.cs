@@ -6,13 +6,17 @@ using Microsoft.Extensions.Logging;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Judges the messages of one outbox by its lease. A message of the current term costs no query. An earlier term's
-/// message is checked against its row, because another flood may have finished or cancelled it since.
+/// Decides whether this node may handle a message of one outbox. A message that the present holder of the lease has
+/// published costs no query. An earlier holder's message is checked against its row, because another flood may have
+/// finished or cancelled that message since.
 /// </summary>
 internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, string name, ILogger logger)
     : IOutboxFence
 {
-    /// <summary>Messages arrive in about the order of their rows, so one query answers for many.</summary>
+    /// <summary>
+    /// One query reads this many row ids. Messages arrive in about the order of their rows, so the result also answers
+    /// for the following messages.
+    /// </summary>
     private const int IdsPerQuery = 1000;
 
     private const long CacheMs = 1000;
@@ -42,7 +46,8 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
 
     public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
-        // The first messages after a start should not have to be offered again.
+        // Wait briefly for the first read of the lease. The first messages after a start would otherwise be withheld,
+        // and delayed by a retry.
         if (!lease.Known.IsCompleted)
             await lease.Known.WaitAsync(QueryTimeout).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (lease.View is not { } view) return FenceVerdict.Withhold;
@@ -73,7 +78,8 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
     private async ValueTask<bool> IsFinishedAsync(KeptRowMark mark, PendingDelivery? delivery)
     {
         var (id, now) = (mark.Row.Id, Environment.TickCount64);
-        // A cache can only let a message pass. A skip needs a query, because a missing row may be committed by now.
+        // Cached results can only let a message through. Skipping one needs a new query, because a row that the cache
+        // lacks may have been committed since.
         if (_existing.FreshAt(now)?.Contains(id) == true) return false;
         if (_groups.FreshAt(now) is { } groups && !HasWaited(groups, mark, delivery)) return false;
         var isFinished = await database.UseAsync(async table =>
@@ -97,8 +103,9 @@ internal sealed class OutboxFence(OutboxLease lease, OutboxDatabase database, st
     }
 
     /// <summary>
-    /// Returns whether a row has waited for the delivery's group, or for the scheduler if there is no delivery. A group
-    /// that was added later reads the log's history, and must get those messages although their rows are gone.
+    /// Returns whether the row was kept until this group had finished its message. Without a delivery, the scheduler is
+    /// asking, and the answer is true. A group that was added later reads the log's history, and must get those
+    /// messages although their rows are gone.
     /// </summary>
     private static bool HasWaited(List<RememberedGroup> groups, KeptRowMark mark, PendingDelivery? delivery)
     {

@@ -28,7 +28,10 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
     public bool IsHeld(LeaseHolder holder) =>
         _view is { } view && view.Holder == holder && view.IsFresh(Environment.TickCount64);
 
-    /// <summary>Keeps the view current while the relay does not. Ends only with an exception.</summary>
+    /// <summary>
+    /// Reads the lease periodically, except while this instance is acquiring or renewing it. Ends only with an
+    /// exception.
+    /// </summary>
     public async Task WatchAsync(CancellationToken cancellation)
     {
         for (; ; await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false))

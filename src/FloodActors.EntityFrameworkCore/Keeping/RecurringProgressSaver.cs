@@ -4,8 +4,9 @@ using FloodActors.Together.Recurring;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Saves a recurring job's schedule in the database whenever the job owes no run. A flood that continues from there
-/// runs the latest occurrence that was due or unfinished, and none that had succeeded.
+/// Saves a recurring job's schedule in the database whenever all of its due occurrences have finished. A flood that
+/// continues from the saved schedule runs the latest occurrence that was due or unfinished, and none that had
+/// succeeded.
 /// </summary>
 internal sealed class RecurringProgressSaver(Flood flood)
 {
@@ -24,7 +25,8 @@ internal sealed class RecurringProgressSaver(Flood flood)
             var schedule = stored with { OwedSince = null };
             if (_saved.GetValueOrDefault(job) == schedule) continue;
             var saved = await ReadAsync(table, job, cancellation).ConfigureAwait(false);
-            // A flood that has regained the lease can be behind the flood that held it meanwhile.
+            // Never replace a later schedule. A flood that has regained the lease can be behind the flood that held the
+            // lease meanwhile.
             if (saved.Value?.Last > schedule.Last || await table.State.TryWriteAsync(
                 RowNameOf(job), saved.Version, schedule, OutboxStateJson.Default.JobScheduleDto, cancellation)
                 .ConfigureAwait(false) is not null) _saved[job] = schedule;

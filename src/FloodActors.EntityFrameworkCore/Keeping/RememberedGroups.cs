@@ -16,8 +16,8 @@ internal sealed record RememberedGroup(
 }
 
 /// <summary>
-/// The consumer groups for which rows wait even in a flood that has not met them. That flood may be new, or may run
-/// the previous version of the application during a deployment.
+/// The list of consumer groups that is stored in the database. Rows wait for these groups even in a flood that has
+/// never had them, such as a new flood, or one that runs the application's previous version during a deployment.
 /// </summary>
 internal static class RememberedGroups
 {

@@ -4,8 +4,8 @@ using FloodActors.Together.Groups;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Keeps the rows that the relay has published during one term of the lease, and deletes each when its work is
-/// finished. The relay's calls may overlap with a sweep. See docs/internals/kept-rows.md.
+/// Keeps the rows that the relay publishes while this instance holds the lease. A periodic sweep deletes each row whose
+/// work is finished. The relay's calls may overlap with a sweep. See docs/internals/kept-rows.md.
 /// </summary>
 internal sealed class RowKeeper
 {
@@ -35,26 +35,36 @@ internal sealed class RowKeeper
 
     private bool HoldsLease => _lease.IsHeld(_holder);
 
-    /// <summary>Returns the header with which a row is published. A fence finds the row by it.</summary>
+    /// <summary>
+    /// Returns the header with which a row is published. The header names the row, so that <see cref="OutboxFence"/>
+    /// can check later whether the row still exists.
+    /// </summary>
     public byte[] HeaderOf(FloodOutboxMessage row) => MessageHeader.WithKeptRow(
         ScheduleRowSequencer.HeaderOf(row, _lease.Outbox), new(new(_lease.Outbox, row.Id), _holder.Term));
 
-    /// <summary>Whether a row stays until a group or the scheduler has acted, and so needs no second store.</summary>
+    /// <summary>
+    /// Whether a row will stay until a group or the scheduler has handled its message. The row is then the message's
+    /// second copy, so the relay need not wait for a peer's store.
+    /// </summary>
     public bool OutlivesMessage(FloodOutboxMessage row) => ReservedTopics.IsScheduled(row.Header)
         ? !MessageHeader.IsRemoval(row.Header) : _groups.Of(KeptRow.TopicOf(row.Header)).Any();
 
-    /// <summary>Marks published rows as kept. Nothing cancels the call, because it may have to undo itself.</summary>
+    /// <summary>
+    /// Marks published rows as kept. The call cannot be cancelled, because it must remove the marks again if the lease
+    /// has been lost meanwhile.
+    /// </summary>
     public async Task KeepAsync(OutboxTable table, FloodOutboxMessage[] rows)
     {
         await table.KeepAsync(rows, FloodOutboxMessage.UntilFinished, null, CancellationToken.None)
             .ConfigureAwait(false);
-        // A new holder may already have looked for the kept rows that it lacks, and would not find these.
+        // Mark the rows as new again if the lease is lost. The new holder looks for kept rows only once, and may have
+        // done so before these were marked.
         if (!HoldsLease)
             await table.KeepAsync(rows, FloodOutboxMessage.NoRelay, null, CancellationToken.None).ConfigureAwait(false);
         else foreach (var row in rows) _added.Enqueue(KeptRow.Of(_flood, row));
     }
 
-    /// <summary>Reads the rows that earlier terms have kept. Call it before the first sweep.</summary>
+    /// <summary>Reads the rows that earlier holders of the lease have kept. Call it before the first sweep.</summary>
     public async Task LoadAsync(OutboxTable table, CancellationToken cancellation)
     {
         await _rows.LoadAsync(table, topic: null, long.MinValue, cancellation).ConfigureAwait(false);
@@ -75,7 +85,8 @@ internal sealed class RowKeeper
         await _groups.UpdateAsync(table, cancellation).ConfigureAwait(false);
         var firstPosition = await _log.UpdateAsync(_rows.Published, _groups.All, cancellation).ConfigureAwait(false);
         var finished = _rows.Published.Values.Where(IsDeletable).ToList();
-        // An unlinked instance may have added a group. Only a deletion needs to know, so an idle sweep does not ask.
+        // Before a deletion, read the database's groups again, because an instance of another flood may have added one.
+        // An idle sweep deletes nothing, and so skips that query.
         if (finished.Count > 0) await _groups.RecallAsync(table, cancellation).ConfigureAwait(false);
         foreach (var message in finished.Where(IsDeletable)) _rows.Finish(message);
         await RewriteAsync(table, cancellation).ConfigureAwait(false);
@@ -93,8 +104,9 @@ internal sealed class RowKeeper
     private bool IsFinished(KeptMessage message, long firstPosition)
     {
         var groups = _groups.Of(message.Topic);
-        // Retention keeps a message for every group that needs it. Once only copies are left, the other groups have
-        // finished it or have started later, and their records may be gone.
+        // Retention keeps a message in the log for every group that needs it. If the message is now only a dead letter
+        // or postponed in some groups, the other groups therefore no longer need it. They count as finished, although
+        // retention may have deleted their completion records.
         if (!message.IsInLog(firstPosition) && groups.Any(group => _groups.HasCopy(group, message.Id)))
             foreach (var group in groups.Where(group => !_groups.HasCopy(group, message.Id)))
                 message.OnFinished(group.Id);
@@ -102,8 +114,8 @@ internal sealed class RowKeeper
     }
 
     /// <summary>
-    /// Replaces a change of the schedule with its message, once that is published and unfinished. A later change with
-    /// the same id would otherwise replace the message after a loss of the stores.
+    /// Rewrites the row of a scheduled message as a plain message, once the scheduler has published it. After a loss of
+    /// the stores, a later row with the same schedule id would otherwise replace that unfinished message.
     /// </summary>
     private async Task RewriteAsync(OutboxTable table, CancellationToken cancellation)
     {

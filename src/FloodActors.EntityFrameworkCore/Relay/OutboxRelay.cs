@@ -45,7 +45,8 @@ internal sealed class OutboxRelay(
         var (stores, logEnd) =
             await flood.Invoke(node => (node.Expected.PeerStores.State, node.State.Log.Next)).ConfigureAwait(false);
         if (_confirmAt is null) (_unreplicatedFrom, _hasWaivedReplication) = (logEnd, false);
-        // The takeover's query scans the kept rows, so it runs only while another run has left rows.
+        // The query for another relay's rows must scan the kept rows. A cheaper query therefore checks first that such
+        // rows exist.
         if (keeper is not null && !_hasTakenOver)
             _hasTakenOver = !await table.HasRowsOfOtherRunsAsync(_id, cancellation).ConfigureAwait(false);
         var (rows, hasMore) =

@@ -89,7 +89,8 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
             _ = stopping.CancelAsync();
             // An unfinished batch is safe to repeat, so a database that does not answer gets little time.
             abandoning.CancelAfter(KeepsRows ? StopTimeoutWithLease : StopTimeout);
-            // A long job can use up the host's time. The successor must get the lease at once all the same.
+            // A long job can use up the host's shutdown time. Ignore that deadline if there is a lease to release,
+            // because the next instance would otherwise wait for the lease to expire.
             using (KeepsRows ? default : deadline.Register(abandoning.Cancel)) await running.ConfigureAwait(false);
         };
     }

@@ -117,13 +117,13 @@ internal sealed class OutboxTable(AsyncServiceScope scope, DbContext application
     }
 
     /// <summary>
-    /// Selects the rows that a relay has yet to finish with, new ones first. The order is that of the index, so that
-    /// the database does not scan the kept rows.
+    /// Selects the rows that are new, rejected or unreplicated, with the new ones first. The order is that of the
+    /// index, so that the database does not scan the kept rows.
     /// </summary>
     public static IQueryable<FloodOutboxMessage> NotKept(IQueryable<FloodOutboxMessage> rows) =>
         rows.Where(row => row.KeptBy >= FloodOutboxMessage.NoRelay).OrderBy(row => row.KeptBy).ThenBy(row => row.Id);
 
-    /// <summary>Returns whether a row exists, and a relay has yet to finish with it.</summary>
+    /// <summary>Returns whether a row exists, and is still new, rejected or unreplicated.</summary>
     public Task<bool> IsPendingAsync(long id, CancellationToken cancellation) => ReadAsync(
         rows => rows.AnyAsync(row => row.Id == id && row.KeptBy >= FloodOutboxMessage.NoRelay, cancellation),
         cancellation);

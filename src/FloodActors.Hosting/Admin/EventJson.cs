@@ -81,7 +81,10 @@ internal sealed record JobJson(
 internal sealed record RecurringRunJson(
     string Id, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? DueAt, JobGroupStatus Status);
 
-/// <remarks>A command that has changed nothing repeats its description as the reason, which every error has.</remarks>
+/// <remarks>
+/// If a command has changed nothing, <c>Reason</c> repeats the description, because every error of the HTTP API has
+/// that field.
+/// </remarks>
 internal sealed record JobCommandJson(
     JobCommandOutcome Outcome, string Description, string? Group, JobState? State, IReadOnlyList<string> Unconfirmed,
     string? Reason);

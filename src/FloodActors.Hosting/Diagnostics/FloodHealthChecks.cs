@@ -164,7 +164,8 @@ internal static class FloodHealthChecks
     {
         foreach (var subscriber in await flood.SubscribersAsync().WaitAsync(QueryTimeout).ConfigureAwait(false))
         {
-            // What a removed recurring job has left is no problem of this node, and neither is an outage that is over.
+            // Ignore the dead letters of a recurring job that has been removed from the code, or whose later run has
+            // succeeded.
             if (subscriber.Topic == RecurringJobStore.TopicOf(subscriber.Name)
                 && GroupRegistry.Find(flood, GroupDefinition.IdOf(subscriber.Topic, subscriber.Name))
                     is null or { JobStatus.IsFailing: false }) continue;

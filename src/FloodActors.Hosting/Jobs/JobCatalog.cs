@@ -20,7 +20,8 @@ internal sealed class JobCatalog(IServiceProvider root, IEnumerable<JobRegistrat
         registration.ThrowIfUnsupported(flood);
         return registration;
 
-        // A flood of the configuration can also be registered under the spelling of its section.
+        // A named flood can also be registered under the name of its configuration section, such as "MarketData" for
+        // "market-data".
         bool IsInFlood(JobRegistration one) => one.FloodName == flood.Name || FloodOf(one.FloodName).Name == flood.Name;
     }
 

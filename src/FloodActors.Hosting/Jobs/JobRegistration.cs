@@ -16,7 +16,8 @@ internal sealed record JobRegistration(string Name, Type Class, string FloodName
     public void ThrowIfUnsupported(Flood flood)
     {
         flood.ThrowIfNoStore(Description);
-        // An outbox and the schedule return the id before the message exists, which only a content id allows.
+        // The outbox and the schedule return a job's id before its message exists. That is possible only if the id is a
+        // hash of the content.
         flood.ThrowIfSequenceIds(Description);
         if (flood.Settings.WhyNotStored(Topic) is { } reason)
             throw new InvalidOperationException($"{Description} needs a stored topic: {reason}.");

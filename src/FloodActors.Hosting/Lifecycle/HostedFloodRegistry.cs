@@ -56,7 +56,10 @@ internal sealed class HostedFloodRegistry : Setup
     public static IServiceProvider ServicesOf(ActorSystem system) =>
         DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
 
-    /// <summary>Whether a flood has an outbox that keeps its rows. Such a flood needs no settings.</summary>
+    /// <summary>
+    /// Whether a flood has an outbox that keeps its rows. Such a flood may run without seeds and without a store's
+    /// path.
+    /// </summary>
     public static bool KeepsRows(ActorSystem system, string name) =>
         ServicesOf(system).GetServices<IOutboxStatus>().Any(outbox => outbox.FloodName == name && outbox.KeepsRows);
 

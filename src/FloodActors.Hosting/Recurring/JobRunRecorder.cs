@@ -27,7 +27,7 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         return run;
     }
 
-    /// <summary>Records the result of an attempt, unless the group has moved on without its call.</summary>
+    /// <summary>Records the result of an attempt, unless the group has stopped waiting for that attempt.</summary>
     public Task EndAsync(MessageHandlerInvocation call, JobRunDto run, string result, string? error = null)
     {
         var (isAbandoned, isClosed) = (call.IsAbandoned, call.Item.IsClosed);
@@ -35,13 +35,14 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         {
             var (isOwn, ended) = (latest?.Id == run.Id, End(run, result, error));
             if (latest is null || !(isAbandoned || isClosed)) return ended;
-            // The group accepts a late success, but that must not hide a later run.
+            // The group accepts the success of a call that it had given up. That result must not overwrite the record
+            // of a later run.
             if (result == JobRunDto.Success) return isOwn ? ended : null;
             return !isAbandoned && isOwn && latest.Result == JobRunDto.Running ? ended : null;
         });
     }
 
-    /// <summary>A cancelled occurrence is no longer owed, so that it causes no alert.</summary>
+    /// <summary>Records a cancelled occurrence as settled, so that the job does not count as overdue.</summary>
     public void OnCancelled(MessageId id, DateTimeOffset? dueAt) => UpdateAsync(latest =>
         latest?.Id == id ? End(latest, JobRunDto.Cancellation)
         // The occurrence has never started. If its time is unknown, it is the dead letter of an earlier run.

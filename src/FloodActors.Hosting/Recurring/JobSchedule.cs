@@ -71,7 +71,8 @@ internal sealed class JobSchedule
                 StartAfter(now),
                 Warning: $"has reached {stored.Last:u}, which is in the future. It continues from now, and "
                     + "may repeat a run. Check the clocks of its instances");
-        // A changed schedule never goes back before what another one has published.
+        // A new schedule starts after the latest occurrence that the previous schedule has published, so that no period
+        // runs twice.
         if (FindChange(stored, startedAt, now) is { } changedAt)
         {
             var start = Max(stored.Last, Min(changedAt, now));
@@ -118,8 +119,8 @@ internal sealed class JobSchedule
     private static DateTimeOffset Max(DateTimeOffset first, DateTimeOffset second) => first > second ? first : second;
 
     /// <summary>
-    /// Returns the time from which this schedule counts, or null if it continues the stored one. An override counts
-    /// from its call, and a change of the code from the start of its instance.
+    /// Returns the time after which this schedule's occurrences begin, or null if it continues the stored schedule. An
+    /// override begins at its call, and a schedule that was changed in the code begins at the start of its instance.
     /// </summary>
     private DateTimeOffset? FindChange(JobScheduleDto stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
@@ -127,7 +128,8 @@ internal sealed class JobSchedule
         if (FindUnappliedOverride(stored) is { } since && since > stored.Last)
             return IsOverridden || stored.InCode == Registered ? since : Max(since, startedAt);
         if (stored.Definition == Expression.Definition) return null;
-        // This instance may have been running for days beside the one that had the job turned off.
+        // Do not count from this instance's start. It may have run for days beside an instance that kept the job turned
+        // off.
         return stored.Definition.IsManual ? Max(startedAt, now - RecurringJobStatus.Grace) : startedAt;
     }
 

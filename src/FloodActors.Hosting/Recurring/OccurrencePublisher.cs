@@ -108,8 +108,9 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
     }
 
     /// <summary>
-    /// Waits until this flood works for the database. Then continues from the schedule that the previous flood has
-    /// saved there, unless this flood has got further.
+    /// Waits until this node's flood holds the outbox's lease, because only that flood may run recurring jobs. Then
+    /// adopts the schedule that the lease's previous holder has saved in the database, unless this flood's own schedule
+    /// is further on.
     /// </summary>
     private async Task TakeOverAsync(IOutboxFence fence, RecurringJobStore store, CancellationToken cancellation)
     {

@@ -43,7 +43,7 @@ internal static class RecurringJobCommands
         if (job.Fence is { IsStandby: true } fence)
             throw new InvalidOperationException($"An override would have no effect here. {fence.Description}");
         var name = job.Group.Name;
-        // Repeating a call is no change, and so must not omit an occurrence that is due.
+        // Keep the earlier time if the override is unchanged. A new time would skip an occurrence that is due now.
         if ((job.Override?.Schedule == schedule ? job.Override : new(job.Now, schedule)) is not { } change) return job;
         await new RecurringJobStore(flood, name).WriteAsync(change).WaitAsync(cancellation).ConfigureAwait(false);
         var started = Stopwatch.GetTimestamp();

@@ -35,7 +35,7 @@ public readonly record struct Saved
     /// </summary>
     internal bool EndsWhenRefused { get; init; }
 
-    /// <summary>True if the level becomes <see cref="OnDisk"/> when no peer with a store is linked.</summary>
+    /// <summary>True if this level falls back to <see cref="OnDisk"/> when no peer with a store is linked.</summary>
     internal bool NeedsLinkedStore { get; init; }
 
     /// <summary>True if a topic that this node does not store is accepted, so that only peers can store it.</summary>

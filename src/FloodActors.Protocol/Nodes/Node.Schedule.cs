@@ -88,7 +88,7 @@ internal sealed partial class Node
     {
         if (!Begin(at)) return;
         foreach (var message in obsolete) State.Apply(ScheduleChange.RemovalOf(message), at);
-        // A message whose removal was refused is tried again too.
+        // If the node refuses to remove a message, the message is delayed like the others, and tried again.
         foreach (var message in withheld.Concat(obsolete)) State.Keys.Schedule.Withhold(message, at.Now);
         RunPendingWork();
     }

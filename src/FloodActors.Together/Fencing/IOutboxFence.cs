@@ -7,7 +7,9 @@ internal enum FenceVerdict
 {
     Deliver,
 
-    /// <summary>Another flood may be working for the database. The node asks again later.</summary>
+    /// <summary>
+    /// Another flood may hold the database's lease, so the node must not handle the message now. It asks again later.
+    /// </summary>
     Withhold,
 
     /// <summary>The row has been deleted, because its work was finished or cancelled.</summary>
@@ -18,12 +20,12 @@ internal enum FenceVerdict
 internal readonly record struct PendingDelivery(GroupNameDto Group, DateTimeOffset? PublishedAt);
 
 /// <summary>
-/// Keeps a node from working for a database while another flood holds that database's lease. An outbox that keeps its
-/// rows implements the interface. See docs/internals/kept-rows.md.
+/// Keeps a node from handling an outbox's messages while another flood holds the lease in that outbox's database. An
+/// outbox that keeps its rows implements the interface. See docs/internals/kept-rows.md.
 /// </summary>
 internal interface IOutboxFence
 {
-    /// <summary>Whether this node's flood is known to be the one that works for the database.</summary>
+    /// <summary>Whether this node's flood is known to hold the lease, or no instance contends for it.</summary>
     bool IsWorking { get; }
 
     /// <summary>Whether another flood may hold the lease, as far as this node can tell.</summary>
@@ -32,7 +34,7 @@ internal interface IOutboxFence
     /// <summary>Whether another flood is known to hold the lease.</summary>
     bool IsStandby { get; }
 
-    /// <summary>Says in a sentence which instance works for the database.</summary>
+    /// <summary>Says in a sentence which instance holds the lease.</summary>
     string Description { get; }
 
     /// <summary>Judges a message. The call does not throw, and delivers the messages of other outboxes.</summary>

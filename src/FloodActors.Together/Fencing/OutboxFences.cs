@@ -12,7 +12,10 @@ internal sealed class OutboxFences
     /// <summary>The fence of the first outbox, whose lease also decides which flood runs recurring jobs.</summary>
     public IOutboxFence? OfRecurringJobs => _all.FirstOrDefault();
 
-    /// <summary>Names the instance to ask instead of this one, after a space; empty if it holds a lease.</summary>
+    /// <summary>
+    /// A space and a sentence that names the lease's holder, for error messages. It is empty unless other floods hold
+    /// the leases of all of this node's outboxes.
+    /// </summary>
     public string StandbyHint => !IsEmpty && _all.All(fence => fence.IsStandby) ? $" {_all[0].Description}" : "";
 
     public static OutboxFences Of(Flood flood) => flood.StateOf<OutboxFences>();

@@ -35,7 +35,8 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
     public async Task<JobCommandResult> CancelAsync()
     {
         const string Risk = "still run the job";
-        // The request must not wait for a member that has just died, because its successor would start the job.
+        // Store the request without first waiting for all members' answers. If a member has just died, its successor
+        // would start the job during that wait.
         if (await FindAsync(skipsMembers: true).ConfigureAwait(false) is not { } before) return NotFound();
         if (before is { HasEnded: true } or { State: JobState.DeadLettered }) return Unchanged(before);
         var (topic, isScheduled) = (Topic, _found.Status.DueAt is not null);
@@ -107,7 +108,8 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             GroupDefinition.IdOf(Topic, group!), Member.NewId(), PresenceService.NameOf(flood), ResumePosition: 0,
             ViewPosition: -1);
         if (flood.Settings.StorePath.Length == 0) await IsStoredAsync(null).ConfigureAwait(false);
-        // The short wait is meant for a peer. A slow local disk gets the usual timeout, with a second request.
+        // The short timeout is meant for a peer's store. If the local disk has been slow instead, send the request
+        // again, with the usual timeout.
         else if (!await IsStoredAsync(Node.JobDurability).ConfigureAwait(false)
             && !await IsStoredAsync(Saved.OnDisk).ConfigureAwait(false)) throw NotStored();
 

@@ -2,21 +2,26 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Jobs;
 
-/// <summary>Finds the replicated dead letter or mirror of a job, which outlives the message in the log.</summary>
+/// <summary>
+/// Finds the replicated copy that a group keeps of a dead-lettered or postponed job. That copy remains after retention
+/// has deleted the message from the log.
+/// </summary>
 internal static class JobCopies
 {
     public static async Task<(FloodMessage Stored, GroupValueDto Value)?> FindAsync(
         Flood flood, string topic, string group, MessageId id) =>
         await FindAsync(flood, [(topic, group)], id).ConfigureAwait(false);
 
-    /// <summary>Returns the topic of a message that has a copy in any group; otherwise null.</summary>
+    /// <summary>
+    /// Returns the topic of a message that any group keeps as a dead letter or as a postponed message; otherwise null.
+    /// </summary>
     public static async Task<string?> FindTopicAsync(Flood flood, MessageId id) =>
         (await FindAsync(flood, await GroupCatalog.Of(flood).AllAsync().ConfigureAwait(false), id)
             .ConfigureAwait(false))?.Value.Topic;
 
     /// <summary>
-    /// Repeats a cancellation request in the job's mirror, if it has one. Retention can delete the request from the log
-    /// while the group has no member, and the mirror would then bring the job back.
+    /// Repeats a cancellation request in the replicated copy of a postponed job. Retention can delete the request from
+    /// the log while the group has no member, and the copy would then bring the job back.
     /// </summary>
     public static async Task MarkCancelledAsync(Flood flood, string topic, string group, MessageId id)
     {

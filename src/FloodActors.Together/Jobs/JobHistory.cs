@@ -77,7 +77,10 @@ internal sealed record JobHistory(JobGroupStatus Status)
         };
     }
 
-    /// <summary>A record without attempts only declines a retry, so the earlier reason stays.</summary>
+    /// <summary>
+    /// A dead letter's record without attempts only says that a requested retry did not run, so the earlier reason
+    /// stays.
+    /// </summary>
     private JobGroupStatus DeadLetter(WorkDeadLettered dead, string node, DateTimeOffset at) => Status with
     {
         State = JobState.DeadLettered, Node = node, EndedAt = at, NextAttemptAt = null,

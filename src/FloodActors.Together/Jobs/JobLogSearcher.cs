@@ -28,7 +28,8 @@ internal sealed class JobLogSearcher(Flood flood)
     private readonly Dictionary<MessageId, Search> _searches = [];
     private readonly Queue<MessageId> _order = new();
 
-    // The searches take turns by the page, so that together they use one thread, and a long one delays no short one.
+    // Each search holds this lock for one page of the log. All searches together therefore use one thread, and a long
+    // search does not delay a short one.
     private readonly SemaphoreSlim _turn = new(1);
 
     public static JobLogSearcher Of(Flood flood) => flood.StateOf(static flood => new JobLogSearcher(flood));

@@ -19,7 +19,10 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
         .OrderByDescending(one => (one.Generation, HasStopped(one))).DistinctBy(one => one.Node)
         .Where(one => !HasStopped(one) && members.All(member => member.Node != one.Node));
 
-    /// <summary>Whether a member or a checkpoint knows of an end whose record this node has not read.</summary>
+    /// <summary>
+    /// Whether a member or a checkpoint says that the job has ended, although this node has not read the job's
+    /// completion record.
+    /// </summary>
     public bool AwaitsRecord(MessageId id, LoggedMessage? message) => !history.Status.HasEnded
         && (progress.Finished.Contains(id, message?.SequenceId ?? id) || Reports.Any(report =>
             report.State is JobState.Finished or JobState.DeadLettered && report.State != history.Status.State));
@@ -27,7 +30,8 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
     /// <summary>Returns the members that may not know of the latest command for the job.</summary>
     public UnconfirmedMembers FindUnconfirmed()
     {
-        // Every release follows a completion record, so only a member that is cut off can still run an ended job.
+        // Members of every release obey a completion record, so only a member that is cut off can still run a job that
+        // has ended.
         var asked = history.Status.HasEnded ? [] : members;
         var behind = asked.Where(one => history.HasCancellation && one.Report is { KnowsCancellation: false });
         var silent = asked.Where(one => one.Failure is not null).Select(one => one.Node)

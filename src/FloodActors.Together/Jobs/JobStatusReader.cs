@@ -69,7 +69,10 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
         return (await ResolveAsync(topic, message: null, groups, histories).ConfigureAwait(false)).Found;
     }
 
-    /// <summary>Returns the status, and whether a member knows of an end whose record has not arrived.</summary>
+    /// <summary>
+    /// Returns the status, and whether a member says that the job has ended although its completion record has not
+    /// arrived.
+    /// </summary>
     private async Task<(JobLookup Found, bool AwaitsRecord)> ResolveAsync(
         string topic, LoggedMessage? message, Dictionary<string, GroupProgress> groups,
         Dictionary<string, JobHistory> histories)
@@ -103,7 +106,10 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
         return (new JobLookup(whole, unconfirmed), awaitsRecord);
     }
 
-    /// <summary>Adds a dead letter or a mirror, which can outlive the message's records.</summary>
+    /// <summary>
+    /// Adds what the replicated copy of a dead letter or of a postponed message says. Such a copy can outlive the
+    /// message's records in the log.
+    /// </summary>
     private async Task<JobHistory> AddCopiesAsync(string topic, JobHistory history)
     {
         var copy = await JobCopies.FindAsync(flood, topic, history.Status.Group, id).ConfigureAwait(false);

@@ -11,7 +11,8 @@ internal static class ScheduledJob
     public static async Task<JobStatus?> FindWaitingAsync(Flood flood, MessageId id)
     {
         if (await flood.FindScheduledJobAsync(id).ConfigureAwait(false) is not { } job) return null;
-        // A tombstone does not name its topic, so FindCancelledAsync can only try the known ones.
+        // The schedule's tombstone of a cancelled job does not name the job's topic, so FindCancelledAsync must try
+        // each known topic.
         GroupCatalog.Of(flood).DeclareJob(JobTopics.NameIn(job.Topic)!);
         var groups = (await GroupCatalog.Of(flood).GroupsOfAsync(job.Topic).ConfigureAwait(false)).Keys
             .Order(StringComparer.Ordinal).Select(name => new JobGroupStatus(name, JobState.Waiting));

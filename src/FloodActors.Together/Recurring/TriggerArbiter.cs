@@ -47,7 +47,8 @@ internal sealed class TriggerArbiter
         var id = GroupDefinition.IdOf(RecurringJobStore.TopicOf(question.Job), question.Job);
         if (GroupRegistry.Find(flood, id) is not { Status.State: not GroupState.Stopped } member) return new();
         var (_, lastRun, _) = await new RecurringJobStore(flood, question.Job).ReadAsync().ConfigureAwait(false);
-        // A run is listed as succeeded just before its message is finished, and its observer may trigger the next one.
+        // A run is listed as succeeded just before its message is finished. Do not count that message, because a caller
+        // who has seen the success may trigger the next run at once.
         var isEnding = lastRun is { Result: JobRunDto.Success, Id: { } last }
             && member.DescribeJob(last)?.State is JobState.Waiting or JobState.Running or JobState.Retrying;
         var status = await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
@@ -59,7 +60,8 @@ internal sealed class TriggerArbiter
     {
         lock (_reservations)
         {
-            // The message's id is a list, which records would compare by reference. The due time stands for it.
+            // Leave out the message's id, because it is a list, which records compare by reference. The due time
+            // identifies the run too.
             var (now, last) = (Environment.TickCount64, lastRun is null ? null : lastRun with { Message = null });
             if (_reservations.TryGetValue(job, out var held) && held.LastAttempt == last && now < held.EndsAtMs)
                 return false;

@@ -98,13 +98,16 @@ internal sealed class MessageScheduler : IMessageScheduler
         }
     }
 
-    /// <summary>Returns the messages that no fence holds back, and delays or removes the others.</summary>
+    /// <summary>
+    /// Returns the due messages that the outboxes' leases allow this node to publish, and delays or removes the others.
+    /// </summary>
     private async Task<List<ScheduledMessage>> RemoveFencedAsync(List<ScheduledMessage> batch)
     {
         var fences = OutboxFences.Of(_flood);
         if (fences.IsEmpty) return batch;
         var verdicts = new Dictionary<ScheduledMessage, FenceVerdict>();
-        // A fence reads ranges of rows, so it needs fewer queries in their order.
+        // Check the messages in the order of their outbox rows. The check reads ranges of rows, and then needs fewer
+        // queries.
         foreach (var message in batch.OrderBy(one => one.KeptRow?.Row.Id))
             verdicts[message] = await fences.CheckAsync(message.KeptRow, delivery: null).ConfigureAwait(false);
         var judged = batch.ToLookup(message => verdicts[message]);

@@ -6,7 +6,10 @@ namespace FloodActors.Actors;
 /// <summary>Connects the <see cref="MemoryBudget"/> to the garbage collector.</summary>
 internal static class ProcessMemory
 {
-    /// <summary>Catch-up windows leave this part of the heap limit free, for the collector to work in.</summary>
+    /// <summary>
+    /// A node keeps recent messages in memory for peers that reconnect. It evicts them early to keep this share of the
+    /// heap limit free for the garbage collector.
+    /// </summary>
     private const int ReservePercent = 30;
 
     /// <summary>

@@ -12,7 +12,8 @@ public sealed partial class Flood
     internal async Task<MessageId> AppendJobAsync(string topic, PreparedAppend append, CancellationToken cancellation)
     {
         var appended = await AppendAsync(Until(Node.JobDurability), cancellation).OrThrow().ConfigureAwait(false);
-        // The short wait is meant for a peer. A slow local disk gets the usual timeout, by way of a duplicate append.
+        // The short timeout is meant for a peer's store. If the local disk has been slow instead, append the same
+        // message again, which only waits for the disk with the usual timeout.
         if (!appended.IsOnDisk)
             appended = await EnqueueAsync(Traced(Until(Saved.OnDisk))).WaitAsync(cancellation).OrThrow()
                 .ConfigureAwait(false);
@@ -23,8 +24,9 @@ public sealed partial class Flood
     }
 
     /// <summary>
-    /// Traces a publish, and returns the change that schedules a job. The schedule's id is the text of the message id,
-    /// so the message keeps the nonce of its publish instead of one that is derived from that id.
+    /// Traces a publish, and returns the change that schedules a job. The schedule's id is the text of the message id.
+    /// The message therefore keeps its random nonce, whereas other scheduled messages derive theirs from the schedule's
+    /// id.
     /// </summary>
     internal async Task<(MessageId Id, ScheduleChange Change)> IssueJobScheduleAsync(
         string topic, PreparedAppend append, DateTimeOffset dueAt)

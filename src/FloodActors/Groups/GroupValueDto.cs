@@ -244,7 +244,10 @@ internal sealed record PostponedDto(
     [JsonPropertyName("rank"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int Rank { get; init; }
 
-    /// <summary>Repeats a <see cref="CancellationRequested"/> in a mirror, because a mirror outlives the log.</summary>
+    /// <summary>
+    /// Repeats a <see cref="CancellationRequested"/> in the replicated copy of a postponed message, because that copy
+    /// outlives the log.
+    /// </summary>
     [JsonPropertyName("cancel"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsCancellationRequested { get; init; }
 

@@ -88,8 +88,8 @@ internal sealed record JobRunDto(
     public string? Error { get; init; }
 
     /// <summary>
-    /// The latest occurrence that has succeeded or was cancelled, and is therefore not owed. A retried dead letter can
-    /// be an earlier one.
+    /// The latest occurrence that has succeeded or was cancelled, after which the job is not overdue. The latest
+    /// attempt can be for an earlier occurrence, if an operator has retried a dead letter.
     /// </summary>
     [JsonPropertyName("succeeded")]
     public DateTimeOffset? Succeeded { get; init; }

@@ -6,8 +6,9 @@ using Akka.Event;
 namespace FloodActors.Topics;
 
 /// <summary>
-/// Warns once for each topic to which two unrelated classes without a family are published. Thread-safe, and lock-free
-/// once a topic's class is known, because some applications create a topic object for every message.
+/// Warns once for each topic that receives two unrelated classes, unless a base type lists them. The class is
+/// thread-safe. It takes no lock once a topic's class is known, because some applications create a topic object for
+/// every message.
 /// </summary>
 internal sealed class PublishedClassesWarning
 {

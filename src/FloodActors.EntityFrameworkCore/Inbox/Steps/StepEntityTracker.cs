@@ -67,7 +67,10 @@ internal sealed class StepEntityTracker : IDisposable
         _tracker.StateChanged -= OnStateChanged;
     }
 
-    /// <summary>A step can change a collection, as by adding a link, without changing the state of its owner.</summary>
+    /// <summary>
+    /// Returns whether an entity has navigations, and so counts as changed by the step. A step can change a collection,
+    /// as by adding a many-to-many row, while the entity with that collection stays <c>Unchanged</c>.
+    /// </summary>
     private static bool HasNavigations(IEntityType type) =>
         type.GetForeignKeys().Concat(type.GetReferencingForeignKeys()).Any(key =>
             (key.PrincipalToDependent ?? key.DependentToPrincipal) is not null

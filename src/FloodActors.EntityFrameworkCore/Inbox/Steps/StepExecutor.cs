@@ -33,7 +33,7 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     public async Task<bool> RunAsync(DbContext context, string? step, Func<Task> run, IsolationLevel isolationLevel)
     {
         _isUsed = true;
-        // A pooled context gets a new id for each lease.
+        // The id identifies one use of a context, because a pooled context gets a new id each time it is rented.
         var (lease, ended) = (context.ContextId, new TaskCompletionSource());
         Reserve(context, ended.Task);
         try
@@ -70,10 +70,12 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         }
     }
 
-    /// <summary>Keeps the message from being finished if its handler may have returned without all its steps.</summary>
+    /// <summary>
+    /// Throws if the handler may have returned without running all of its steps, so that the message is retried.
+    /// </summary>
     public void ThrowIfUnfinished()
     {
-        // A cancelled job gets no further attempt, so its handler's own result is the outcome.
+        // A cancelled job is never retried, so the handler's own return or exception decides the outcome.
         if (_isUsed && !CancelledJobTokens.Contains(delivery.Cancellation))
             delivery.Cancellation.ThrowIfCancellationRequested();
         if (Volatile.Read(ref _refusal) is { } refusal) ExceptionDispatchInfo.Throw(refusal);
@@ -136,7 +138,10 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
             + $"{context.GetType().Name}, so the step was rolled back. Before the work returns, save them with "
             + "SaveChangesAsync, or discard them, for example with Entry(entity).ReloadAsync().");
 
-    /// <summary>A step that this call has already run would be skipped as a duplicate, and its work be lost.</summary>
+    /// <summary>
+    /// Refuse a step name that this handler call has already used. Its receipt exists, so the second piece of work
+    /// would be skipped as a duplicate, and would be lost.
+    /// </summary>
     private void ThrowIfRepeated(FloodInboxReceipt receipt, string? step)
     {
         lock (_gate)

@@ -42,7 +42,10 @@ internal static class JobStatusFormatter
         .. Labelled("note", OptionalText(group, "note")),
     ];
 
-    /// <summary>Indents a text's further lines beyond every label, so that they cannot pass for other output.</summary>
+    /// <summary>
+    /// Indents the continuation lines of a text further than any label, so that an error's text cannot imitate a line
+    /// of this command's output.
+    /// </summary>
     public static IEnumerable<string> Labelled(string label, string? text) =>
         (text?.Split(["\r\n", "\n"], StringSplitOptions.RemoveEmptyEntries) ?? [])
         .Select((line, index) => $"  {(index == 0 ? label : ""),-8} {line}");

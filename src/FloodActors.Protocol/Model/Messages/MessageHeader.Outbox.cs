@@ -42,7 +42,8 @@ internal static partial class MessageHeader
         BinaryPrimitives.WriteInt64BigEndian(field.AsSpan(8), mark.Row.Id);
         BinaryPrimitives.WriteInt64BigEndian(field.AsSpan(16), mark.Term);
         if (BaseLength(header) + 2 + KeptRowLength <= MaxLength) return WithField(header, KeptRowTag, field);
-        // A long trace state or baggage has taken the room. An empty field begins an extension if there is none.
+        // The header is too full for the field, because of a long trace state or baggage. The field then goes into the
+        // header's extension, which an empty field begins if there is none yet.
         return [.. header, LargeHeadersTag, 0, KeptRowTag, KeptRowLength, .. field];
     }
 

@@ -14,8 +14,8 @@ internal readonly record struct ReachableMember(Member Member, string Rule, bool
     public string? JobSchedule { get; init; }
 
     /// <summary>
-    /// Whether the member may have stopped long ago, because this node has no link to the process that advertised it.
-    /// Stores keep advertisements, and after a restart their links can briefly form a path to a stopped node.
+    /// Whether the member may have stopped long ago, because this node has no direct link to the member's process.
+    /// Stores keep the nodes' advertisements, so after a restart a stopped node can briefly look reachable.
     /// </summary>
     public bool MayBeStale { get; init; }
 }

@@ -168,8 +168,9 @@ internal sealed class RebalanceProposer(
     /// until a timeout. It also waits for members that have announced their start, because presence can lag by seconds.
     /// </summary>
     /// <remarks>
-    /// The advertisement of a working member ends the wait only if it cannot be stale. A member that does work needs no
-    /// such proof, because it proposes a view with this member itself.
+    /// A starting member stops waiting when another member advertises that it is working, but only if that
+    /// advertisement cannot be outdated. If the other member really works, it ends the wait anyway, by proposing a view
+    /// that includes this member.
     /// </remarks>
     private bool MayProposeFirstView(View? view, long joinedAt)
     {
@@ -182,7 +183,10 @@ internal sealed class RebalanceProposer(
             || view.Members.Where(member => !barrier.HasLeft(member.Id)).Concat(barrier.Busy).All(IsBack);
     }
 
-    /// <summary>Whether a member that worked last is known to run, or has a successor on its node or store.</summary>
+    /// <summary>
+    /// Whether a member that was working before is known to run still, or has been replaced by a member on the same
+    /// node or store.
+    /// </summary>
     private bool IsBack(Member member) => detector.IsPredecessor(member) || detector.Reachable.Values.Any(
         one => one.Member.Node == member.Node && (!one.MayBeStale || (one.Member != member && !one.IsActive)));
 

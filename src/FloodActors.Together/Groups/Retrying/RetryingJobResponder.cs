@@ -50,7 +50,7 @@ internal static class RetryingJobResponder
         GroupRunner runner, RetryingItem job, string key, RetryingQuestion question)
     {
         var (group, message) = (runner.Definition, await runner.PeekAsync(job.Item).ConfigureAwait(false));
-        // The released list of retrying jobs keeps its errors, which omit the inner exceptions.
+        // Earlier releases offered the list of retrying jobs without inner exceptions, so that list still omits them.
         var error = question.IncludesRunning ? job.Detail ?? job.Error : job.Error;
         if (!$"{group.Name}\n{error}".Contains(question.Find, StringComparison.OrdinalIgnoreCase)
             && (message is null || !MessageSearch.MatchesExceptOrigin(message, question.Find))) return null;

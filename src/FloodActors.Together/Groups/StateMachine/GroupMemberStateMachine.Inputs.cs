@@ -102,7 +102,10 @@ internal sealed partial class GroupMemberStateMachine
         if (!isOwn) OnForeignRecord(author, record, position);
     }
 
-    /// <summary>Receives the cancellation request in a mirror, which the log may no longer have.</summary>
+    /// <summary>
+    /// Receives a cancellation request from the replicated copy of a postponed message. Retention may have deleted the
+    /// original request from the log.
+    /// </summary>
     public void OnMirrorCancelled(MessageId id) => _canceller.OnRequested(id, long.MaxValue);
 
     /// <summary>
@@ -220,7 +223,7 @@ internal sealed partial class GroupMemberStateMachine
         {
             case WorkCompleted { Outcomes: { Count: > 0 } outcomes } completed
                 when hasMessages && outcomes.Values.All(one => one.Kind == MessageOutcomeKind.Cancelled):
-                // Cancellations say nothing about the handler.
+                // A cancelled message does not show whether the handler works.
                 _outcomes.OnCompleted(completed);
                 break;
             case WorkCompleted completed when hasMessages:

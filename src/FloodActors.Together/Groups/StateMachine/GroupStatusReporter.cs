@@ -275,8 +275,8 @@ internal sealed class GroupStatusReporter(
         public bool RepeatsWarning { get; init; }
 
         /// <summary>
-        /// Whether this is one of the problems by which a failing handler shows. They replace each other while the work
-        /// moves, so the end of one is reported only once the failures are resolved.
+        /// Whether this problem is a symptom of a failing handler. Such problems replace each other while the work
+        /// moves between members, so the end of one is logged only once the handler works again.
         /// </summary>
         public bool IsAboutFailures { get; init; }
 

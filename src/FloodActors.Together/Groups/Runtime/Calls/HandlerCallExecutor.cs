@@ -114,7 +114,9 @@ internal sealed class HandlerCallExecutor(
         if (!result.IsDeclined) telemetry.OnCallEnded(result.Outcome, isCancelled, Stopwatch.GetElapsedTime(started));
     }
 
-    /// <summary>Returns the result of a call that a fence prevents; otherwise null. The method may block.</summary>
+    /// <summary>
+    /// Returns a call's result if the outbox's lease forbids calling the handler; otherwise null. The method may block.
+    /// </summary>
     private HandlerCallResult? FindRefusal(FloodMessage? message)
     {
         if (message is null || _fences.IsEmpty) return null;

@@ -35,7 +35,9 @@ internal sealed class AttemptLifecycle(
 
     private const long WithheldRetryMs = 2_000;
 
-    /// <summary>The interval at which a message checks whether it still awaits a successor or a call.</summary>
+    /// <summary>
+    /// How often a message is checked while it waits for a member with its type's handler, or for an abandoned call.
+    /// </summary>
     private const long HoldMs = 5_000;
 
     private readonly Queue<WorkItem> _suspects = new();
@@ -119,12 +121,16 @@ internal sealed class AttemptLifecycle(
         if (call.IsAbandoned && !context.Definition.IsSingleton)
             context.Driver.OnJobFailed(
                 item.Id, item.Payload, $"{ReasonOf(call, result)} It has ignored its cancellation token.");
-        // A superseded message ends like a rejected one. Its last failure therefore does not open the circuit.
+        // A message that a later one replaces is dead-lettered like a rejected one, so its last failure does not open
+        // the circuit breaker.
         return OnFailure(
             call, IsSuperseded(call, result) ? result with { Outcome = HandlerCallOutcome.Rejected } : result);
     }
 
-    /// <summary>An abandoned call may still succeed, and the later message would only run beside it.</summary>
+    /// <summary>
+    /// Whether a later message is due before this one's retry. An abandoned call is never superseded, because it may
+    /// still succeed, and the later message would run beside it.
+    /// </summary>
     private bool IsSuperseded(MessageHandlerInvocation call, HandlerCallResult result) =>
         !call.IsAbandoned && Policy.TimeUntilSuperseded?.Invoke(call)?.TotalMilliseconds
             <= (result.Outcome == HandlerCallOutcome.Postponed ? result.RetryAfterMs : DelayMs(call.Attempt));
@@ -250,8 +256,8 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Undoes the start of a call that has not reached its handler. The message stays suspected of an earlier crash,
-    /// because a restarted process withholds it until the crashed one's lease has expired.
+    /// Undoes the start of a call that has not reached its handler. If the message is suspected of crashing a process,
+    /// it stays suspected: a restarted process always withholds it until the crashed process's lease has expired.
     /// </summary>
     private long OnWithheld(MessageHandlerInvocation call)
     {
@@ -260,7 +266,10 @@ internal sealed class AttemptLifecycle(
         return context.Now + WithheldRetryMs;
     }
 
-    /// <summary>Finishes a message without an outcome, because another flood has decided that.</summary>
+    /// <summary>
+    /// Finishes a message that another flood has already finished or cancelled. The outcome is unknown here, so none is
+    /// recorded.
+    /// </summary>
     private long? OnObsolete(WorkItem item)
     {
         outcomes.Complete(item.Id, item.SequenceId, outcome: null);

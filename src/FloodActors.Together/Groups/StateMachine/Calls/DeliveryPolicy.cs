@@ -21,8 +21,9 @@ internal sealed record DeliveryPolicy
     public RetryBackoff Backoff { get; init; } = RetryBackoff.Default;
 
     /// <summary>
-    /// Returns the time until a later message supersedes that of a failed call, as the next occurrence of a recurring
-    /// job does. The message is dead-lettered unless its retry is due sooner. Null means that none supersedes it.
+    /// Given a failed call, returns the time until a later message is due that replaces the failed message, such as the
+    /// next occurrence of a recurring job. If the retry would not come before that time, the failed message is
+    /// dead-lettered at once. The result is null if no message will replace it.
     /// </summary>
     public Func<MessageHandlerInvocation, TimeSpan?>? TimeUntilSuperseded { get; init; }
 

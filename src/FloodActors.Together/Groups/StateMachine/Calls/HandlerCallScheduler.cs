@@ -82,7 +82,10 @@ internal sealed class HandlerCallScheduler(
 
     public bool IsRunning(MessageId id) => _calls.Exists(call => call.Item.Id == id);
 
-    /// <summary>Whether a call for a cancelled message has not returned, here or on a member that says so.</summary>
+    /// <summary>
+    /// Whether a call for a cancelled message is still running, on this member or on another member that has reported
+    /// it.
+    /// </summary>
     public bool MaySucceed(MessageId id) => IsRunning(id) || IsAbandoned(id)
         || (context.Cancellations.GetValueOrDefault(id).IgnoredBy is { } member && coordinator.CanReach(member));
 
@@ -151,7 +154,8 @@ internal sealed class HandlerCallScheduler(
         }
         _abandoned.Remove(call);
         if (result.Outcome == HandlerCallOutcome.Succeeded) lifecycle.OnLateSuccess(call);
-        // No attempt follows a call that has ignored a cancellation, so this member decides even without the partition.
+        // A cancelled message is never attempted again. This member therefore records the outcome of its call even if
+        // it has lost the message's partition.
         else if (call is { TimedOutAt: null, Item.IsClosed: false } && !MaySucceed(call.Item.Id))
             lifecycle.OnCancelled(call.Item, call, result.Error);
     }
@@ -165,7 +169,8 @@ internal sealed class HandlerCallScheduler(
         foreach (var call in _calls.Concat(_abandoned).Where(call => call.Item.Id == id))
         {
             (call.JobCancelledAt, call.IsCancelled) = (context.Now, true);
-            // The driver must pass on the new reason, even if it has fired the token before.
+            // Tell the driver even if the token has already fired, as for a timeout, so that the handler can learn of
+            // the cancellation.
             if (call.AwaitedFlush is null) context.Driver.Cancel(call);
         }
     }

@@ -53,7 +53,8 @@ internal sealed class JobCanceller(
         }
         else if (deadLetters.Contains(id))
         {
-            // The last attempt has failed while the request was in transit. A retry of the dead letter gets an item.
+            // The message became a dead letter while the request was in transit. If its retry has been requested,
+            // it will get a work item, which the branch above cancels.
             if (deadLetters.RequestsFor(id).Length > 0 || !deadLetters.HasCopyOf(id) || calls.MaySucceed(id)) return;
             var letter = new WorkItem(id, request.Position, deadLetters.KeyHashOf(id));
             if (coordinator.Owned.Contains(letter.Partition) && !context.Queues.IsRunningElsewhere(letter))

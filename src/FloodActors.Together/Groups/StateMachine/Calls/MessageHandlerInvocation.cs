@@ -112,9 +112,13 @@ internal enum HandlerCallOutcome
     /// <summary>The handler was not called, because the message has a sibling type.</summary>
     Sibling,
 
-    /// <summary>The handler was not called, because another flood may be working for the message's database.</summary>
+    /// <summary>
+    /// The handler was not called, because another flood may hold the lease of the outbox that published the message.
+    /// </summary>
     Withheld,
 
-    /// <summary>The handler was not called, because the message's database shows that it has been finished.</summary>
+    /// <summary>
+    /// The handler was not called, because the message's outbox row is gone, so another flood has finished the message.
+    /// </summary>
     Obsolete,
 }

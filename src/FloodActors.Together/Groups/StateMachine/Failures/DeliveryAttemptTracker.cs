@@ -138,7 +138,8 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         if (Find(id) is not { } history) return;
         var nowUnixMs = context.Driver.UnixTimeMs;
         (history.InheritedRetryAt, history.NextTryUnixMs) = (null, Math.Min(history.NextTryUnixMs, nowUnixMs));
-        // The copy and the mirror of a postponed message must not bring the delay back.
+        // Also clear the delay in the stored and the replicated copy of a postponed message, which would otherwise
+        // restore the delay after a restart.
         if (history.Postponement is { } postponement && postponement.RetryAtUnixMs > nowUnixMs)
             history.Postponement = postponement with { RetryAtUnixMs = nowUnixMs };
         if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);

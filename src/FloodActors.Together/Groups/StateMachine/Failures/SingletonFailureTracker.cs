@@ -1,8 +1,8 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Tells the <see cref="UnresolvedFailureTracker"/> when a singleton task that has failed on this member works on any
-/// member. A task finishes no message that could show that.
+/// Tells the <see cref="UnresolvedFailureTracker"/> when a singleton task that has failed on this member runs well
+/// again on any member. A consumer group shows that by finishing a message, but a task never finishes one.
 /// </summary>
 internal sealed class SingletonFailureTracker(GroupContext context, HandlerCircuitBreaker failures)
 {
