@@ -12,7 +12,9 @@ public class FloodOutboxMessage
     /// <summary>The value of <see cref="KeptBy"/> until a relay has tried the row.</summary>
     internal const long NoRelay = 0;
 
-    /// <summary>The value of <see cref="KeptBy"/> while a published row waits for the end of its work.</summary>
+    /// <summary>
+    /// The value of <see cref="KeptBy"/> in a row that is published, and stays until its message has been handled.
+    /// </summary>
     internal const long UntilFinished = -1;
 
     /// <summary>The value of <see cref="KeptBy"/> in the <see cref="MarkerRow"/>.</summary>

@@ -24,7 +24,7 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         {
             [Key] = new NoApplicationRouteConstraint([.. pattern.PathSegments.SkipLast(path.Count('/') - 1)]),
         };
-        // The segments already contain the policies of their parameters.
+        // The parameters' constraints are not copied separately, because the segments already contain them.
         foreach (var (key, references) in pattern.ParameterPolicies.Where(one => pattern.GetParameter(one.Key) is null))
             policies[key] = references.Select(reference => reference.ParameterPolicy).ToArray();
         return RoutePatternFactory.Pattern(pattern.RawText, new(pattern.Defaults), policies, pattern.PathSegments);

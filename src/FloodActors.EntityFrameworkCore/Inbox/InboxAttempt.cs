@@ -180,7 +180,8 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
         }
         catch (DbException) when (_table.Dialect.RefusesSecondRollback)
         {
-            // The handler's SQL has ended the transaction. The context still holds it, because the rollback has failed.
+            // The handler's own SQL has ended the transaction, so the rollback has failed. The context still refers to
+            // that transaction.
             await _context.Database.UseTransactionAsync(null).ConfigureAwait(false);
         }
     }

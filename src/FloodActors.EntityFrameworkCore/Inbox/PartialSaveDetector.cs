@@ -43,7 +43,8 @@ internal sealed class PartialSaveDetector : IDisposable
     {
         if (_statements.TryGetValue(source, out var saves)) return saves;
         source.SavedChanges += OnSaved;
-        // Only the context's own event reports a concurrency conflict that no interceptor has suppressed.
+        // A concurrency conflict is detected through the context's event, because an interceptor cannot know whether a
+        // later interceptor suppresses the conflict.
         source.SaveChangesFailed += OnSaveFailed;
         return _statements[source] = [];
     }

@@ -93,10 +93,12 @@ internal sealed class TransactionGuard(DbContext context, SqlDialect dialect, st
         if (IsInside(source)) _saves.OnSavepoint(source);
     }
 
-    /// <summary>Counts a batch's further statements. <see cref="BeforeCommand"/> counts its first.</summary>
+    /// <summary>
+    /// Counts the statements of a batch after its first one, which <see cref="BeforeCommand"/> has counted.
+    /// </summary>
     public void BeforeBatch(BatchEventData batch)
     {
-        // A batch of seed data has no entries.
+        // A batch that inserts a model's seed data has no tracked entities.
         if (batch.Entries.FirstOrDefault()?.Context is { } source && IsInside(source))
             _saves.OnStatements(source, batch.CommandCount - 1);
     }

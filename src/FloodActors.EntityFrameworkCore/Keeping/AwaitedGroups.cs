@@ -3,8 +3,9 @@ using FloodActors.Together.Groups;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// Knows the consumer groups for which a topic's rows wait: those of the flood, and the <see cref="RememberedGroups"/>.
-/// It creates the remembered groups that the flood lacks, and remembers the flood's groups of the outbox's topics.
+/// Lists the consumer groups that must finish a message before its outbox row is deleted. These are the flood's groups,
+/// and the <see cref="RememberedGroups"/> in the database. The class adds to each side the groups that only the other
+/// side has.
 /// </summary>
 /// <param name="flood">The flood.</param>
 /// <param name="registered">The groups of this application's handler classes, which may not have started yet.</param>

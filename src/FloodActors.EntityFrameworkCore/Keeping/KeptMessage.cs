@@ -3,7 +3,9 @@ using FloodActors.Together.Jobs;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>A published message whose row is kept, and the groups that are known to have finished it.</summary>
+/// <summary>
+/// A published message whose outbox row has not been deleted yet, and the groups that are known to have finished it.
+/// </summary>
 internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTimeOffset trackedAt)
 {
     private string[] _finishedIn = [];
@@ -25,7 +27,9 @@ internal sealed class KeptMessage(RowKey row, string topic, MessageId id, DateTi
     /// <summary>The message in this node's log; null if it has not been found.</summary>
     public LoggedMessage? Logged { get; set; }
 
-    /// <summary>Whether the message is known not to be in the part of the log that has been read.</summary>
+    /// <summary>
+    /// True if the log has been searched for the message without success, so that only new entries need to be read.
+    /// </summary>
     public bool IsSearched { get; set; }
 
     /// <param name="group">The <see cref="AwaitedGroup.Id"/>.</param>

@@ -13,7 +13,7 @@ internal readonly record struct RowKey(long Id, long CreatedAtUnixMs)
         new() { Id = Id, CreatedAtUnixMs = CreatedAtUnixMs, KeptBy = FloodOutboxMessage.UntilFinished };
 }
 
-/// <summary>What a flood has done with a kept row.</summary>
+/// <summary>What this flood has done with the message or the change of the schedule in an outbox row.</summary>
 internal enum KeptRowState
 {
     /// <summary>The row has a message that has been published, in this flood or in another.</summary>

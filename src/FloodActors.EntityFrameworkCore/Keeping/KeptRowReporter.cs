@@ -1,6 +1,6 @@
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>The rows that an outbox is watching.</summary>
+/// <summary>A summary of the published rows whose work is unfinished.</summary>
 /// <param name="Count">Their number.</param>
 /// <param name="Groups">The number of published rows that each group has not finished.</param>
 /// <param name="Problem">What needs an operator, as the end of a sentence about the outbox; otherwise null.</param>

@@ -79,8 +79,8 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     }
 
     /// <summary>
-    /// Puts the messages that are not due back into the schedule, beside the relay. Their rows stay as they are, so
-    /// next month's reminders delay no new job.
+    /// Puts the messages that are not due back into the schedule, while the relay runs. Their rows are not marked as
+    /// new, because the relay would then have to publish next month's reminders before any new job.
     /// </summary>
     /// <param name="headerOf">Returns the header with which the relay would publish a row.</param>
     /// <param name="cancellation">Cancels the pass. The next takeover repeats it.</param>
@@ -94,7 +94,7 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
             var latest = await flood.Invoke(node => rows.ToDictionary(
                 row => row, row => node.State.Keys.FindLatest(ScheduleChange.TryDecode(row.Header, row.Body)!)))
                 .ConfigureAwait(false);
-            // The relay may have applied a later row with the same id meanwhile.
+            // Delete a row if the relay has meanwhile applied a later row with the same schedule id, which replaces it.
             var replaced = rows.FindAll(
                 row => latest[row]?.Row is { } other && other.Outbox == outbox && other.Id > row.Id);
             if (replaced.Count > 0) await table.DeleteAsync(replaced, cancellation).ConfigureAwait(false);
@@ -118,7 +118,9 @@ internal sealed class KeptRowRestorer(Flood flood, OutboxTable table, long outbo
     private static List<FloodOutboxMessage> RowsOf(IEnumerable<KeptRow> rows) =>
         [.. rows.Select(row => row.Key.ToRow())];
 
-    /// <summary>Returns the rows that neither the schedule nor the deduplication window knows.</summary>
+    /// <summary>
+    /// Returns the rows whose messages the node has not scheduled, and whose ids it has not seen recently.
+    /// </summary>
     private Task<List<KeptRow>> FindUnknownAsync(List<KeptRow> rows) => flood.Invoke(node => rows
         .Where(row => row.StateIn(node).State switch
         {

@@ -12,8 +12,9 @@ namespace FloodActors.EntityFrameworkCore;
 internal sealed record KeptRowLimits(LeaseTiming Lease, int MaxRowsPerTopic = 50_000, int MaxUnsweptRows = 100_000);
 
 /// <summary>
-/// Adds the lease and the kept rows to an outbox on one instance. Whenever the instance acquires the lease, the service
-/// publishes the rows that the flood lacks again. It then runs the relay beside a loop that deletes finished rows.
+/// Implements <c>KeepUntilFinished</c> on one instance: a published row stays in the table until its work is finished,
+/// and only the holder of a lease relays. Whenever this instance acquires the lease, the service publishes the
+/// remaining rows again that the flood lacks. It then runs the relay beside a loop that deletes finished rows.
 /// </summary>
 internal sealed class KeptRowService
 {
@@ -47,13 +48,17 @@ internal sealed class KeptRowService
 
     public OutboxFence Fence { get; }
 
-    /// <summary>Whether this instance may be about to publish kept rows again.</summary>
+    /// <summary>
+    /// Whether this instance may be about to acquire the lease, or has acquired it and is still publishing the rows of
+    /// unfinished work again. The outbox is not idle during that time, although it may have no new rows.
+    /// </summary>
     public bool IsTakingOver =>
         !Lease.Known.IsCompleted || (!Fence.IsExcluded && (_isRestoring || !Fence.IsWorking));
 
     /// <summary>
-    /// Prepares this instance to watch and hold the lease. It adds the handler classes' groups to the database, because
-    /// the lease's holder may lack them.
+    /// Prepares this instance to read and to acquire the lease. It also lists the groups of this application's handlers
+    /// in the database, so that the lease's holder keeps rows for them even if it runs a version without those
+    /// handlers.
     /// </summary>
     public Task JoinAsync(long outbox, CancellationToken cancellation)
     {

@@ -81,7 +81,8 @@ internal sealed class KeptRowTracker(Flood flood, AwaitedGroups groups, int maxP
             }
             groups.AddTopic(row.Topic);
             if (waiting is null) AddPublished(row, id, isSearched);
-            // EF Core inserts a row twice if it retries a commit whose result was lost. The other row suffices.
+            // Delete a second row of the same message. EF Core inserts a row twice if it retries a commit whose result
+            // was lost.
             else if (!_scheduled.TryAdd(waiting, row.Key) && _scheduled[waiting].Id != row.Key.Id)
                 Finished.Add(row.Key);
         }

@@ -34,8 +34,8 @@ internal sealed record LeaseView(
     public bool IsAvailable => Holder is null || ReadAt - UnchangedSince >= Timing.DurationMs;
 
     /// <summary>
-    /// Whether no instance tries to acquire the lease. That happens while the relay is paused, or runs on an instance
-    /// without the option.
+    /// Whether no instance tries to acquire the lease. That happens while the relay is paused, or while it runs on an
+    /// instance without <c>KeepUntilFinished</c>.
     /// </summary>
     private bool IsVacant => ReadAt - UnchangedSince >= 2 * Timing.DurationMs;
 

@@ -3,9 +3,9 @@ using Microsoft.EntityFrameworkCore;
 namespace FloodActors.EntityFrameworkCore;
 
 /// <summary>
-/// The row that shows since when the outbox has kept its rows. A relay without the option deletes rows whose work is
-/// unfinished, in the order of their ids, and so deletes the marker first. While the marker exists, a missing row with
-/// a higher id is therefore known to be finished.
+/// A permanent row that shows since when the outbox has deleted only finished work. A relay without
+/// <c>KeepUntilFinished</c> also deletes rows whose work is unfinished. It deletes in the order of the ids, and so
+/// deletes the marker first. While the marker exists, a missing row with a higher id is therefore known to be finished.
 /// </summary>
 /// <remarks>The marker cancels a message that is never scheduled, so that any release can relay it.</remarks>
 internal static class MarkerRow

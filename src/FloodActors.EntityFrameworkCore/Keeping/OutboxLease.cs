@@ -87,7 +87,8 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
     /// <summary>Returns when another instance has taken the lease.</summary>
     private async Task RenewAsync(LeaseHolder holder, CancellationToken cancellation)
     {
-        // A renewal is not cancelled, because the release needs to know the version that it has written.
+        // Do not cancel a renewal. The release is a compare-and-swap, and so must know the version that the last
+        // renewal has written.
         do await Task.Delay(timing.PollMs, cancellation).ConfigureAwait(false);
         while (_view is { } view && view.Holder == holder
             && await TryWriteAsync(view.Row.Version, holder, CancellationToken.None).ConfigureAwait(false));
@@ -118,7 +119,7 @@ internal sealed class OutboxLease(Flood flood, OutboxDatabase database, LeaseTim
             state => state.ReadAsync(RowName, OutboxStateJson.Default.LeaseHolder, cancellation), cancellation)
             .ConfigureAwait(false);
         var isInThisFlood = row.Value is { } holder && await CanReachAsync(holder).ConfigureAwait(false);
-        // A slow read must not replace the result of a later statement.
+        // Keep the current view if a statement that began later has already set it.
         lock (_gate) return _view?.ReadAt >= started ? _view : Observe(row, isInThisFlood, started);
     }
 

@@ -33,6 +33,9 @@ internal sealed class RecurringProgressSaver(Flood flood)
         }
     }
 
-    /// <summary>The hash separates names that differ only in case, which some collations ignore.</summary>
+    /// <summary>
+    /// The row's name contains a hash, because some collations would treat two jobs as one if their names differ only
+    /// in case.
+    /// </summary>
     private static string RowNameOf(string job) => $"recurring {job} {ConsumerGroupKeyFormat.Hash(null, job)}";
 }

@@ -71,7 +71,9 @@ internal sealed class RowKeeper
         await _groups.RecallAsync(table, cancellation).ConfigureAwait(false);
     }
 
-    /// <summary>Deletes the finished rows. Unless something has changed, the sweep sends no statement.</summary>
+    /// <summary>
+    /// Deletes the rows whose work is finished. If nothing has changed since the previous call, it sends no SQL.
+    /// </summary>
     /// <param name="table">The table.</param>
     /// <param name="isLast">Whether the term is ending, so that no further group will start during it.</param>
     /// <param name="cancellation">Cancels the sweep.</param>
@@ -90,7 +92,8 @@ internal sealed class RowKeeper
         if (finished.Count > 0) await _groups.RecallAsync(table, cancellation).ConfigureAwait(false);
         foreach (var message in finished.Where(IsDeletable)) _rows.Finish(message);
         await RewriteAsync(table, cancellation).ConfigureAwait(false);
-        // In the order of the ids, a cancellation is deleted after the rows that it cancels.
+        // Delete in the order of the ids. A crash then cannot leave a scheduled message's row without the later row
+        // that cancels it.
         foreach (var chunk in _rows.Finished.OrderBy(row => row.Id).Chunk(RowBatchReader.MaxRows))
             await table.DeleteAsync([.. chunk.Select(row => row.ToRow())], cancellation).ConfigureAwait(false);
         _rows.Finished.Clear();

@@ -43,7 +43,9 @@ internal sealed class OutboxMonitor(string name, ILogger logger)
     /// <summary>The relay's detector; null while the relay does not run on this instance.</summary>
     public ForeignRowDetector? ForeignRows { get; set; }
 
-    /// <summary>The latest report about the kept rows; null unless this instance holds the lease.</summary>
+    /// <summary>
+    /// The latest count of the published rows whose work is unfinished; null unless this instance holds the lease.
+    /// </summary>
     public KeptRowReport? KeptRows { get; set; }
 
     private bool IsContested => ForeignRows?.IsContested == true;

@@ -64,7 +64,10 @@ internal sealed class OutboxService<TContext>(IServiceProvider root, string floo
                 $"{Description} needs flood.message-id = content, because sequence ids cannot recognize a row that is "
                 + "published again. Change the setting on all nodes, or give the outbox its own named flood.");
 
-    /// <summary>Null unless the outbox keeps its rows. The host creates it before any handler starts.</summary>
+    /// <summary>
+    /// Null unless the outbox has <c>KeepUntilFinished</c>. The host reads the property before any handler starts, so
+    /// the lazy creation cannot race.
+    /// </summary>
     private KeptRowService? Keeping =>
         KeepsRows ? field ??= new KeptRowService(root, Flood, _database, Name, _monitor) : null;
 

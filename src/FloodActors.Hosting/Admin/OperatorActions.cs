@@ -82,7 +82,10 @@ internal static class OperatorActions
         }
     }
 
-    /// <summary>Omits the job's errors, because a node can allow changes and still refuse to show messages.</summary>
+    /// <summary>
+    /// Writes the result without the job's errors, because a dashboard can allow commands and still forbid reading
+    /// messages.
+    /// </summary>
     private static OperatorActionResult Describe(JobCommandResult result)
     {
         var hasFailed = result.Outcome is JobCommandOutcome.NotFound or JobCommandOutcome.Unchanged;

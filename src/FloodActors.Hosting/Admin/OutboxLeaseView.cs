@@ -2,7 +2,7 @@ using FloodActors.Together.Fencing;
 
 namespace FloodActors.Hosting.Admin;
 
-/// <summary>The leases of the outboxes that keep their rows, as the dashboard shows them.</summary>
+/// <summary>Describes for the dashboard the database lease of each outbox that has <c>KeepUntilFinished</c>.</summary>
 internal static class OutboxLeaseView
 {
     /// <summary>Returns a sentence for each outbox, which names the instance that holds its lease.</summary>

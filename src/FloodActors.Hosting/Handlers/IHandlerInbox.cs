@@ -7,8 +7,8 @@ namespace FloodActors.Hosting;
 internal interface IHandlerInbox
 {
     /// <summary>
-    /// True if the inbox runs each covered handler in a transaction. Such an inbox takes precedence over one that only
-    /// offers its steps to the handler.
+    /// True if the inbox wraps each handler that it covers in a transaction. If such an inbox covers a handler, the
+    /// inbox that handlers call explicitly is not used for it.
     /// </summary>
     bool WrapsHandlers { get; }
 

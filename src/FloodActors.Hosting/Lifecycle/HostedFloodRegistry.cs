@@ -23,7 +23,9 @@ internal sealed class HostedFloodRegistry : Setup
     public static ApplicationNameSetup ApplicationName { get; } =
         new(system => ServicesOf(system).GetService<IHostEnvironment>()?.ApplicationName);
 
-    /// <summary>Lets a flood omit its store's path if its outbox keeps the unfinished work.</summary>
+    /// <summary>
+    /// Gives a flood without a store's path a temporary store, if its outbox keeps the unfinished work in the database.
+    /// </summary>
     public static TemporaryStoreSetup TemporaryStores { get; } = new(KeepsRows);
 
     /// <summary>The names of the registered floods.</summary>
@@ -57,8 +59,8 @@ internal sealed class HostedFloodRegistry : Setup
         DependencyResolver.For(system).Resolver.GetService<IServiceProvider>();
 
     /// <summary>
-    /// Whether a flood has an outbox that keeps its rows. Such a flood may run without seeds and without a store's
-    /// path.
+    /// Whether one of the flood's outboxes has <c>KeepUntilFinished</c>. The database then holds the unfinished work
+    /// and coordinates the instances, so the flood needs neither seeds nor a path for its store.
     /// </summary>
     public static bool KeepsRows(ActorSystem system, string name) =>
         ServicesOf(system).GetServices<IOutboxStatus>().Any(outbox => outbox.FloodName == name && outbox.KeepsRows);

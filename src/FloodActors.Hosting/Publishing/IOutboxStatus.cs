@@ -10,7 +10,10 @@ internal interface IOutboxStatus
     /// <summary>Whether a row stays in the database until its work is finished.</summary>
     bool KeepsRows { get; }
 
-    /// <summary>Null unless the outbox <see cref="KeepsRows"/>. Reading the property starts the flood.</summary>
+    /// <summary>
+    /// Decides whether this node may handle the outbox's messages; null unless the outbox <see cref="KeepsRows"/>.
+    /// Reading the property starts the flood.
+    /// </summary>
     IOutboxFence? Fence { get; }
 
     /// <summary>The reason why the outbox needs an operator's attention; null if it is healthy.</summary>

@@ -21,7 +21,8 @@ internal static partial class CronDialect
     private static partial Regex DayNumber { get; }
 
     /// <summary>
-    /// Spells out how a valid expression is read, if it has another meaning in Quartz or AWS; otherwise null.
+    /// Returns a sentence that says how a valid expression is read here, if Quartz or AWS would read it differently;
+    /// otherwise null.
     /// </summary>
     public static string? DescribeAmbiguity(string[] fields)
     {
@@ -42,7 +43,9 @@ internal static partial class CronDialect
             + "first field is the second. For a job that runs only when it is triggered, give "
             + $"'{JobDefinitionDto.Manual}'.";
 
-    /// <summary>Whether a <c>?</c> stands where only AWS has a field for the day.</summary>
+    /// <summary>
+    /// Whether the expression has a <c>?</c> in a position that is a day's field in AWS, but not in Quartz.
+    /// </summary>
     private static bool IsAws(string[] fields) => fields is [_, _, "?", _, _, _] or [_, _, _, _, "?", _];
 
     private static string NamesOf(string field, int first) =>

@@ -59,8 +59,9 @@ internal sealed class FloodRecurringJobs(IServiceProvider root, string floodName
     }
 
     /// <summary>
-    /// Waits until a node that has just started knows its peers' jobs and its own. The peers may have gone for good,
-    /// and a job may lack its quorum, so the wait is limited, and is not repeated.
+    /// Waits until a node that has just started has registered its own jobs and received those of its peers. That may
+    /// never happen, because the peers may be gone or a job may lack its quorum. The wait therefore has a time limit,
+    /// and happens only once.
     /// </summary>
     private async Task AwaitStartAsync(CancellationToken cancellation)
     {

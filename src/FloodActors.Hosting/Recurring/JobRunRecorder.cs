@@ -45,7 +45,8 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
     /// <summary>Records a cancelled occurrence as settled, so that the job does not count as overdue.</summary>
     public void OnCancelled(MessageId id, DateTimeOffset? dueAt) => UpdateAsync(latest =>
         latest?.Id == id ? End(latest, JobRunDto.Cancellation)
-        // The occurrence has never started. If its time is unknown, it is the dead letter of an earlier run.
+        // The cancelled occurrence has no record, because it never started. Without a due time, the message is the dead
+        // letter of an earlier run, and the record stays.
         : dueAt is { } time ? End(Create(id, time, latest), JobRunDto.Cancellation) : null);
 
     /// <summary>Records a failure that the group has decided, unless the attempt has recorded it already.</summary>

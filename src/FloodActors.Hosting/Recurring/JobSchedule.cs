@@ -39,12 +39,15 @@ internal sealed class JobSchedule
     public static JobSchedule Parse(string job, string? cron, RecurringJobOptions options) =>
         new(job, ZonedCronExpression.Parse(job, cron, options.TimeZone, nameof(options)), options.MaxDelay, null);
 
-    /// <summary>Returns the schedule under the job's stored override.</summary>
+    /// <summary>Returns this schedule with the job's stored override applied.</summary>
     /// <exception cref="ArgumentException">This instance cannot use the override, as it lacks the zone.</exception>
     public JobSchedule With(JobOverrideDto? change) =>
         change == _override ? this : new(_job, _registered, _maxDelay, change);
 
-    /// <summary>Like <see cref="With"/>, but returns null for an unusable override, which the task reports.</summary>
+    /// <summary>
+    /// Like <see cref="With"/>, but returns null instead of throwing. The job's singleton task reports an override that
+    /// cannot be used.
+    /// </summary>
     public JobSchedule? TryWith(JobOverrideDto? change)
     {
         try
@@ -124,7 +127,8 @@ internal sealed class JobSchedule
     /// </summary>
     private DateTimeOffset? FindChange(JobScheduleDto stored, DateTimeOffset startedAt, DateTimeOffset now)
     {
-        // The expressions may be equal, because a job can be turned off and on again while it has no instance.
+        // Treat the override's change as a new start even if the expression is the same as before. The job may have
+        // been turned off and on again while no instance ran.
         if (FindUnappliedOverride(stored) is { } since && since > stored.Last)
             return IsOverridden || stored.InCode == Registered ? since : Max(since, startedAt);
         if (stored.Definition == Expression.Definition) return null;

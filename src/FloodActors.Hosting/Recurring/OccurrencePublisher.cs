@@ -39,7 +39,9 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
         return flood.GetLocalGroups().Where(group => (group.Topic ?? group.Name) == topic).All(IsReady);
     }
 
-    /// <summary>Logs the schedule that applies when this instance has joined the job.</summary>
+    /// <summary>
+    /// Logs the job's effective schedule. It is called once this instance has joined the job's group.
+    /// </summary>
     public async Task LogScheduleAsync(Flood flood, ILogger logger)
     {
         var (_, _, change) = await new RecurringJobStore(flood, name).ReadAsync().ConfigureAwait(false);
@@ -102,7 +104,7 @@ internal sealed partial class OccurrencePublisher(string name, string floodName,
             // The last run's result precedes its completion, so it is read after the status.
             var (_, lastRun, _) = await store.ReadAsync().ConfigureAwait(false);
             var now = flood.ScheduleTime;
-            // A test's clock jumps past the due time, which is no delay.
+            // A test advances its fake clock past the due time in one step. Do not report such a run as late.
             return current.Advance(stored, lastRun, now, flood.TestClock is null ? now : blockedUntil);
         }
     }

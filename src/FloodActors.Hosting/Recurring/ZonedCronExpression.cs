@@ -20,7 +20,7 @@ internal sealed class ZonedCronExpression
     private readonly CronExpression? _expression; // null if the job has no schedule
     private readonly TimeZoneInfo _zone;
 
-    /// <summary>Whether the expression also matches in the second pass of a local time that is repeated.</summary>
+    /// <summary>Whether the job runs twice in the hour that is repeated when the clocks go back.</summary>
     private readonly bool _isInterval;
 
     private ZonedCronExpression(string[] fields, CronExpression? expression, TimeZoneInfo zone)
@@ -99,7 +99,10 @@ internal sealed class ZonedCronExpression
             $"The recurring job '{job}' has the unknown time zone '{name}'. {advice}", parameter);
     }
 
-    /// <summary>Returns the first occurrence after a time whose local time is also later than that time's.</summary>
+    /// <summary>
+    /// Returns the first occurrence that follows a time both in UTC and on the zone's wall clock. It thus skips the
+    /// second pass of a repeated hour.
+    /// </summary>
     private DateTimeOffset NextInLocalOrder(DateTimeOffset time, TimeSpan offset)
     {
         for (var local = time.UtcDateTime + offset; _expression?.GetNextOccurrence(local) is { } match; local = match)

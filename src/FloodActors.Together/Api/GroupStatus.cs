@@ -42,9 +42,9 @@ public sealed record GroupStatus(string Name, string? Topic)
     internal DateTimeOffset? OldestWaitingSince { get; init; }
 
     /// <summary>
-    /// A lower bound on the messages that the group has skipped because it could only guess that their type is meant
-    /// for other consumers. The value is the highest count of any present or former member. Every member sees every
-    /// message, so the sum of the counts would include a message several times.
+    /// The minimum number of messages that the group has skipped on the guess that their type is meant for other
+    /// consumers. Every member sees every message, so the value is the highest count of any present or former member,
+    /// and not their sum.
     /// </summary>
     internal long PassedOverByGuess { get; init; }
 

@@ -2,7 +2,9 @@ using FloodActors.Together.Groups;
 
 namespace FloodActors.Together.Fencing;
 
-/// <summary>Says what a node does with a message whose row is kept in a database.</summary>
+/// <summary>
+/// Says what a node does with a message whose outbox row stays in the database until the work is finished.
+/// </summary>
 internal enum FenceVerdict
 {
     Deliver,

@@ -2,7 +2,10 @@ using System.Collections.Immutable;
 
 namespace FloodActors.Together.Fencing;
 
-/// <summary>The fences of a node. A node has none unless an outbox of its application keeps its rows.</summary>
+/// <summary>
+/// The <see cref="IOutboxFence"/> of each of the application's outboxes that has <c>KeepUntilFinished</c>. Most nodes
+/// have none.
+/// </summary>
 internal sealed class OutboxFences
 {
     private ImmutableArray<IOutboxFence> _all = [];
@@ -24,7 +27,10 @@ internal sealed class OutboxFences
 
     public IEnumerable<string> DescribeLeases() => _all.Select(fence => fence.Description);
 
-    /// <summary>Refuses a command that would not reach the flood that does the work.</summary>
+    /// <summary>
+    /// Refuses an operator's command on a node whose flood does not hold the lease. The command would change only this
+    /// flood, whereas another one does the work.
+    /// </summary>
     /// <exception cref="InvalidOperationException">Another flood holds the lease.</exception>
     public void ThrowIfStandby(string command)
     {

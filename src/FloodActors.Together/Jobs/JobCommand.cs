@@ -13,7 +13,7 @@ namespace FloodActors.Together.Jobs;
 /// </summary>
 internal sealed class JobCommand(Flood flood, MessageId id, string? group, CancellationToken cancellation)
 {
-    /// <summary>The longest wait for each of the initial sync and the members.</summary>
+    /// <summary>The time limit for the initial sync, and again for the members' confirmations.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>A handler that honours its token ends within this time, so the result can state the outcome.</summary>
@@ -40,7 +40,7 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
         if (await FindAsync(skipsMembers: true).ConfigureAwait(false) is not { } before) return NotFound();
         if (before is { HasEnded: true } or { State: JobState.DeadLettered }) return Unchanged(before);
         var (topic, isScheduled) = (Topic, _found.Status.DueAt is not null);
-        // The record also reaches a scheduled job that is being published at this moment.
+        // Append the request for a scheduled job too, because the scheduler may be publishing that job at this moment.
         await AppendAsync(new CancellationRequested(id)).ConfigureAwait(false);
         if (isScheduled) await flood.CancelScheduledAsync(topic, id.ToString(), cancellation).ConfigureAwait(false);
         var after = await WatchAsync((status, elapsed) => status.HasEnded

@@ -34,7 +34,9 @@ internal sealed class JobLogSearcher(Flood flood)
 
     public static JobLogSearcher Of(Flood flood) => flood.StateOf(static flood => new JobLogSearcher(flood));
 
-    /// <summary>Saves the search for a message that the caller has read.</summary>
+    /// <summary>
+    /// Remembers where a message is that the caller has already read, so that no search for it is needed.
+    /// </summary>
     public void Remember(FloodMessage message) => SearchFor(message.Id).Message ??= LoggedMessage.Of(message);
 
     /// <summary>Returns the message; null if the log does not have it.</summary>
@@ -122,7 +124,9 @@ internal sealed class JobLogSearcher(Flood flood)
         return null;
     }
 
-    /// <summary>Reads a page, which always advances.</summary>
+    /// <summary>
+    /// Reads one page of the log. The page's next position is always beyond its start, so a search cannot loop.
+    /// </summary>
     private async Task<LogRangePage> ReadPageAsync(LogRangeQuery query, CancellationToken cancellation)
     {
         await _turn.WaitAsync(cancellation).ConfigureAwait(false);

@@ -52,7 +52,7 @@ internal sealed record MemberJobReport(
     public bool IsConclusive => IsOwner || State is JobState.Running or JobState.DeadLettered or JobState.Finished;
 }
 
-/// <summary>A job's status, with what only a command needs.</summary>
+/// <summary>A job's status, and the members that may not have received the latest command for the job.</summary>
 /// <param name="Status">The status.</param>
 /// <param name="Unconfirmed">For each group, the nodes whose members may not know of a command.</param>
 internal sealed record JobLookup(

@@ -80,7 +80,8 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
     private string? WhyItMayRun()
     {
         var reasons = members.Where(one => one.Failure is not null).Select(one => $"{one.Node} {one.Failure}");
-        // The others have taken over from an unreachable member if they own all partitions, or have stopped since.
+        // An unreachable member cannot be running the job if the other members own all partitions, or if they have
+        // taken over and stopped since.
         var replacedBefore = Reports.Sum(report => (long)report.Partitions) >= PartitionSet.Capacity ? long.MaxValue
             : progress.Checkpoints.Where(HasStopped).Select(one => one.Generation).Append(0).Max();
         reasons = reasons.Concat(

@@ -41,7 +41,8 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     private async Task<JobLookup> ReadAsync()
     {
         var scheduled = await ScheduledJob.FindWaitingAsync(flood, id).ConfigureAwait(false);
-        // A due message can be published and still be in the schedule, so the log decides.
+        // A due message stays in the schedule for a moment after it is published. It counts as scheduled only if the
+        // log lacks it.
         var message = scheduled?.DueAt > flood.ScheduleTime ? null
             : await _log.FindAsync(id, cancellation).ConfigureAwait(false);
         if (message is null && scheduled is not null) return JobLookup.Of(scheduled);

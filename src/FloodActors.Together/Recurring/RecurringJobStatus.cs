@@ -17,7 +17,10 @@ internal sealed record RecurringJobStatus(
     /// <summary>The latest change of the job's override; null if there has been none.</summary>
     public JobOverrideDto? Override { get; init; }
 
-    /// <summary>The fence that decides whether this flood runs the job; null if it always does.</summary>
+    /// <summary>
+    /// Tells whether this flood holds the outbox's lease, without which it does not run the job. Null if the
+    /// application has no such lease.
+    /// </summary>
     public IOutboxFence? Fence { get; init; }
 
     /// <summary>The schedule in the code of the instance that runs the job's task, or that ran it last.</summary>

@@ -14,8 +14,9 @@ internal static class ScheduleProblems
             + "wait.";
 
     /// <summary>
-    /// Finds two applications that register different schedules. The members of one application differ during every
-    /// rolling update. A member of an earlier release advertises no schedule.
+    /// Finds two applications that register different schedules for one job. Members of the same application are not
+    /// compared, because they differ during every rolling update. Members of earlier releases advertise no schedule,
+    /// and are ignored.
     /// </summary>
     public static string? FindDisagreement(IEnumerable<(string? Application, string? Schedule)> members)
     {

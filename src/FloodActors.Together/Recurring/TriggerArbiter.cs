@@ -19,7 +19,8 @@ internal sealed class TriggerArbiter
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    // The latest reservation of each job that this node has had a member of, with the attempt that preceded it.
+    // For each job, the latest reservation and the attempt that was the latest at that time. A newer attempt ends the
+    // reservation.
     private readonly Dictionary<string, (JobRunDto? LastAttempt, long EndsAtMs)> _reservations = [];
 
     /// <summary>Asks the job's arbiter. If no member answers, this node decides from what it knows.</summary>

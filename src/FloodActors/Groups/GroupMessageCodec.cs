@@ -202,7 +202,8 @@ internal static class GroupMessageCodec
     {
         var contentIds = ConsumerGroupKeyFormat.UnpackIds(record.CompletedContentIds ?? []);
         var done = new WorkCompleted(ids) { ContentIds = contentIds };
-        // Outcomes are only for display, so a list that does not fit must not void the completions.
+        // Ignore outcomes whose number does not match the ids. They are only for display, so they must not invalidate
+        // the completions.
         if (record.Outcomes is not { } packed || packed.Length != ids.Length + contentIds.Length) return done;
         var outcomes = new Dictionary<MessageId, MessageOutcome>(ids.Length);
         for (var i = 0; i < packed.Length; i++)

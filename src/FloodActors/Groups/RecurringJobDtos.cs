@@ -39,7 +39,10 @@ internal sealed record JobScheduleDto(
     [JsonPropertyName("owedSince")]
     public DateTimeOffset? OwedSince { get; init; }
 
-    /// <summary>The schedule in the code of the task's instance, while an override replaces it.</summary>
+    /// <summary>
+    /// The schedule that the code registers, on the instance that publishes the occurrences. It is set only while an
+    /// override replaces that schedule.
+    /// </summary>
     [JsonPropertyName("registered")]
     public JobDefinitionDto? Registered { get; init; }
 
@@ -54,7 +57,10 @@ internal sealed record JobScheduleDto(
     [JsonIgnore]
     public JobDefinitionDto Definition => new(Cron, TimeZone);
 
-    /// <summary>The schedule in the code of the task's instance, with or without an override.</summary>
+    /// <summary>
+    /// The schedule that the code registers, on the instance that publishes the occurrences, whether or not an override
+    /// replaces it.
+    /// </summary>
     [JsonIgnore]
     public JobDefinitionDto InCode => Registered ?? Definition;
 

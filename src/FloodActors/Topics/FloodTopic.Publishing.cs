@@ -87,7 +87,10 @@ public sealed partial class FloodTopic<T>
             encoded, subject.WithType(written.Type), options, mustCopy: Codec is not HyperionMarkerCodec<T>);
     }
 
-    /// <summary>Reports the class of a value that is sent without a type. A map's values are not reported.</summary>
+    /// <summary>
+    /// Notes the class of a value that is sent without its type's name, for the warning about unrelated classes in one
+    /// topic. The values of maps are exempt.
+    /// </summary>
     private void CheckClass(T value)
     {
         // A value is written with its declared type's members, unless that type is object.

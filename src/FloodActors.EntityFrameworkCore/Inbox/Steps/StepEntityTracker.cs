@@ -78,7 +78,9 @@ internal sealed class StepEntityTracker : IDisposable
 
     private void OnTracked(object? sender, EntityTrackedEventArgs e) => _lastSteps.AddOrUpdate(e.Entry.Entity, this);
 
-    /// <summary>Notices a change by the step, and also the detaching by <see cref="TryDetach"/>.</summary>
+    /// <summary>
+    /// Called when an entity's state changes, whether through the step or through <see cref="TryDetach"/>.
+    /// </summary>
     private void OnStateChanged(object? sender, EntityStateChangedEventArgs e)
     {
         if (_lastSteps.TryGetValue(e.Entry.Entity, out _)) _lastSteps.AddOrUpdate(e.Entry.Entity, this);

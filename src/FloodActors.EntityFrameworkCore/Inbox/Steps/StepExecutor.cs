@@ -161,7 +161,8 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {
-            // The handler or a filter may catch the exception, and then save the context.
+            // Detach the failed step's entities now. The handler or a filter may catch the exception and save the
+            // context, which would write the changes that were rolled back.
             if (!entities.TryDetach(out var cause))
             {
                 lock (_gate) _clearedContexts.Add(lease);

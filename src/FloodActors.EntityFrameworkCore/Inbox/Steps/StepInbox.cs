@@ -47,8 +47,9 @@ internal sealed class StepInbox : IHandlerInbox
         var inbox = scope.GetRequiredService<ScopedInbox>();
         var steps = inbox.Steps = new StepExecutor(_runner, _cleaner, new InboxDelivery(name, message, cancellation))
         {
-            // Two handlers with one consumer name would skip each other's steps. They are refused at a step, and not
-            // at the start, because handlers that never call the inbox must keep working.
+            // Two handlers with one consumer name share their receipts, and would skip each other's steps. That is
+            // refused at the first step, and not at the host's start, because handlers that never call the inbox must
+            // keep working.
             Problem = _sharedReceipts[name],
         };
         try

@@ -18,8 +18,8 @@ internal sealed class StepReceiptCleaner(
 
     private readonly Lock _gate = new();
 
-    // For each table, the lowest ExpiresAtUnixMs that its next batch selects. The value is null while a batch runs, and
-    // after the table's last batch of this round.
+    // For each table, the expiry time from which the next batch of this minute deletes. The value is null while a batch
+    // runs, and once the table has no more expired receipts.
     private readonly Dictionary<(string Connection, string Table), long?> _nextBatches = [];
     private long _roundStartedAt = clock.GetTimestamp();
 

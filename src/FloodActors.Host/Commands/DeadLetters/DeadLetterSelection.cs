@@ -196,9 +196,10 @@ internal sealed record DeadLetterSelection(
             : WithFileAsync(file => use(file.QueueOf(Name!, Topic, onDamaged)));
 
     /// <summary>
-    /// Returns true if <c>--node</c> leads to a consumer group's replicated dead letters. A local node with a member is
-    /// read through its store instead, which also has the dead letters that are not replicated. That file must be
-    /// visible, which it is not from another container of the node's pod.
+    /// Returns true if the command reads a consumer group's replicated dead letters, and false if it reads a local
+    /// node's store file. The file is preferred if that node runs a member of the group, because it also has the dead
+    /// letters that are not replicated. If this process cannot see the file, as from another container of the node's
+    /// pod, the command falls back to the replicated dead letters.
     /// </summary>
     private async Task<bool> IsReplicatedGroupAsync()
     {

@@ -1,9 +1,9 @@
 namespace FloodActors.Jobs;
 
 /// <summary>
-/// Lists, triggers and reschedules the recurring jobs that any service of the flood has registered. A named flood has
-/// a keyed service. Just after the start, a call waits up to 10 seconds for this service's own jobs and for the node's
-/// initial sync. Another service's job is unknown until that service has started for the first time.
+/// Lists, triggers and reschedules the recurring jobs that any application of the flood has registered. For a named
+/// flood, inject it as a keyed service. Just after the start, a call waits up to 10 seconds for this application's own
+/// jobs and for the node's initial sync. Another application's job is unknown until that application has started once.
 /// </summary>
 public interface IFloodRecurringJobs
 {

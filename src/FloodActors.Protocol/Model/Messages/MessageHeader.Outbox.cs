@@ -34,7 +34,7 @@ internal static partial class MessageHeader
             ? new(BinaryPrimitives.ReadInt64BigEndian(field), BinaryPrimitives.ReadInt64BigEndian(field[8..]))
             : null;
 
-    /// <summary>Names the kept row that a message or a change of the schedule comes from.</summary>
+    /// <summary>Returns the header with a field that names the outbox row from which the message comes.</summary>
     public static byte[] WithKeptRow(ReadOnlySpan<byte> header, KeptRowMark mark)
     {
         var field = new byte[KeptRowLength];
@@ -47,7 +47,7 @@ internal static partial class MessageHeader
         return [.. header, LargeHeadersTag, 0, KeptRowTag, KeptRowLength, .. field];
     }
 
-    /// <summary>The kept row that a message or a change of the schedule comes from, or null.</summary>
+    /// <summary>Returns the outbox row that <see cref="WithKeptRow"/> has named in a header, or null.</summary>
     public static KeptRowMark? KeptRowOf(ReadOnlySpan<byte> header) =>
         Field(header, KeptRowTag) is { Length: KeptRowLength } field
             ? new(

@@ -36,7 +36,10 @@ internal sealed class ScheduledMessage
 
     public string Id => Encoding.UTF8.GetString(Record.Encoded.Span[IdOffset..HeaderOffset]);
 
-    /// <summary>The message id of a job, whose <see cref="Id"/> is that id's text; null for other messages.</summary>
+    /// <summary>
+    /// If this is a scheduled job, the id that its message will have; otherwise null. A job's <see cref="Id"/> is the
+    /// text of that id.
+    /// </summary>
     public MessageId? JobId
     {
         get
@@ -56,7 +59,9 @@ internal sealed class ScheduledMessage
 
     public ReadOnlyMemory<byte> Body => Record.Encoded[BodyOffset..];
 
-    /// <summary>The outbox row that is kept for the message, or null.</summary>
+    /// <summary>
+    /// The outbox row that stays in the database until this message is finished; null if there is none.
+    /// </summary>
     public KeptRowMark? KeptRow => MessageHeader.KeptRowOf(Record.Header);
 
     /// <summary>Why this node rejected its last attempt to publish the message, or null.</summary>

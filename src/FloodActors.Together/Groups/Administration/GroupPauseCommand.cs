@@ -11,7 +11,7 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
 {
     private const int MaxListedGroups = 20;
 
-    /// <summary>The longest wait for each of the initial sync and the members.</summary>
+    /// <summary>The time limit for the initial sync, and again for the members' confirmations.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>True to pause the groups, and false to resume them.</summary>

@@ -53,7 +53,10 @@ internal sealed class MemberLogReader(
     /// <summary>Completes when the log has been read up to where it ended at the member's start.</summary>
     public Task HasReadLog => _hasReadLog.Task;
 
-    /// <summary>Makes the reader look at the log now. Messages of other topics do not wake it.</summary>
+    /// <summary>
+    /// Makes the reader check the log at once. That is needed because only messages of the group's topic wake the
+    /// reader.
+    /// </summary>
     public void Wake() => _readSignal.Set();
 
     /// <summary>Restores the resume position and partition assignment of this node's previous member.</summary>

@@ -119,7 +119,9 @@ internal sealed class GroupDriver(
         else log.Error(report.Error, "{Text}", report.Text);
     }
 
-    /// <summary>Announces this member to the running members before it joins.</summary>
+    /// <summary>
+    /// Adds this member to the node's presence advertisement, so that the running members know of it before it joins.
+    /// </summary>
     public async Task AnnounceStartAsync()
     {
         var starting = GroupMessageCodec.Encode(Envelope(), new MemberStarting());

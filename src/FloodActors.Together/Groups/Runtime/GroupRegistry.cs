@@ -50,15 +50,16 @@ internal static class GroupRegistry
             runner.Enter(member => member.SkipBackoff());
     }
 
-    /// <summary>Reserves a group on a node, and creates its member.</summary>
+    /// <summary>Creates and registers a node's only member of a group.</summary>
     /// <param name="flood">The node.</param>
     /// <param name="groupId">The <see cref="GroupDefinition.Id"/>.</param>
-    /// <param name="actor">The new member's actor, which may succeed an actor that is stopping.</param>
+    /// <param name="actor">The new member's actor, which may replace an actor that is stopping.</param>
     /// <param name="create">
-    /// Creates the member. Its argument removes the member's entry, but never the entry of a successor.
+    /// Creates the member. It receives a callback that unregisters this member, but never a later member of the group.
     /// </param>
     /// <param name="cancellation">
-    /// Ends the wait for a stopping actor. It does not end the creation, because the member would have no owner.
+    /// Ends the wait for a stopping actor. It does not cancel the creation, because the member would then start without
+    /// a caller who could stop it.
     /// </param>
     /// <exception cref="InvalidOperationException">The node already has a member of the group.</exception>
     public static async Task<GroupRunner> AddAsync(

@@ -48,7 +48,10 @@ internal sealed class MemberGate : IAsyncDisposable
         }
     }
 
-    /// <summary>Completes the construction, which takes two steps because the member's driver needs the gate.</summary>
+    /// <summary>
+    /// Sets the state machine. The constructor cannot take it, because the state machine's driver needs this gate
+    /// first.
+    /// </summary>
     public void Open(GroupMemberStateMachine member, GroupRecordQueue records) =>
         (Member, _records) = (member, records);
 

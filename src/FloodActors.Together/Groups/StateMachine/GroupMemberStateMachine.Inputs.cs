@@ -209,9 +209,9 @@ internal sealed partial class GroupMemberStateMachine
         viewNumber <= Math.Max(MaxViewNumber, (View?.Id.Number ?? 0) + MaxViewStep);
 
     /// <summary>
-    /// Whether a completion record shows that a handler has succeeded. A discarded dead letter, and a message that is
-    /// passed over for its type, also get such a record. The count of successes in a checkpoint is exact, but members
-    /// of early releases do not write it.
+    /// Whether a completion record proves that a handler has succeeded. Not every record does, because a discarded dead
+    /// letter and a message that is passed over for its type also get one. Checkpoints have an exact count of
+    /// successes, but members of early releases do not write that count.
     /// </summary>
     private bool ShowsSuccess(WorkCompleted record) => _context.Types.PassedOver == 0
         && !record.Ids.Concat(record.ContentIds).Any(_deadLetters.Contains);

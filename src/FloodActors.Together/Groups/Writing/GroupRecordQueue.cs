@@ -78,8 +78,9 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
     }
 
     /// <summary>
-    /// Logs that the node has rejected a record, and fails the flushes to disk that are queued behind it. Otherwise a
-    /// failing store would stop the delivery of messages. The last flush of a stopped member keeps waiting.
+    /// Logs that the node has rejected a record, and fails the flushes to disk that are queued behind it. Calls wait
+    /// for those flushes, so a failing store would otherwise stop all deliveries. Only the last flush of a stopped
+    /// member keeps waiting.
     /// </summary>
     public void OnRejected(GroupMemberStateMachine member, FloodRejection rejection)
     {

@@ -14,7 +14,10 @@ internal sealed class HandlerCallExecutor(
     Flood flood, GroupDefinition definition, DeliveryPolicy policy, GroupHandler handler, MemberGate gate,
     MemberLogReader reader, GroupTelemetry telemetry, ILoggingAdapter log)
 {
-    /// <summary>A call that reaches its thread this late asks the member whether it may still start.</summary>
+    /// <summary>
+    /// If a call has waited this long for its thread, it first asks the member whether it may still start, because the
+    /// member may have lost the partition meanwhile.
+    /// </summary>
     private const long DelayedStartMs = 500;
 
     /// <summary>How long a pause may hold the member's lock while a cancellation waits for its thread.</summary>

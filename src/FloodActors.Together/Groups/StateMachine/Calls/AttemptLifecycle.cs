@@ -8,7 +8,10 @@ namespace FloodActors.Together.Groups;
 /// The <see cref="HandlerCallScheduler"/> chooses a message, and takes it through these steps:
 /// <list type="number">
 /// <item><see cref="TryRefuse"/> dead-letters or delays the message if its history allows no attempt now.</item>
-/// <item><see cref="Begin"/> creates the call. After a crash, the call waits until its record is durable.</item>
+/// <item>
+/// <see cref="Begin"/> creates the call. If a process has crashed while it had the message's partition, the attempt is
+/// stored before the call starts, so that a message which kills its process runs out of attempts.
+/// </item>
 /// <item>
 /// The driver runs the handler, until it returns or the scheduler gives it up. In production, that driver is
 /// <c>HandlerCallExecutor</c>, and a hosted handler class runs inside a <c>HandlerPipeline</c>.
@@ -72,7 +75,10 @@ internal sealed class AttemptLifecycle(
         return true;
     }
 
-    /// <summary>Creates a call, and records its start if a crash must count as an attempt.</summary>
+    /// <summary>
+    /// Creates a call. If the message may have crashed a process before, the attempt is recorded before it starts, so
+    /// that another crash counts against the message.
+    /// </summary>
     public MessageHandlerInvocation Begin(WorkItem item, AttemptHistory? history, long fencingToken, long sequence)
     {
         var runsAlone = history?.WasInterrupted == true;
@@ -89,7 +95,10 @@ internal sealed class AttemptLifecycle(
         return call;
     }
 
-    /// <summary>Classifies the exception of a handler. A singleton task has no message to dead-letter.</summary>
+    /// <summary>
+    /// Maps a handler's exception to a result. A singleton task has no message to dead-letter, so its
+    /// <see cref="DeadLetterException"/> is an ordinary failure.
+    /// </summary>
     public static HandlerCallResult ResultOf(Exception error, bool hasMessage) => error switch
     {
         RetryAfterException retry => new(HandlerCallOutcome.Postponed, error, (long)retry.Delay.TotalMilliseconds),
