@@ -146,7 +146,8 @@ internal sealed class ClusterFloodActor : UntypedActor, IWithTimers
         var address = changed.Member.Address.ToString();
         if (changed.Member.Status is MemberStatus.Leaving or MemberStatus.Exiting
             && _neighbours.Wanted.Contains(address)) _flood.Tell((node, now) => node.OnClusterNeighbourLeaving(now));
-        // A new process has taken the address, so a link to it cannot belong to the removed member.
+        // A new process has taken the address. A link to that address therefore leads to the new process, and must not
+        // be closed for the removed member.
         if (changed is ClusterEvent.MemberJoined) _removedMembers.Remove(address);
         if (_members.Apply(changed.Member))
         {

@@ -30,7 +30,9 @@ public class FloodInboxReceipt
     /// </summary>
     public int Nonce { get; set; }
 
-    /// <summary>True if a statement has committed the receipt before the end of its work.</summary>
+    /// <summary>
+    /// True if the handler's own SQL has committed the transaction, and so the receipt, before the work had ended.
+    /// </summary>
     internal bool IsUnfinished => Nonce < 0;
 
     /// <summary>

@@ -22,7 +22,9 @@ public static class FloodJobHosting
     /// Adds a job and its handler. The job is a consumer group with the job's name on the topic <c>flood-job.NAME</c>,
     /// so the handler receives no other class.
     /// </summary>
-    /// <param name="services">The services. They must include a flood with a store and with content ids.</param>
+    /// <param name="services">
+    /// The services. They must include a flood with a store, and with the default <c>flood.message-id = content</c>.
+    /// </param>
     /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
     /// <param name="configure">
     /// Changes the options, as in <c>options => options with { MaxConcurrency = 2 }</c>. The function receives the
@@ -32,7 +34,8 @@ public static class FloodJobHosting
     /// <typeparam name="TJob">The job's class.</typeparam>
     /// <typeparam name="THandler">The handler class.</typeparam>
     /// <exception cref="ArgumentException">
-    /// The name is invalid or belongs to another class, the class has another name, or the job has a handler already.
+    /// The name is invalid or is registered for another class, <typeparamref name="TJob"/> is registered under another
+    /// name, or the job has a handler already.
     /// </exception>
     [RequiresUnreferencedCode(FloodHandlerHosting.Reflects)]
     [RequiresDynamicCode(FloodHandlerHosting.Reflects)]
@@ -60,12 +63,15 @@ public static class FloodJobHosting
     /// Adds a job without a handler, for a service that only enqueues it. The service with the handler must use the
     /// same name. The call may be repeated, and may be combined with the one that adds the handler.
     /// </summary>
-    /// <param name="services">The services. They must include a flood with a store and with content ids.</param>
+    /// <param name="services">
+    /// The services. They must include a flood with a store, and with the default <c>flood.message-id = content</c>.
+    /// </param>
     /// <param name="name">Unique in the flood: 1 to 80 letters, digits, hyphens, underscores or dots.</param>
     /// <param name="flood">The name of the flood.</param>
     /// <typeparam name="TJob">The job's class.</typeparam>
     /// <exception cref="ArgumentException">
-    /// The name is invalid or belongs to another class, or the class has another name.
+    /// The name is invalid or is registered for another class, or <typeparamref name="TJob"/> is registered under
+    /// another name.
     /// </exception>
     [RequiresUnreferencedCode(FloodHandlerHosting.Reflects)]
     [RequiresDynamicCode(FloodHandlerHosting.Reflects)]

@@ -135,7 +135,10 @@ internal sealed class HttpApiHandlers(
         await HttpResponses.Json(context, write);
     });
 
-    /// <summary>Serves a job's status. It does not wait for the lists, because many clients may poll it.</summary>
+    /// <summary>
+    /// Serves a job's status. Unlike the lists, the request does not queue behind other requests, because many clients
+    /// may poll it.
+    /// </summary>
     public Task JobStatus(HttpContext context) => ApiRequests.ReportErrors(context, async () =>
     {
         if (!await AdmitSearch(context)) return;

@@ -73,12 +73,16 @@ internal sealed class NoApplicationRouteConstraint(RoutePatternPathSegment[] pre
         && other.Metadata.GetMetadata<ISuppressMatchingMetadata>() is not { SuppressMatching: true }
         && (HasOwnName(other.RoutePattern) || IsBelowPrefix(other));
 
-    /// <summary>Whether a pattern spells out the segment after the prefix, such as <c>jobs</c>.</summary>
+    /// <summary>
+    /// Whether a pattern has a literal segment after the prefix, such as <c>jobs</c>, instead of a parameter.
+    /// </summary>
     private bool HasOwnName(RoutePattern other) =>
         other.PathSegments.ElementAtOrDefault(prefix.Length) is { } segment && (IsLiteral(segment)
             || (segment.Parts is [RoutePatternParameterPart part] && RequiredValueOf(other, part.Name) is not null));
 
-    /// <summary>Whether a route spells out the prefix, and is no catch-all or fallback route.</summary>
+    /// <summary>
+    /// Whether a route has the prefix as literal segments, and is neither a catch-all nor a fallback route.
+    /// </summary>
     private bool IsBelowPrefix(RouteEndpoint other) => other is { Order: <= 0, RoutePattern: var pattern }
         && !pattern.Parameters.Any(parameter => parameter.IsCatchAll)
         && prefix.Zip(pattern.PathSegments).All(pair => !IsLiteral(pair.First) || IsLiteral(pair.Second));

@@ -9,7 +9,9 @@ namespace FloodActors.AspNetCore;
 /// </summary>
 internal static class RoutePrecedence
 {
-    /// <summary>These routes have always been the dashboard's.</summary>
+    /// <summary>
+    /// These routes never yield to the application's, because earlier releases have let them win.
+    /// </summary>
     private static readonly string[] NeverYield =
     [
         "/", "/metrics", "/api/node", "/api/peers", "/api/data", "/api/stats", "/api/values", "/api/nodes",
@@ -17,7 +19,10 @@ internal static class RoutePrecedence
         "/api/dead-letters/discard", "/api/events", "/api/page", "/api/messages",
     ];
 
-    /// <summary>These routes were released as ordinary routes of a dashboard that has a prefix.</summary>
+    /// <summary>
+    /// Earlier releases had these routes win over the application's if the dashboard has a prefix. They therefore yield
+    /// only in a dashboard at the root.
+    /// </summary>
     private static readonly string[] YieldOnlyAtRoot =
     [
         "/api/page/access", "/api/maps/edit", "/api/history", "/api/maps", "/api/maps/values", "/api/scheduled",

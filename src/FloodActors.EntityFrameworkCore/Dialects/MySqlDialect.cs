@@ -67,7 +67,9 @@ internal class MySqlDialect : SqlDialect
     public override Task ReleaseLocksAsync(DbContext context, CancellationToken cancellation) =>
         context.Database.ExecuteSqlRawAsync("UNLOCK TABLES", cancellation);
 
-    /// <summary>Any error may end the transaction, except a violated constraint (SQLSTATE class 23).</summary>
+    /// <summary>
+    /// Treats every error as a possible rollback by the server, except a violated constraint (SQLSTATE class 23).
+    /// </summary>
     public override bool MayHaveRolledBack(DbException error) => error.SqlState is not ['2', '3', ..];
 
     public override string? FindRemedy(DbException error) => NumberOf(error) != NeedsRowLogging ? null

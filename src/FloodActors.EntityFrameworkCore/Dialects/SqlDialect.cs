@@ -54,7 +54,10 @@ internal class SqlDialect
     public virtual void SetReceiptInsert(DbCommand command, string intoValues) =>
         command.CommandText = $"INSERT {intoValues}";
 
-    /// <summary>Returns the nonce to insert. MySQL inserts a negative one, to mark unfinished work.</summary>
+    /// <summary>
+    /// Returns the value for a new receipt's nonce column. MySQL uses the negated nonce, which marks the work as
+    /// unfinished.
+    /// </summary>
     public virtual int InsertedNonceOf(FloodInboxReceipt receipt) => receipt.Nonce;
 
     /// <summary>

@@ -199,7 +199,7 @@ internal sealed class InboxAttempt(InboxWork work, FloodInboxReceipt receipt, Sq
     }
 }
 
-/// <summary>The result of an attempt that has not thrown.</summary>
+/// <summary>The result of an attempt that has ended without an exception.</summary>
 /// <param name="Outcome">Whether the work has run.</param>
 /// <param name="Receipt">The committed receipt, of this attempt or of an earlier one; null if there is none.</param>
 internal sealed record InboxResult(InboxOutcome Outcome, FloodInboxReceipt? Receipt = null);

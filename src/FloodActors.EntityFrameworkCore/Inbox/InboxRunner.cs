@@ -6,7 +6,9 @@ using Microsoft.Extensions.Logging;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Runs the attempts of one registered inbox with its options, and reports their outcomes.</summary>
+/// <summary>
+/// Runs an <see cref="InboxAttempt"/> with the options of one registered inbox, and logs and counts its outcome.
+/// </summary>
 internal sealed class InboxRunner
 {
     private static readonly TimeSpan PostponementDelay = TimeSpan.FromSeconds(1);

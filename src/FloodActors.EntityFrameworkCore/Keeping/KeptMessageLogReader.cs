@@ -4,7 +4,9 @@ using FloodActors.Together.Jobs;
 
 namespace FloodActors.EntityFrameworkCore;
 
-/// <summary>Finds the messages of kept rows in the node's log, and the records that finish them.</summary>
+/// <summary>
+/// Finds the messages of published outbox rows in the node's log, and the groups' records that complete those messages.
+/// </summary>
 internal sealed class KeptMessageLogReader(Flood flood)
 {
     private const int FirstWindow = 4096;

@@ -77,7 +77,7 @@ internal sealed record JobJson(
     [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? Error, string? StartedAt,
     string? NextAttemptAt, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] ContentJson? Message);
 
-/// <remarks>The due time is null if the message is no <see cref="JobOccurrence"/>.</remarks>
+/// <remarks>The due time is null if the message is not a <see cref="JobOccurrence"/>.</remarks>
 internal sealed record RecurringRunJson(
     string Id, [property: JsonIgnore(Condition = JsonIgnoreCondition.Never)] string? DueAt, JobGroupStatus Status);
 

@@ -20,7 +20,9 @@ public sealed record JobOccurrence(
     internal static FloodTopic<JobOccurrence> TopicOf(Flood flood, string job) =>
         flood.Topic(RecurringJobStore.TopicOf(job), JobOccurrenceJson.Default.JobOccurrence);
 
-    /// <summary>Decodes a message of a job's topic. Returns null if the message is no occurrence.</summary>
+    /// <summary>
+    /// Decodes a message of a recurring job's topic. Returns null if the message is not an occurrence.
+    /// </summary>
     internal static JobOccurrence? TryRead(FloodMessage message)
     {
         try

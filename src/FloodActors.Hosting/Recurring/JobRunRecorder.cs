@@ -49,7 +49,10 @@ internal sealed partial class JobRunRecorder(Flood flood, string job, ILogger lo
         // letter of an earlier run, and the record stays.
         : dueAt is { } time ? End(Create(id, time, latest), JobRunDto.Cancellation) : null);
 
-    /// <summary>Records a failure that the group has decided, unless the attempt has recorded it already.</summary>
+    /// <summary>
+    /// Records a failure that the handler has not reported itself, such as an ignored timeout or an undecodable
+    /// message. A failure that is already recorded stays as it is.
+    /// </summary>
     public void OnFailed(MessageId id, DateTimeOffset? dueAt, string reason) => UpdateAsync(latest =>
         latest?.Id != id ? End(Create(id, dueAt ?? flood.ScheduleTime, latest), JobRunDto.Failure, reason)
         : latest.Result != JobRunDto.Failure ? End(latest, JobRunDto.Failure, reason) : null);

@@ -62,7 +62,9 @@ internal sealed class JobSchedule
 
     public DateTimeOffset NextAfter(DateTimeOffset time) => Expression.NextAfter(time);
 
-    /// <summary>Returns when the occurrence that follows a run is due, and so ends the run's retries.</summary>
+    /// <summary>
+    /// Returns the due time of the occurrence after a given run. That run is no longer retried from then on.
+    /// </summary>
     public DateTimeOffset SuccessorOf(DateTimeOffset dueAt) => NextAfter(Max(dueAt, _override?.Since ?? dueAt));
 
     /// <summary>Returns the step that updates the stored schedule to this one; null if it is up to date.</summary>
@@ -81,8 +83,9 @@ internal sealed class JobSchedule
             var start = Max(stored.Last, Min(changedAt, now));
             return new(StartAfter(start), Warning: DescribeOmission(stored, start, now));
         }
-        // Advance the stored time while the job is off. An instance of an earlier release ignores the override, and
-        // would otherwise run a missed occurrence when it takes over the task.
+        // While an override turns the job off, keep moving the stored time of the last occurrence forward. An instance
+        // of an earlier release ignores overrides, and would otherwise run a missed occurrence when it takes over the
+        // job.
         if (stored.Definition.IsManual && _registered.NextAfter(stored.Last) <= now) return new(StartAfter(now));
         // The next occurrence is computed again, because the instances may have different zone data.
         var current = StartAfter(stored.Last) with
@@ -132,8 +135,9 @@ internal sealed class JobSchedule
         if (FindUnappliedOverride(stored) is { } since && since > stored.Last)
             return IsOverridden || stored.InCode == Registered ? since : Max(since, startedAt);
         if (stored.Definition == Expression.Definition) return null;
-        // Do not count from this instance's start. It may have run for days beside an instance that kept the job turned
-        // off.
+        // A changed schedule normally begins at this instance's start. If the stored schedule is "@manual", it begins
+        // at most a minute ago instead. This instance may have run for days beside one that had turned the job off, and
+        // the occurrences of those days must not run.
         return stored.Definition.IsManual ? Max(startedAt, now - RecurringJobStatus.Grace) : startedAt;
     }
 

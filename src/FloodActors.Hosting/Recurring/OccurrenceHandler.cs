@@ -69,8 +69,8 @@ internal sealed class OccurrenceHandler(
     private static (string Result, string? Error) Describe(MessageHandlerInvocation call, Exception error) =>
         error is RetryAfterException { CountsAsAttempt: false } ? (JobRunDto.Postponement, null)
         : call.TimedOutAt is not null ? (JobRunDto.Failure, "The handler did not finish within its HandlerTimeout.")
-        // A handover or a shutdown is no failure, and another member repeats the attempt. If somebody has cancelled
-        // the run, OnJobCancelled replaces this result.
+        // Record the attempt as interrupted, and not as failed, because another member repeats it after a rebalance or
+        // a shutdown. If somebody has cancelled the run, OnJobCancelled replaces this result.
         : call.IsCancelled ? (JobRunDto.Interruption, null)
         : (JobRunDto.Failure, DeadLetterReason.Describe(error));
 

@@ -64,8 +64,8 @@ internal static class DeadLetterReason
         innerError is null ? reason : $"{reason} ---> {innerError}";
 
     /// <summary>
-    /// Returns the innermost exception; null if the error has no inner one. Of an <see cref="AggregateException"/>,
-    /// only the first exception counts.
+    /// Returns the innermost exception; null if the error has no inner one. In an <see cref="AggregateException"/>, the
+    /// search follows only the first inner exception.
     /// </summary>
     public static Exception? InnermostOf(Exception? error)
     {

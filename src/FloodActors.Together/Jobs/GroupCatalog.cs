@@ -27,7 +27,8 @@ internal sealed class GroupCatalog(Flood flood)
     {
         var groups = GroupsOf(await ReadAsync(MaxAgeMs).ConfigureAwait(false));
         if (groups.Count == 0) groups = GroupsOf(await ReadAsync(maxAgeMs: 0).ConfigureAwait(false));
-        // A node that has not registered a job knows its group from its topic.
+        // A job's topic contains the name of its group, so even a node that has not registered the job knows that
+        // group.
         if (groups.Count == 0 && JobTopics.NameIn(topic) is { } job) groups[job] = new();
         return groups;
 

@@ -46,7 +46,7 @@ internal static class JobCopies
         }
         catch (InvalidDataException)
         {
-            // An invalid value is no copy. The group's members count and log it.
+            // Treat a value that cannot be parsed as missing. The group's members count and log such values.
             return null;
         }
     }

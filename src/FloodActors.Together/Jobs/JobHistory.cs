@@ -23,7 +23,7 @@ internal sealed record JobHistory(JobGroupStatus Status)
     public static DateTimeOffset TimeOf(long unixMs) =>
         DateTimeOffset.FromUnixTimeMilliseconds(Math.Clamp(unixMs, 0, MaxUnixMs));
 
-    /// <summary>Returns the history after a record that a node has written at a time.</summary>
+    /// <summary>Returns the history with one more record applied, given the record's author and time.</summary>
     public JobHistory Apply(MessageId id, GroupMessage? record, string node, DateTimeOffset at) => record switch
     {
         WorkCompleted done when done.Ids.Contains(id) || done.ContentIds.Contains(id) =>

@@ -14,7 +14,8 @@ internal sealed record JobQuestion(
     [property: JsonPropertyName("maxBytes")] int MaxBytes = 0)
 {
     /// <summary>
-    /// Whether the asker needs only the groups, the outcomes and the dead letters. It then waits for no member.
+    /// Whether the asking node needs only the groups, the outcomes and the dead letters. The answering node then does
+    /// not ask the group members.
     /// </summary>
     [JsonPropertyName("skipsMembers"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool SkipsMembers { get; init; }
@@ -47,7 +48,9 @@ internal sealed record MemberJobReport(
     [JsonPropertyName("knowsCancellation")]
     public bool KnowsCancellation { get; init; }
 
-    /// <summary>Whether the other members' reports cannot change the state.</summary>
+    /// <summary>
+    /// Whether this report alone decides the job's state, so that the other members' reports are not needed.
+    /// </summary>
     [JsonIgnore]
     public bool IsConclusive => IsOwner || State is JobState.Running or JobState.DeadLettered or JobState.Finished;
 }

@@ -12,10 +12,12 @@ namespace FloodActors.Together.Jobs;
 /// <summary>Answers the built-in queries about jobs, and sends them to other nodes.</summary>
 internal static class JobResponders
 {
-    /// <summary>Asks for the <see cref="MemberJobReport"/> of each of a node's members.</summary>
+    /// <summary>The query for the <see cref="MemberJobReport"/> of each group member on a node.</summary>
     public const string MembersQuery = "$flood.job-members";
 
-    /// <summary>Asks for a whole <see cref="JobLookup"/>, on behalf of a node without a store.</summary>
+    /// <summary>
+    /// The query with which a node without a store asks another node for a job's whole <see cref="JobLookup"/>.
+    /// </summary>
     public const string StatusQuery = "$flood.job-status";
 
     /// <summary>The part of an answer that is reserved for its envelope.</summary>
@@ -23,7 +25,7 @@ internal static class JobResponders
 
     private static readonly PerFloodServiceCache<ResponderRegistry> Started = new(StartAsync);
 
-    /// <summary>Makes a node with a store answer. The caller does not wait for that.</summary>
+    /// <summary>If this node has a store, starts in the background to answer other nodes' queries about jobs.</summary>
     public static void Start(Flood flood)
     {
         if (flood.Settings.StorePath.Length > 0)

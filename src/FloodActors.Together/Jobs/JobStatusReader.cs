@@ -82,7 +82,8 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
             .ToDictionary(one => GroupDefinition.IdOf(topic, one.Key), one => one.Value);
         var answers = (await MemberSurvey.RunAsync(
             flood, id, topic, histories.Keys.Select(name => GroupDefinition.IdOf(topic, name)).ToHashSet().Contains,
-            // Any member may be the next owner, so all must confirm the cancellation of an unfinished job.
+            // Ask all members if an unfinished job has been cancelled. Any of them can become the job's owner, so each
+            // must confirm that it knows of the cancellation.
             sofar => skipsMembers || open.All(group => sofar.Exists(one => one.GroupId == group.Key
                 && (group.Value.HasCancellation
                     ? one.Report?.State == JobState.Finished : one.Report?.IsConclusive == true))),

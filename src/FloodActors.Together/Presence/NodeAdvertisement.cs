@@ -112,8 +112,8 @@ internal readonly record struct GroupMembershipDto(
     public long? PausedSince { get; init; }
 
     /// <summary>
-    /// The expression and zone in the member's code, if the group is a recurring job. Null for a member of an earlier
-    /// release, which knows no overrides.
+    /// If the group is a recurring job, the cron expression and time zone that this member's code registers. Null for a
+    /// member of an earlier release, which also ignores overrides.
     /// </summary>
     [JsonPropertyName("jobSchedule")]
     public string? JobSchedule { get; init; }

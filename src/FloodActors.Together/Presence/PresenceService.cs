@@ -126,8 +126,8 @@ internal sealed class PresenceService
     }
 
     /// <summary>
-    /// Whether an advertisement is this node's own, or was written by a process to which this node has a link. Any
-    /// other one may come from a store, and describe a process that has ended.
+    /// Whether an advertisement comes from a process that is known to run: this node, or one to which it has a link.
+    /// Any other advertisement may have been loaded from a store, and may describe a process that has ended.
     /// </summary>
     public bool IsFromLinkedProcess(NodeAdvertisement node)
     {

@@ -23,10 +23,15 @@ internal sealed record RecurringJobStatus(
     /// </summary>
     public IOutboxFence? Fence { get; init; }
 
-    /// <summary>The schedule in the code of the instance that runs the job's task, or that ran it last.</summary>
+    /// <summary>
+    /// The schedule that the code registers, on the instance that publishes the occurrences or published them last.
+    /// </summary>
     public JobDefinitionDto Registered => Schedule.InCode;
 
-    /// <summary>Whether the job's task has yet to apply the override, or the return to the code's schedule.</summary>
+    /// <summary>
+    /// Whether an override has been set or removed, and the task that publishes the occurrences has not applied that
+    /// yet.
+    /// </summary>
     public bool IsChangePending => Override?.Schedule is { } wanted
         ? Schedule.Definition != wanted : Schedule.Registered is not null;
 

@@ -6,7 +6,10 @@ namespace FloodActors;
 /// <content>Appends and schedules the messages of jobs, whose callers know them only by their message ids.</content>
 public sealed partial class Flood
 {
-    /// <summary>Appends a job, and waits for <see cref="Node.JobDurability"/>. The ids must be content ids.</summary>
+    /// <summary>
+    /// Appends a job, and waits for <see cref="Node.JobDurability"/>. The caller must have checked that the flood has
+    /// <c>flood.message-id = content</c>, because a repeated append would otherwise create a second job.
+    /// </summary>
     /// <exception cref="FloodRejectedException">The message was rejected.</exception>
     /// <exception cref="FloodDurabilityException">This node's store has not confirmed the message.</exception>
     internal async Task<MessageId> AppendJobAsync(string topic, PreparedAppend append, CancellationToken cancellation)

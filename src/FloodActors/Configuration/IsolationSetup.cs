@@ -18,7 +18,10 @@ internal sealed class IsolationSetup(TimeProvider? clock, HashSet<string> floods
     /// </summary>
     public TimeProvider? Clock { get; } = clock == TimeProvider.System ? null : clock;
 
-    /// <summary>Keeps the configured store, so that the library's tests can restart a node with a fake clock.</summary>
+    /// <summary>
+    /// Whether an isolated node uses its configured store instead of a temporary one. The library's tests need that to
+    /// restart a node with a fake clock.
+    /// </summary>
     public bool KeepsStore { get; init; }
 
     public static IsolationSetup? Of(ActorSystem system) => system.Settings.Setup.Get<IsolationSetup>().Value;

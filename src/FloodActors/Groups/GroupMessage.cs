@@ -114,8 +114,9 @@ internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessag
 internal sealed record CancellationRequested(MessageId Id) : GroupMessage;
 
 /// <summary>
-/// Reports that the author's call ignores a message's cancellation. The message's ordering key moves on, but other
-/// members leave the outcome to the author for as long as they can reach it.
+/// Reports that a handler on this record's author keeps running although its message is cancelled. The next message
+/// with the same ordering key may start. The other members leave the outcome to the author for as long as they can
+/// reach it.
 /// </summary>
 internal sealed record CancellationIgnored(MessageId Id) : GroupMessage;
 

@@ -5,7 +5,9 @@ namespace FloodActors.Together.Groups;
 /// <param name="DurationMs">The duration of the last handler call; null if no call led to the outcome.</param>
 internal readonly record struct MessageOutcome(MessageOutcomeKind Kind, long? DurationMs = null)
 {
-    /// <summary>A packed outcome has room for this many kinds. The number is part of the record format.</summary>
+    /// <summary>
+    /// <see cref="Pack"/> reserves this many values for the kind. The number is a part of the record format.
+    /// </summary>
     private const int Kinds = 8;
 
     /// <summary>Returns one number, so that an outcome adds only a few bytes to a completion record.</summary>

@@ -50,7 +50,9 @@ internal sealed record JobScheduleDto(
     [JsonPropertyName("overriddenAt")]
     public DateTimeOffset? OverriddenAt { get; init; }
 
-    /// <summary>Whether the task omits occurrences, because its clock is behind <see cref="Last"/>.</summary>
+    /// <summary>
+    /// Whether occurrences are being omitted, because the publishing instance's clock is behind <see cref="Last"/>.
+    /// </summary>
     [JsonPropertyName("waitsForClock"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool WaitsForClock { get; init; }
 

@@ -6,9 +6,9 @@ using Akka.Event;
 namespace FloodActors.Topics;
 
 /// <summary>
-/// Warns once for each topic that receives two unrelated classes, unless a base type lists them. The class is
-/// thread-safe. It takes no lock once a topic's class is known, because some applications create a topic object for
-/// every message.
+/// Warns once for each topic that receives two unrelated message classes, unless a base type lists both with
+/// <c>[JsonDerivedType]</c>. The methods are thread-safe. They take no lock once a topic's message class is known,
+/// because some applications create a topic object for every message.
 /// </summary>
 internal sealed class PublishedClassesWarning
 {
@@ -39,7 +39,10 @@ internal sealed class PublishedClassesWarning
         !JsonRoundTripValidator.IsOfSystem(type) && !type.IsAssignableTo(typeof(IEnumerable)) && !type.IsEnum
         && !type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);
 
-    /// <summary>Records a class. Returns the topic's earlier class if the warning is due.</summary>
+    /// <summary>
+    /// Records that a message class is published to a topic. If that needs a warning, the method returns the unrelated
+    /// class that the topic has received before.
+    /// </summary>
     private Type? Add(string topic, Type type)
     {
         if (topic.StartsWith(ReservedTopics.Prefix, StringComparison.Ordinal)) return null;

@@ -21,13 +21,15 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
     private readonly HashSet<DbContextId> _clearedContexts = [];
     private readonly ConditionalWeakTable<object, StepEntityTracker> _lastSteps = [];
 
-    // The receipts that this handler call has committed or found. One step has the same key in every tenant's database,
-    // so the random nonce and the expiry tell the rows apart.
+    // The receipts that this handler call has committed or found. The same step has the same key in every tenant's
+    // database, so a receipt is identified by its random nonce and its expiry time too.
     private readonly HashSet<(Guid Id, int Nonce, long ExpiresAtUnixMs)> _receipts = [];
     private volatile bool _isUsed;
     private Exception? _refusal;
 
-    /// <summary>The text after "The inbox of CONTEXT" with which every step is refused; usually null.</summary>
+    /// <summary>
+    /// If this is not null, every step is refused, with an error that consists of "The inbox of CONTEXT" and this text.
+    /// </summary>
     public string? Problem { get; init; }
 
     public async Task<bool> RunAsync(DbContext context, string? step, Func<Task> run, IsolationLevel isolationLevel)
@@ -175,7 +177,10 @@ internal sealed class StepExecutor(InboxRunner runner, StepReceiptCleaner cleane
 
     private Exception Refuse(string message) => Refuse(new InvalidOperationException(message));
 
-    /// <summary>Remembers the first refusal for <see cref="ThrowIfUnfinished"/>.</summary>
+    /// <summary>
+    /// Remembers the first error with which the inbox has refused a step, so that <see cref="ThrowIfUnfinished"/> can
+    /// throw it again if the handler has caught it.
+    /// </summary>
     private Exception Refuse(Exception refusal)
     {
         Interlocked.CompareExchange(ref _refusal, refusal, null);

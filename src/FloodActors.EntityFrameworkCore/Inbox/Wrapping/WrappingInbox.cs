@@ -25,7 +25,8 @@ internal sealed class WrappingInbox<TContext> : IHandlerInbox
     public WrappingInbox(IServiceProvider root, string floodName, FloodInboxOptions options)
     {
         (_root, _floodName, _options) = (root, floodName, options);
-        // On SQLite, handlers may rely on running one at a time, even if each has its own database.
+        // All SQLite databases share one queue here. Earlier releases ran these handlers one at a time, and an
+        // application may rely on that.
         _runner = new InboxRunner(root, floodName, options, new SqliteWriterQueue(isPerDatabase: false));
         _check = new Lazy<Task>(CheckOnceAsync);
     }

@@ -13,8 +13,9 @@ namespace FloodActors.Host.Commands;
 internal static class PeerAliasResolver
 {
     /// <summary>
-    /// Returns the address to dial instead, or null. DNS must list the advertised IP address for the dialled name,
-    /// because an address that comes through a tunnel or a load balancer can lead to another flood from here.
+    /// Returns the advertised address if DNS lists its IP address for the dialled name; otherwise null. Any other
+    /// advertised address is not followed. Behind a tunnel or a load balancer, the node advertises a private IP
+    /// address, which can belong to an unrelated node in this machine's network.
     /// </summary>
     /// <param name="dials">The results of the node's connection attempts.</param>
     /// <param name="dialled">The actor path that has not answered.</param>

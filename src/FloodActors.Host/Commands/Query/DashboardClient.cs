@@ -70,7 +70,10 @@ internal sealed class DashboardClient(Uri url)
         }
     }
 
-    /// <summary>Returns the result of a job's command that has changed nothing, and throws for other errors.</summary>
+    /// <summary>
+    /// Handles an error response. If it is the result of a job's command that has changed nothing, the method returns
+    /// that result. For any other error, it throws.
+    /// </summary>
     private async Task<JsonDocument> ReadFailureAsync(HttpResponseMessage answer)
     {
         if (answer.StatusCode == HttpStatusCode.Unauthorized)
@@ -103,7 +106,9 @@ internal sealed class DashboardClient(Uri url)
         FieldIn(body, "reason") is { } reason && !reason.StartsWith("There is no /api/", StringComparison.Ordinal)
             ? reason : null;
 
-    /// <summary>Returns a string field, or null if the body is no JSON object that has it.</summary>
+    /// <summary>
+    /// Returns a string field of the response, or null if the body is not a JSON object with that field.
+    /// </summary>
     private static string? FieldIn(string body, string name)
     {
         try

@@ -109,7 +109,9 @@ public enum RecurringRunResult
     [JsonStringEnumMemberName("postponed")]
     Postponed,
 
-    /// <summary>The attempt has failed, and was the run's last, or the job has no running instance.</summary>
+    /// <summary>
+    /// The attempt has failed and no retry follows, because it was the last attempt or the job has no running instance.
+    /// </summary>
     [JsonStringEnumMemberName("failed")]
     Failed,
 

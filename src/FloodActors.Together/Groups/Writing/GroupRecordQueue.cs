@@ -113,9 +113,9 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
     }
 
     /// <summary>
-    /// Queues smaller records in place of the first one, which exceeds the message size limit. A partition assignment
-    /// or its acknowledgement cannot be split, and is dropped. The group then keeps its current assignment, or treats
-    /// this member as unresponsive.
+    /// Replaces the first queued record, which exceeds the message size limit, with several smaller records. A
+    /// partition assignment or its acknowledgement cannot be split, and is dropped. The group then keeps its current
+    /// assignment, or treats this member as unresponsive.
     /// </summary>
     private void QueueSmallerRecords(FloodRejection rejection)
     {

@@ -3,8 +3,9 @@ using System.Collections.Concurrent;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// The tokens of the running handler calls whose job has been cancelled. <see cref="MessageContext{T}"/> cannot get a
-/// field for that fact, and this set costs the other calls nothing. A token is removed when its call ends.
+/// The tokens of the running handler calls whose job has been cancelled. A handler's context looks its token up here,
+/// because a new field would change the public record <see cref="MessageContext{T}"/>. A token is removed when its call
+/// ends.
 /// </summary>
 internal static class CancelledJobTokens
 {

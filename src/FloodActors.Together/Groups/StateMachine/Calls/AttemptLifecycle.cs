@@ -200,7 +200,9 @@ internal sealed class AttemptLifecycle(
     /// </summary>
     public void OnLateSuccess(MessageHandlerInvocation call) => OnSuccess(call);
 
-    /// <summary>Finishes a cancelled message. That is neither a success nor a failure of the handler.</summary>
+    /// <summary>
+    /// Finishes a cancelled message. The cancellation counts neither as a success nor as a failure of the handler.
+    /// </summary>
     /// <param name="item">The message.</param>
     /// <param name="call">The call that the cancellation has ended; null if the message was waiting.</param>
     /// <param name="error">The call's exception, which is logged unless it only reports the cancellation.</param>

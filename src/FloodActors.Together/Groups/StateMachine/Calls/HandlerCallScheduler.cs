@@ -272,7 +272,9 @@ internal sealed class HandlerCallScheduler(
         context.Driver.Start(call);
     }
 
-    /// <summary>Cancels the calls through no fault of their messages, and names the messages in the log.</summary>
+    /// <summary>
+    /// Cancels all calls for a reason such as a shutdown, and logs their messages' ids. No attempt is counted for them.
+    /// </summary>
     private void InterruptAll(string reason)
     {
         if (!context.Definition.IsSingleton && InterruptionText.Of(_calls, reason) is { } text)

@@ -67,8 +67,9 @@ internal sealed class JobCanceller(
     }
 
     /// <summary>
-    /// Whether the member has loaded every message that precedes a request, and the message was not among them. The
-    /// wait covers a scheduled message that was published while it was being cancelled.
+    /// Whether the cancelled message is known not to exist: the member has loaded every message that precedes the
+    /// request, and has not found it. The member also waits briefly, because a scheduled message can be published just
+    /// after its cancellation.
     /// </summary>
     private bool IsAbsent(OpenCancellation request) => loader is { Pending: 0, IsSyncing: false, IsReplaying: false }
         && context.Now - request.ReadAt >= context.Timeouts.StallMs;

@@ -82,7 +82,9 @@ internal readonly record struct HandlerCallResult(
 {
     public string Reason => Error?.Message ?? "";
 
-    /// <summary>Whether the member decided against calling the handler, which is no success and no failure.</summary>
+    /// <summary>
+    /// Whether the member has decided not to call the handler. That counts neither as a success nor as a failure.
+    /// </summary>
     public bool IsDeclined =>
         Outcome is HandlerCallOutcome.Sibling or HandlerCallOutcome.Withheld or HandlerCallOutcome.Obsolete;
 

@@ -30,7 +30,9 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     /// <summary>The number of dead-lettered messages that have a copy in this node's store.</summary>
     public int Count { get; private set; }
 
-    /// <summary>Whether no further message can be dead-lettered. A queue that evicts is never full.</summary>
+    /// <summary>
+    /// Whether no further message can be dead-lettered. That never happens if the group evicts its oldest dead letters.
+    /// </summary>
     public bool IsFull => context.Policy.KeptDeadLetters is null
         && _entries.Count >= context.Timeouts.MaxDeadLetters && DeadCount >= context.Timeouts.MaxDeadLetters;
 
@@ -68,7 +70,8 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     public bool HasCopyOf(MessageId id) => _entries.TryGetValue(id, out var entry) && entry.HasCopy;
 
     /// <summary>
-    /// Returns the oldest dead letters, so that the given number remain. It spares those that are about to be retried.
+    /// Returns the oldest dead letters, which the caller evicts so that the given number remain. Dead letters whose
+    /// retry has been requested are never returned.
     /// </summary>
     public List<MessageId> FindOldestBeyond(int count) => DeadCount <= count ? [] :
     [

@@ -106,7 +106,10 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         return true;
     }
 
-    /// <summary>Reverses <see cref="TakeRecordedStart"/> for an attempt that has not taken place.</summary>
+    /// <summary>
+    /// After a crash, a partition's next few attempts are recorded before they start. This method gives one of them
+    /// back to the partition, because the attempt for which <see cref="TakeRecordedStart"/> took it has not run.
+    /// </summary>
     public void ReturnRecordedStart(WorkItem item) => _startsToRecord[item.Partition]++;
 
     /// <summary>

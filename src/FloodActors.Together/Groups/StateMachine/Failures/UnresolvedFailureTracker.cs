@@ -20,7 +20,9 @@ internal sealed class UnresolvedFailureTracker(PendingWorkQueues queues)
 
     public void OnFailure(MessageId id) => _failed.Add(id);
 
-    /// <summary>A handler that postpones a message, on any member, no longer fails at it.</summary>
+    /// <summary>
+    /// Forgets a failed message that has been postponed on any member, because its handler no longer fails.
+    /// </summary>
     public void OnPostponed(MessageId id) => _failed.Remove(id);
 
     public void Resolve()

@@ -41,7 +41,9 @@ internal sealed class GroupRecordBatcher(GroupContext context)
         if (_contentIds.Count >= MaxBatch) SendPending();
     }
 
-    /// <summary>Notes how a message has ended. The message must be the next one that is added.</summary>
+    /// <summary>
+    /// Sets the outcome for the completion of a message. Call it just before that message is added to the batch.
+    /// </summary>
     public void AddOutcome(MessageId id, MessageOutcome outcome) => _outcomes[id] = outcome;
 
     public void AddAttempt(AttemptRecord attempt)
