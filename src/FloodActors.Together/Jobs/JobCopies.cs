@@ -20,8 +20,9 @@ internal static class JobCopies
             .ConfigureAwait(false))?.Value.Topic;
 
     /// <summary>
-    /// Repeats a cancellation request in the replicated copy of a postponed job. Retention can delete the request from
-    /// the log while the group has no member, and the copy would then bring the job back.
+    /// Repeats a cancellation request in the replicated copy that a group keeps of a postponed job. Retention can
+    /// delete the request from the log while the group has no member. A member that starts later would then find only
+    /// the copy, and would run the cancelled job.
     /// </summary>
     public static async Task MarkCancelledAsync(Flood flood, string topic, string group, MessageId id)
     {

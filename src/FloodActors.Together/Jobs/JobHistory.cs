@@ -12,7 +12,7 @@ internal sealed record JobHistory(JobGroupStatus Status)
 
     private static readonly long MaxUnixMs = DateTimeOffset.MaxValue.ToUnixTimeMilliseconds();
 
-    /// <summary>Whether no later record can change the status.</summary>
+    /// <summary>Whether the status counts as final, so that a search need not read the group's later records.</summary>
     public bool IsFinal => Status.State is JobState.Succeeded or JobState.PassedOver;
 
     /// <summary>Whether the log has a request to cancel the message, even if the message has ended since.</summary>
@@ -56,8 +56,9 @@ internal sealed record JobHistory(JobGroupStatus Status)
     }
 
     /// <summary>
-    /// Both sides of a network partition can finish a message. A success then outranks the other outcomes, because its
-    /// effects exist, and the earlier of two equals counts. Every node therefore shows the same single outcome.
+    /// Applies a completion record. Both sides of a network partition can finish a message, so there can be several
+    /// such records. The outcome that comes first in <see cref="JobState"/> then wins, which favours a success, because
+    /// the handler's effects exist. Of two equal outcomes, the earlier one wins.
     /// </summary>
     private JobGroupStatus Complete(MessageOutcome? outcome, string node, DateTimeOffset at)
     {
@@ -78,8 +79,8 @@ internal sealed record JobHistory(JobGroupStatus Status)
     }
 
     /// <summary>
-    /// A dead letter's record without attempts only says that a requested retry did not run, so the earlier reason
-    /// stays.
+    /// Applies a record that dead-letters the message. A record with 0 attempts only says that a requested retry did
+    /// not run, so the status then keeps the reason from the earlier failure.
     /// </summary>
     private JobGroupStatus DeadLetter(WorkDeadLettered dead, string node, DateTimeOffset at) => Status with
     {

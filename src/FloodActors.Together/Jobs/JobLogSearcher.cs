@@ -11,31 +11,35 @@ internal sealed record LoggedMessage(string? Topic, long Position, MessageId Seq
 }
 
 /// <summary>
-/// Finds a message by its id, and the groups' records about it. The log has no index, so a search goes backwards from
-/// the end. The searcher remembers how far it has read for the latest ids, so that a poll reads only what is new.
+/// Finds a message by its id, and the consumer groups' records about that message. The log has no index by id, so the
+/// search for a message goes backwards from the end. For the ids that were requested recently, the searcher remembers
+/// how far it has read, so that a caller who polls a job causes only new log entries to be read.
 /// </summary>
 internal sealed class JobLogSearcher(Flood flood)
 {
-    /// <summary>The searcher forgets the oldest search beyond this number.</summary>
+    /// <summary>The number of searches that are remembered. A further search evicts the oldest one.</summary>
     private const int MaxSearches = 2_000;
 
     private const int FirstWindow = 256;
 
-    /// <summary>After this many log positions, a search checks whether its message has arrived meanwhile.</summary>
+    /// <summary>
+    /// The most log positions that a search reads backwards in one step. Between steps, the search checks whether its
+    /// message has been appended to the end of the log meanwhile.
+    /// </summary>
     private const int MaxWindow = 64 << 10;
 
     private readonly RunningNodeLogReader _log = flood.CreateLogReader();
     private readonly Dictionary<MessageId, Search> _searches = [];
     private readonly Queue<MessageId> _order = new();
 
-    // Each search holds this lock for one page of the log. All searches together therefore use one thread, and a long
-    // search does not delay a short one.
+    // A search holds this lock while it reads one page of the log, and releases it between pages. All searches together
+    // therefore use one thread, and a short search need not wait for a long one to finish.
     private readonly SemaphoreSlim _turn = new(1);
 
     public static JobLogSearcher Of(Flood flood) => flood.StateOf(static flood => new JobLogSearcher(flood));
 
     /// <summary>
-    /// Remembers where a message is that the caller has already read, so that no search for it is needed.
+    /// Remembers the log position of a message that the caller has already read, so that no search for it is needed.
     /// </summary>
     public void Remember(FloodMessage message) => SearchFor(message.Id).Message ??= LoggedMessage.Of(message);
 

@@ -15,7 +15,7 @@ internal sealed record JobQuestion(
 {
     /// <summary>
     /// Whether the asking node needs only the groups, the outcomes and the dead letters. The answering node then does
-    /// not ask the group members.
+    /// not ask the group members on other nodes whether they are running the message.
     /// </summary>
     [JsonPropertyName("skipsMembers"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool SkipsMembers { get; init; }
@@ -29,7 +29,9 @@ internal sealed record MemberJobReport(
     [JsonPropertyName("state")]
     public JobState State { get; init; }
 
-    /// <summary>Whether the member could start the message, which shows that no other member is running it.</summary>
+    /// <summary>
+    /// Whether the member is the one that may start the message. If so, no other member is running the message.
+    /// </summary>
     [JsonPropertyName("isOwner")]
     public bool IsOwner { get; init; }
 
@@ -55,7 +57,10 @@ internal sealed record MemberJobReport(
     public bool IsConclusive => IsOwner || State is JobState.Running or JobState.DeadLettered or JobState.Finished;
 }
 
-/// <summary>A job's status, and the members that may not have received the latest command for the job.</summary>
+/// <summary>
+/// A job's status, and the members that may not have received the latest command for the job, such as a request to
+/// cancel it.
+/// </summary>
 /// <param name="Status">The status.</param>
 /// <param name="Unconfirmed">For each group, the nodes whose members may not know of a command.</param>
 internal sealed record JobLookup(
@@ -67,7 +72,7 @@ internal sealed record JobLookup(
     public static JobLookup NotFound(string note) => Of(new JobStatus { Note = note });
 }
 
-/// <summary>The nodes whose members may not know of a command.</summary>
+/// <summary>The nodes whose members may not know of a command for a job, such as a request to cancel it.</summary>
 /// <param name="Behind">The nodes that have answered, and are about to read the command.</param>
 /// <param name="Silent">The nodes that are unreachable, have not answered, or run an earlier release.</param>
 internal sealed record UnconfirmedMembers(

@@ -20,12 +20,15 @@ internal static class JobResponders
     /// </summary>
     public const string StatusQuery = "$flood.job-status";
 
-    /// <summary>The part of an answer that is reserved for its envelope.</summary>
+    /// <summary>The bytes of an answer's size limit that are reserved for the envelope around its body.</summary>
     private const int EnvelopeBytes = 2 << 10;
 
     private static readonly PerFloodServiceCache<ResponderRegistry> Started = new(StartAsync);
 
-    /// <summary>If this node has a store, starts in the background to answer other nodes' queries about jobs.</summary>
+    /// <summary>
+    /// Registers the responders for other nodes' queries about jobs, in the background. The method does nothing if this
+    /// node has no store.
+    /// </summary>
     public static void Start(Flood flood)
     {
         if (flood.Settings.StorePath.Length > 0)

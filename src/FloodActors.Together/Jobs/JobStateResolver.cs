@@ -14,7 +14,10 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
 {
     private IEnumerable<MemberJobReport> Reports => members.Select(one => one.Report).OfType<MemberJobReport>();
 
-    /// <summary>The latest checkpoint of each node whose member has not stopped, and cannot be reached.</summary>
+    /// <summary>
+    /// The latest checkpoint of each node whose member cannot be reached, although that checkpoint does not say that
+    /// the member has stopped.
+    /// </summary>
     private IEnumerable<CheckpointDto> Unreachable => progress.Checkpoints
         .OrderByDescending(one => (one.Generation, HasStopped(one))).DistinctBy(one => one.Node)
         .Where(one => !HasStopped(one) && members.All(member => member.Node != one.Node));
@@ -80,8 +83,9 @@ internal sealed class JobStateResolver(JobHistory history, GroupProgress progres
     private string? WhyItMayRun()
     {
         var reasons = members.Where(one => one.Failure is not null).Select(one => $"{one.Node} {one.Failure}");
-        // An unreachable member cannot be running the job if the other members own all partitions, or if they have
-        // taken over and stopped since.
+        // An unreachable member cannot be running the job if the members that have answered own all partitions. The
+        // same holds if another member has stopped in a later generation of the group, because the unreachable member
+        // had been replaced by then.
         var replacedBefore = Reports.Sum(report => (long)report.Partitions) >= PartitionSet.Capacity ? long.MaxValue
             : progress.Checkpoints.Where(HasStopped).Select(one => one.Generation).Append(0).Max();
         reasons = reasons.Concat(

@@ -16,12 +16,18 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
     private const string NotFound = "The message was not found. It may still be in an outbox, may not have arrived, "
         + "or may have left retention.";
 
-    /// <summary>A node without a store asks at most this many other nodes, because all have the same log.</summary>
+    /// <summary>
+    /// A node without a store forwards a lookup to at most this many other nodes. The log is replicated, so further
+    /// nodes would give the same answer.
+    /// </summary>
     private const int MaxForwards = 3;
 
     private static readonly TimeSpan ForwardTimeout = TimeSpan.FromSeconds(10);
 
-    /// <summary>How long a lookup waits for a record or an advertisement that is in transit.</summary>
+    /// <summary>
+    /// How long a lookup waits for a job's completion record to arrive. A node without a store waits equally long to
+    /// learn of a node that answers queries about jobs.
+    /// </summary>
     private static readonly TimeSpan TransitTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
@@ -132,7 +138,10 @@ internal sealed class JobStatusReader(Flood flood, MessageId id, bool skipsMembe
         };
     }
 
-    /// <summary>Returns the topic of an unfinished message that this node's log lacks; null if there is none.</summary>
+    /// <summary>
+    /// Returns the topic of an unfinished message that this node's log lacks, from a group's replicated copy of the
+    /// message or from a member that holds it. Returns null if neither exists.
+    /// </summary>
     private async Task<string?> FindTopicElsewhereAsync()
     {
         if (await JobCopies.FindTopicAsync(flood, id).ConfigureAwait(false) is { } topic) return topic;

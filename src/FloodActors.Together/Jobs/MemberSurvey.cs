@@ -53,8 +53,8 @@ internal static class MemberSurvey
             let report = Array.Find(reports, one => one is not null && IdOf(one) == member.Name)
             select new MemberAnswer(member.Name, node.Name, report, report is null ? failure : null));
 
-        // The method is async so that it returns a distinct task for each node, because the caller uses the task as a
-        // dictionary key.
+        // This method is async so that it returns a distinct task for each node. RunAsync uses the tasks as dictionary
+        // keys.
         async Task<(MemberJobReport[]? Reports, string? Failure)> AskAsync(NodeAdvertisement node) =>
             !node.ControlsJobs ? (null, "runs an earlier release")
             : await JobResponders.AskAsync(

@@ -4,15 +4,18 @@ using FloodActors.Keys;
 
 namespace FloodActors.Together.Jobs;
 
-/// <summary>Finds a job in the schedule, where its id is the text of its future message id.</summary>
+/// <summary>
+/// Finds a job among the scheduled messages. A job's id in the schedule is the text form of the message id that the job
+/// will have when it is published.
+/// </summary>
 internal static class ScheduledJob
 {
     /// <summary>Returns the status of a job that waits in the schedule; otherwise null.</summary>
     public static async Task<JobStatus?> FindWaitingAsync(Flood flood, MessageId id)
     {
         if (await flood.FindScheduledJobAsync(id).ConfigureAwait(false) is not { } job) return null;
-        // The schedule's tombstone of a cancelled job does not name the job's topic, so FindCancelledAsync must try
-        // each known topic.
+        // Register the job's topic in the catalog now. If the job is cancelled later, its tombstone in the schedule
+        // does not name the topic, so FindCancelledAsync can only try each topic that the catalog knows.
         GroupCatalog.Of(flood).DeclareJob(JobTopics.NameIn(job.Topic)!);
         var groups = (await GroupCatalog.Of(flood).GroupsOfAsync(job.Topic).ConfigureAwait(false)).Keys
             .Order(StringComparer.Ordinal).Select(name => new JobGroupStatus(name, JobState.Waiting));

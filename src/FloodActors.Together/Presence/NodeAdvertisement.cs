@@ -47,8 +47,8 @@ internal sealed record NodeAdvertisement(
     public bool ListsRetrying { get; init; }
 
     /// <summary>
-    /// True if the node answers the queries of <see cref="Jobs.JobResponders"/>. Its members then also list running
-    /// jobs, cancel jobs and end delays.
+    /// True if the node answers the queries of <see cref="Jobs.JobResponders"/>. The group members on such a node can
+    /// also list running jobs, cancel jobs, and end a job's retry delay early.
     /// </summary>
     [JsonPropertyName("controlsJobs")]
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
@@ -113,7 +113,7 @@ internal readonly record struct GroupMembershipDto(
 
     /// <summary>
     /// If the group is a recurring job, the cron expression and time zone that this member's code registers. Null for a
-    /// member of an earlier release, which also ignores overrides.
+    /// member of an earlier release. Such a member also ignores an operator's override of the schedule.
     /// </summary>
     [JsonPropertyName("jobSchedule")]
     public string? JobSchedule { get; init; }

@@ -126,8 +126,9 @@ internal sealed class PresenceService
     }
 
     /// <summary>
-    /// Whether an advertisement comes from a process that is known to run: this node, or one to which it has a link.
-    /// Any other advertisement may have been loaded from a store, and may describe a process that has ended.
+    /// Whether an advertisement (a node's published description of itself) comes from a process that is known to run:
+    /// this node, or a peer to which this node has a link. Any other advertisement may have been loaded from a store,
+    /// and may describe a process that has ended.
     /// </summary>
     public bool IsFromLinkedProcess(NodeAdvertisement node)
     {

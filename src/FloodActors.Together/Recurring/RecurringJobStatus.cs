@@ -14,17 +14,21 @@ internal sealed record RecurringJobStatus(
     /// <summary>A failover or a restart can delay a run by up to this time, which is no problem.</summary>
     public static readonly TimeSpan Grace = TimeSpan.FromMinutes(1);
 
-    /// <summary>The latest change of the job's override; null if there has been none.</summary>
+    /// <summary>
+    /// The latest change of the job's override, which is a schedule that an operator sets in place of the one in the
+    /// code. Null if there has been no change.
+    /// </summary>
     public JobOverrideDto? Override { get; init; }
 
     /// <summary>
-    /// Tells whether this flood holds the outbox's lease, without which it does not run the job. Null if the
-    /// application has no such lease.
+    /// Tells whether this flood holds the lease in the outbox's database, which lets only one flood run the recurring
+    /// jobs. Null if the application has no such lease.
     /// </summary>
     public IOutboxFence? Fence { get; init; }
 
     /// <summary>
-    /// The schedule that the code registers, on the instance that publishes the occurrences or published them last.
+    /// The schedule in the application's code, as opposed to an override. Instances can differ, so this is the schedule
+    /// of the instance that publishes the occurrences or published them last.
     /// </summary>
     public JobDefinitionDto Registered => Schedule.InCode;
 
@@ -49,9 +53,10 @@ internal sealed record RecurringJobStatus(
     public bool HasInstances => Group.Members.Count > 0;
 
     /// <summary>
-    /// The time since the first occurrence that no successful run has followed. That covers a run which has failed, has
-    /// been skipped or has never started. It is zero during a pause, while another flood has the job, and during a run
-    /// unless the last one has failed.
+    /// The time since the first occurrence that no successful run has followed, whether that occurrence's run has
+    /// failed, was skipped or has never started. The time is zero if the job has no instances, is paused, or may be run
+    /// by another flood (see <see cref="Fence"/>). It is also zero during a run, unless the previous attempt has
+    /// failed.
     /// </summary>
     public TimeSpan Overdue =>
         !HasInstances || Group.Pause is not null || Fence is { IsExcluded: true }

@@ -3,7 +3,8 @@ using FloodActors.Together.Groups;
 namespace FloodActors.Together.Recurring;
 
 /// <summary>
-/// Reads and writes the keyed values of a recurring job. They have no TTL, because a job may run once a year.
+/// Reads and writes the keyed values of a recurring job: its schedule, its latest run, and an operator's override of
+/// the schedule. The values have no TTL, because a job may run only once a year.
 /// </summary>
 internal sealed class RecurringJobStore(Flood flood, string job)
 {

@@ -7,23 +7,30 @@ namespace FloodActors.Together.Recurring;
 
 /// <summary>Admits a triggered run of a recurring job only while the job has no other unfinished run.</summary>
 /// <remarks>
-/// All nodes ask the same member, because a node without a member sees the group's lag seconds late. That member only
-/// reserves the run. The caller publishes it, so that the validators judge the right publisher.
+/// All nodes ask the same member of the job's group, because a node without a member learns of unfinished runs seconds
+/// late. That member only reserves the run. The calling node publishes the run itself, so that message validators see
+/// the caller as the publisher.
 /// </remarks>
 internal sealed class TriggerArbiter
 {
     public const string Query = "$flood.trigger";
 
-    /// <summary>A reservation ends when an attempt starts, or after this time if the caller has failed.</summary>
+    /// <summary>
+    /// How long a reservation blocks other triggers if no attempt starts, for example because the caller has failed to
+    /// publish the run. The start of an attempt ends the reservation earlier.
+    /// </summary>
     private const long ReservationMs = 5_000;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(2);
 
-    // For each job, the latest reservation and the attempt that was the latest at that time. A newer attempt ends the
-    // reservation.
+    // For each job, the time at which its latest reservation expires, and the job's latest attempt when that
+    // reservation was made. A newer attempt ends the reservation.
     private readonly Dictionary<string, (JobRunDto? LastAttempt, long EndsAtMs)> _reservations = [];
 
-    /// <summary>Asks the job's arbiter. If no member answers, this node decides from what it knows.</summary>
+    /// <summary>
+    /// Asks the job's arbiter, which is its member on the longest-running node, to reserve a run. If the arbiter does
+    /// not answer, this node decides from what it knows.
+    /// </summary>
     public static async Task<bool> TryReserveAsync(
         Flood flood, RecurringJobStatus job, CancellationToken cancellation)
     {
@@ -41,15 +48,15 @@ internal sealed class TriggerArbiter
         return answer.IsReserved ?? job.Group.Lag == 0;
     }
 
-    /// <summary>Reserves the run if this node's member of the job has no unfinished one.</summary>
+    /// <summary>Reserves a run if this node's member of the job knows of no unfinished run.</summary>
     public static async Task<TriggerAnswer> AnswerAsync(
         Flood flood, TriggerQuestion question, CancellationToken cancellation = default)
     {
         var id = GroupDefinition.IdOf(RecurringJobStore.TopicOf(question.Job), question.Job);
         if (GroupRegistry.Find(flood, id) is not { Status.State: not GroupState.Stopped } member) return new();
         var (_, lastRun, _) = await new RecurringJobStore(flood, question.Job).ReadAsync().ConfigureAwait(false);
-        // A run is listed as succeeded just before its message is finished. Do not count that message, because a caller
-        // who has seen the success may trigger the next run at once.
+        // A run is recorded as succeeded just before the group finishes the run's message. Do not count that message as
+        // an unfinished run, because a caller who has seen the success may trigger the next run at once.
         var isEnding = lastRun is { Result: JobRunDto.Success, Id: { } last }
             && member.DescribeJob(last)?.State is JobState.Waiting or JobState.Running or JobState.Retrying;
         var status = await member.GetCurrentStatusAsync(cancellation).ConfigureAwait(false);
@@ -61,8 +68,8 @@ internal sealed class TriggerArbiter
     {
         lock (_reservations)
         {
-            // Leave out the message's id, because it is a list, which records compare by reference. The due time
-            // identifies the run too.
+            // Clear the message id before attempts are compared. The id is stored as a list, which record equality
+            // compares by reference, so equal attempts would differ. The due time still identifies the run.
             var (now, last) = (Environment.TickCount64, lastRun is null ? null : lastRun with { Message = null });
             if (_reservations.TryGetValue(job, out var held) && held.LastAttempt == last && now < held.EndsAtMs)
                 return false;

@@ -66,7 +66,11 @@ public static partial class FloodTogether
             .ThenBy(message => message.Id, StringComparer.Ordinal)];
     }
 
-    /// <summary>Applies a change, and throws unless it reaches the required level, or else the disk.</summary>
+    /// <summary>
+    /// Applies a change to the scheduled messages, and throws unless the change reaches the <paramref name="required"/>
+    /// durability. If that argument is null, the change must reach this node's disk. A node without a store skips the
+    /// durability check.
+    /// </summary>
     internal static async Task ApplyScheduleChangeAsync(
         Flood flood, string topic, ScheduleChange change, Saved? required, CancellationToken cancellation)
     {

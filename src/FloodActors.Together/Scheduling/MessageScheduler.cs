@@ -99,15 +99,17 @@ internal sealed class MessageScheduler : IMessageScheduler
     }
 
     /// <summary>
-    /// Returns the due messages that the outboxes' leases allow this node to publish, and delays or removes the others.
+    /// Returns the due messages that this node may publish. A message from an outbox is delayed instead while another
+    /// flood may hold the lease in the outbox's database, which lets only one flood handle that outbox's work. The
+    /// message is removed if its outbox row has been deleted.
     /// </summary>
     private async Task<List<ScheduledMessage>> RemoveFencedAsync(List<ScheduledMessage> batch)
     {
         var fences = OutboxFences.Of(_flood);
         if (fences.IsEmpty) return batch;
         var verdicts = new Dictionary<ScheduledMessage, FenceVerdict>();
-        // Check the messages in the order of their outbox rows. The check reads ranges of rows, and then needs fewer
-        // queries.
+        // Check the messages in the order of their outbox row ids. The check reads a range of rows with each query, so
+        // this order needs fewer queries.
         foreach (var message in batch.OrderBy(one => one.KeptRow?.Row.Id))
             verdicts[message] = await fences.CheckAsync(message.KeptRow, delivery: null).ConfigureAwait(false);
         var judged = batch.ToLookup(message => verdicts[message]);

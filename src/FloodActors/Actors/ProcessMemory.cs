@@ -13,8 +13,9 @@ internal static class ProcessMemory
     private const int ReservePercent = 30;
 
     /// <summary>
-    /// Server GC gets a larger reserve, up to <see cref="MaxServerReserveBytes"/>. Under limits of 96 to 288 MiB, .NET
-    /// 10 was measured to throw <see cref="OutOfMemoryException"/> for small objects with a third of the heap free.
+    /// Raises the reserve under server GC, but not beyond <see cref="MaxServerReserveBytes"/>. Server GC
+    /// needs more: with limits of 96 to 288 MiB, .NET 10 was measured to throw <see cref="OutOfMemoryException"/> for
+    /// small objects while a third of the heap was free.
     /// </summary>
     private const int ServerReservePercent = 45;
 

@@ -15,8 +15,9 @@ public sealed partial class Flood
     internal async Task<MessageId> AppendJobAsync(string topic, PreparedAppend append, CancellationToken cancellation)
     {
         var appended = await AppendAsync(Until(Node.JobDurability), cancellation).OrThrow().ConfigureAwait(false);
-        // The short timeout is meant for a peer's store. If the local disk has been slow instead, append the same
-        // message again, which only waits for the disk with the usual timeout.
+        // JobDurability has a short timeout, which is meant for the wait for a peer's store. If the local disk has not
+        // confirmed the message in that time, append the message again. The repeat is deduplicated, so it only waits
+        // for the disk, with the usual timeout.
         if (!appended.IsOnDisk)
             appended = await EnqueueAsync(Traced(Until(Saved.OnDisk))).WaitAsync(cancellation).OrThrow()
                 .ConfigureAwait(false);
@@ -27,9 +28,9 @@ public sealed partial class Flood
     }
 
     /// <summary>
-    /// Traces a publish, and returns the change that schedules a job. The schedule's id is the text of the message id.
-    /// The message therefore keeps its random nonce, whereas other scheduled messages derive theirs from the schedule's
-    /// id.
+    /// Traces a publish, and returns a job's message id and the change that adds the job to the schedule. Other
+    /// scheduled messages derive their nonce, and thus their message id, from their id in the schedule. A job does the
+    /// reverse: it keeps its random nonce, and its id in the schedule is the text of its message id.
     /// </summary>
     internal async Task<(MessageId Id, ScheduleChange Change)> IssueJobScheduleAsync(
         string topic, PreparedAppend append, DateTimeOffset dueAt)

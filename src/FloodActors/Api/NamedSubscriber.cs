@@ -31,7 +31,10 @@ public sealed record NamedSubscriber(string Name, string? Topic, bool IsPresent,
     /// </summary>
     public string? Trouble { get; init; }
 
-    /// <summary>The <see cref="Trouble"/>, with only the type of an inner exception.</summary>
+    /// <summary>
+    /// The <see cref="Trouble"/> for health checks. It names an inner exception's type instead of quoting the
+    /// exception's message, which can hold a secret.
+    /// </summary>
     internal string? TroubleForHealthChecks { get; init; }
 
     /// <summary>If messages were postponed, no unhandled message is due before this time.</summary>

@@ -19,8 +19,8 @@ internal sealed class IsolationSetup(TimeProvider? clock, HashSet<string> floods
     public TimeProvider? Clock { get; } = clock == TimeProvider.System ? null : clock;
 
     /// <summary>
-    /// Whether an isolated node uses its configured store instead of a temporary one. The library's tests need that to
-    /// restart a node with a fake clock.
+    /// Whether an isolated node uses its configured store instead of a temporary one. The library's tests set this
+    /// property so that a node with a fake clock keeps its data across a restart.
     /// </summary>
     public bool KeepsStore { get; init; }
 

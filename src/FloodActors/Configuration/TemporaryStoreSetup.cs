@@ -4,7 +4,10 @@ using Akka.Actor.Setup;
 namespace FloodActors;
 
 /// <summary>Lets a host give a temporary store to a flood that has no configured path.</summary>
-/// <param name="isOnlyCache">Returns whether the flood with a name may lose its store.</param>
+/// <param name="isOnlyCache">
+/// Given a flood's name, returns whether that flood can afford to lose its store, because its outbox keeps the
+/// unfinished work in a database.
+/// </param>
 internal sealed class TemporaryStoreSetup(Func<ActorSystem, string, bool> isOnlyCache) : Setup
 {
     /// <summary>Returns settings with a store in a new folder, which is deleted when the system terminates.</summary>

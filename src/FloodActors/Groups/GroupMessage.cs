@@ -101,22 +101,23 @@ internal sealed record WorkCompleted(IReadOnlyList<MessageId> Ids) : GroupMessag
     public IReadOnlyList<MessageId> ContentIds { get; init; } = [];
 
     /// <summary>
-    /// How each message ended, by its id. Earlier releases record no outcomes, and neither does a repeated report.
+    /// How each message ended, by its id. The dictionary is empty in a record from an earlier release. It also has no
+    /// entry for a message whose completion is only being reported again.
     /// </summary>
     public IReadOnlyDictionary<MessageId, MessageOutcome> Outcomes { get; init; } =
         ReadOnlyDictionary<MessageId, MessageOutcome>.Empty;
 }
 
 /// <summary>
-/// Asks that a message never starts again, and that a running call stops. The member that runs or owns the message
-/// finishes it. Any node may write the request.
+/// Requests that no further attempt of a message starts, and that a running handler call stops. The member that runs or
+/// owns the message then marks it as finished. Any node may write the request.
 /// </summary>
 internal sealed record CancellationRequested(MessageId Id) : GroupMessage;
 
 /// <summary>
-/// Reports that a handler on this record's author keeps running although its message is cancelled. The next message
-/// with the same ordering key may start. The other members leave the outcome to the author for as long as they can
-/// reach it.
+/// Reports that a handler keeps running on the member that wrote this record, although the handler's message is
+/// cancelled. The next message with the same ordering key may start. The other members let that member record the
+/// message's outcome for as long as they can reach that member.
 /// </summary>
 internal sealed record CancellationIgnored(MessageId Id) : GroupMessage;
 
@@ -202,8 +203,8 @@ internal readonly record struct AttemptRecord(
     public string? Error { get; init; }
 
     /// <summary>
-    /// Replaces <see cref="Error"/> in the job's history if there is more to say: the innermost exception, or the
-    /// reason for a requested retry that counts as an attempt.
+    /// A fuller text that the job's history shows instead of <see cref="Error"/>; null if there is none. The text gives
+    /// the innermost exception, or the reason for a requested retry that counts as an attempt.
     /// </summary>
     [JsonPropertyName("detail")]
     public string? Detail { get; init; }

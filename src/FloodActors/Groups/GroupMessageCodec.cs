@@ -192,7 +192,8 @@ internal static class GroupMessageCodec
         {
             Completed = ids,
             CompletedContentIds = done.ContentIds.Count > 0 ? ConsumerGroupKeyFormat.PackIds(done.ContentIds) : null,
-            // Encoding groups the ids by their origin, and the outcomes must follow that order.
+            // Encode(done.Ids) reorders the ids by grouping them by origin. Outcomes are matched to ids by position, so
+            // list them in the order in which the ids will be decoded.
             Outcomes = done.Outcomes.Count == 0 ? null
                 : [.. Decode(ids).Concat(done.ContentIds).Select(id => done.Outcomes.GetValueOrDefault(id).Pack())],
         };
@@ -202,8 +203,8 @@ internal static class GroupMessageCodec
     {
         var contentIds = ConsumerGroupKeyFormat.UnpackIds(record.CompletedContentIds ?? []);
         var done = new WorkCompleted(ids) { ContentIds = contentIds };
-        // Ignore outcomes whose number does not match the ids. They are only for display, so they must not invalidate
-        // the completions.
+        // Ignore the outcomes unless there are exactly as many as ids. Outcomes are only for display, so a mismatch
+        // must not invalidate the completions.
         if (record.Outcomes is not { } packed || packed.Length != ids.Length + contentIds.Length) return done;
         var outcomes = new Dictionary<MessageId, MessageOutcome>(ids.Length);
         for (var i = 0; i < packed.Length; i++)

@@ -245,8 +245,8 @@ internal sealed record PostponedDto(
     public int Rank { get; init; }
 
     /// <summary>
-    /// Repeats a <see cref="CancellationRequested"/> in the replicated copy of a postponed message, because that copy
-    /// outlives the log.
+    /// Whether a <see cref="CancellationRequested"/> record exists for the postponed message. This replicated value
+    /// repeats the request, because the value remains after retention has deleted that record from the log.
     /// </summary>
     [JsonPropertyName("cancel"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsCancellationRequested { get; init; }

@@ -10,10 +10,16 @@ internal readonly record struct MessageOutcome(MessageOutcomeKind Kind, long? Du
     /// </summary>
     private const int Kinds = 8;
 
-    /// <summary>Returns one number, so that an outcome adds only a few bytes to a completion record.</summary>
+    /// <summary>
+    /// Packs the kind and the duration into one number, so that an outcome adds only a few bytes to a completion
+    /// record.
+    /// </summary>
     public long Pack() => (int)Kind + (Kinds * (DurationMs + 1 ?? 0));
 
-    /// <summary>Reverses <see cref="Pack"/>. Returns null for no outcome, and for a later release's kind.</summary>
+    /// <summary>
+    /// Reverses <see cref="Pack"/>. Returns null for 0, which means no outcome, and for a kind that only a later
+    /// release knows.
+    /// </summary>
     public static MessageOutcome? Unpack(long packed) =>
         (MessageOutcomeKind)(packed % Kinds) is var kind and >= MessageOutcomeKind.Succeeded
             and <= MessageOutcomeKind.PassedOver

@@ -15,7 +15,10 @@ internal sealed record JobDefinitionDto(
     public override string ToString() => $"{Cron} ({TimeZone})";
 }
 
-/// <summary>The latest change of a recurring job's override. Any node may write it.</summary>
+/// <summary>
+/// The latest change of a recurring job's override, which is a schedule that an operator sets in place of the one in
+/// the code. Any node may write this value.
+/// </summary>
 /// <param name="Since">The time of the change, by the clock of the node that made it.</param>
 /// <param name="Schedule">Replaces the schedule in the code. Null once the job has returned to that schedule.</param>
 internal sealed record JobOverrideDto(
@@ -40,13 +43,16 @@ internal sealed record JobScheduleDto(
     public DateTimeOffset? OwedSince { get; init; }
 
     /// <summary>
-    /// The schedule that the code registers, on the instance that publishes the occurrences. It is set only while an
-    /// override replaces that schedule.
+    /// The schedule in the code of the instance that publishes the occurrences. The property is set only while an
+    /// override replaces that schedule; <see cref="Cron"/> and <see cref="TimeZone"/> then hold the override.
     /// </summary>
     [JsonPropertyName("registered")]
     public JobDefinitionDto? Registered { get; init; }
 
-    /// <summary>The <see cref="JobOverrideDto.Since"/> of the latest change that the task has applied.</summary>
+    /// <summary>
+    /// The <see cref="JobOverrideDto.Since"/> of the latest change of the override that has been applied by the task
+    /// that publishes the occurrences.
+    /// </summary>
     [JsonPropertyName("overriddenAt")]
     public DateTimeOffset? OverriddenAt { get; init; }
 
@@ -60,8 +66,8 @@ internal sealed record JobScheduleDto(
     public JobDefinitionDto Definition => new(Cron, TimeZone);
 
     /// <summary>
-    /// The schedule that the code registers, on the instance that publishes the occurrences, whether or not an override
-    /// replaces it.
+    /// The schedule in the code of the instance that publishes the occurrences, whether or not an override replaces
+    /// that schedule.
     /// </summary>
     [JsonIgnore]
     public JobDefinitionDto InCode => Registered ?? Definition;
@@ -96,8 +102,8 @@ internal sealed record JobRunDto(
     public string? Error { get; init; }
 
     /// <summary>
-    /// The latest occurrence that has succeeded or was cancelled, after which the job is not overdue. The latest
-    /// attempt can be for an earlier occurrence, if an operator has retried a dead letter.
+    /// The due time of the latest occurrence whose run has succeeded or was cancelled. No occurrence up to this time
+    /// counts as overdue. <see cref="DueAt"/> can be earlier, if an operator has retried a dead-lettered run.
     /// </summary>
     [JsonPropertyName("succeeded")]
     public DateTimeOffset? Succeeded { get; init; }

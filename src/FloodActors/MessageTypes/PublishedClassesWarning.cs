@@ -15,7 +15,7 @@ internal sealed class PublishedClassesWarning
     /// <summary>Only the first topics are checked, because an application may create topics without end.</summary>
     internal const int MaxTopics = 1024;
 
-    // The most derived class that has been published to each topic; null after the warning.
+    // For each topic, the most derived class that has been published to it; null once the topic has had its warning.
     private readonly ConcurrentDictionary<string, Type?> _topics = new();
     private readonly ConcurrentDictionary<Type, bool> _isEventClass = new();
     private readonly Lock _gate = new();
@@ -34,7 +34,10 @@ internal sealed class PublishedClassesWarning
             other, type, topic);
     }
 
-    /// <summary>False for a type that can hold any event, such as a dictionary, text or an anonymous type.</summary>
+    /// <summary>
+    /// Whether a type stands for one kind of event. False for a general-purpose type that can hold any event, such as a
+    /// dictionary, a string or an anonymous type.
+    /// </summary>
     private static bool IsEventClass(Type type) =>
         !JsonRoundTripValidator.IsOfSystem(type) && !type.IsAssignableTo(typeof(IEnumerable)) && !type.IsEnum
         && !type.IsDefined(typeof(CompilerGeneratedAttribute), inherit: false);

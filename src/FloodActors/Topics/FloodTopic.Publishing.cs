@@ -89,11 +89,12 @@ public sealed partial class FloodTopic<T>
 
     /// <summary>
     /// Notes the class of a value that is sent without its type's name, for the warning about unrelated classes in one
-    /// topic. The values of maps are exempt.
+    /// topic. The caller skips keyed values, such as the entries of a map.
     /// </summary>
     private void CheckClass(T value)
     {
-        // A value is written with its declared type's members, unless that type is object.
+        // A value is serialized with the members of its declared type T, so T is the class to check. Only if T is
+        // object does the value's runtime type count.
         var type = typeof(T) == typeof(object) ? value!.GetType() : typeof(T);
         if (type == _checkedClass) return;
         _checkedClass = type;

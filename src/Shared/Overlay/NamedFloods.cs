@@ -71,8 +71,8 @@ internal static class FloodAskExtensions
     {
         using var waiting = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var answer = actor.Ask<T>(question, Timeout.InfiniteTimeSpan, waiting.Token);
-        // The flood's completion is listed first, so that it wins if both tasks are complete. The actor can still
-        // answer for a moment after the flood has ended.
+        // The actor can still answer for a moment after the flood has ended, but the call must fail then. WhenAny
+        // returns its first argument if both tasks are complete, so the flood's completion is listed first.
         if (await Task.WhenAny(flood.Completion, answer).ConfigureAwait(false) == answer)
             return await answer.ConfigureAwait(false);
         await waiting.CancelAsync().ConfigureAwait(false);
