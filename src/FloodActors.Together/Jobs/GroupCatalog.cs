@@ -7,7 +7,10 @@ namespace FloodActors.Together.Jobs;
 /// </summary>
 internal sealed class GroupCatalog(Flood flood)
 {
-    /// <summary>The checkpoints are read again after this time. A busy group writes about one a second.</summary>
+    /// <summary>
+    /// How long the cached list of groups is used before the groups' checkpoints are read again. A busy group writes
+    /// about one checkpoint a second.
+    /// </summary>
     private const long MaxAgeMs = 250;
 
     private readonly ConcurrentDictionary<(string? Topic, string Group), bool> _declared = new();

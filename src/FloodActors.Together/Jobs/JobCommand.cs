@@ -8,18 +8,25 @@ using FloodActors.Together.Presence;
 namespace FloodActors.Together.Jobs;
 
 /// <summary>
-/// Cancels a job or ends its delay, on a node that need not run a member. The command appends a record, which the
-/// members follow, and then watches the job's status to say what has happened.
+/// Cancels a job or ends its delay, on a node that need not run a member of the job's consumer group. The command
+/// appends a request to the log, which the group's members read and carry out. It then polls the job's status to report
+/// what has happened.
 /// </summary>
 internal sealed class JobCommand(Flood flood, MessageId id, string? group, CancellationToken cancellation)
 {
     /// <summary>The time limit for the initial sync, and again for the members' confirmations.</summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>A handler that honours its token ends within this time, so the result can state the outcome.</summary>
+    /// <summary>
+    /// How long a cancellation waits for a running handler to end. A handler that honours its token should end within
+    /// this time, so that the result can state the job's outcome.
+    /// </summary>
     private static readonly TimeSpan HandlerTimeout = TimeSpan.FromSeconds(1);
 
-    /// <summary>A job that has just been committed to an outbox arrives within this time.</summary>
+    /// <summary>
+    /// How long the command keeps looking for an unknown job, which may just have been committed to an outbox and not
+    /// have reached the log yet.
+    /// </summary>
     private static readonly TimeSpan ArrivalTimeout = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(20);
@@ -40,7 +47,8 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
         if (await FindAsync(skipsMembers: true).ConfigureAwait(false) is not { } before) return NotFound();
         if (before is { HasEnded: true } or { State: JobState.DeadLettered }) return Unchanged(before);
         var (topic, isScheduled) = (Topic, _found.Status.DueAt is not null);
-        // Append the request for a scheduled job too, because the scheduler may be publishing that job at this moment.
+        // A scheduled job is removed from the schedule below. Append the request for such a job too, because the
+        // scheduler may be publishing it at this moment, and only the request would then stop it.
         await AppendAsync(new CancellationRequested(id)).ConfigureAwait(false);
         if (isScheduled) await flood.CancelScheduledAsync(topic, id.ToString(), cancellation).ConfigureAwait(false);
         var after = await WatchAsync((status, elapsed) => status.HasEnded
@@ -80,7 +88,8 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
     /// <summary>Returns the job's status in the selected group; null if the job or its groups are unknown.</summary>
     private async Task<JobGroupStatus?> FindAsync(bool skipsMembers)
     {
-        // A node that has just started knows no jobs yet. Its peers may also have gone for good, so limit the wait.
+        // Wait for the initial sync, because a node that has just started knows no jobs yet. Limit that wait, because
+        // the node's peers may have gone for good.
         using (var timeout = CancellationTokenSource.CreateLinkedTokenSource(cancellation))
         {
             timeout.CancelAfter(StepTimeout);
@@ -108,8 +117,9 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
             GroupDefinition.IdOf(Topic, group!), Member.NewId(), PresenceService.NameOf(flood), ResumePosition: 0,
             ViewPosition: -1);
         if (flood.Settings.StorePath.Length == 0) await IsStoredAsync(null).ConfigureAwait(false);
-        // The short timeout is meant for a peer's store. If the local disk has been slow instead, send the request
-        // again, with the usual timeout.
+        // JobDurability waits only briefly, because it also waits for a peer's store. If no store has confirmed the
+        // request by then, the local disk may just be slow. Append the request again, and wait for that disk alone with
+        // the usual timeout.
         else if (!await IsStoredAsync(Node.JobDurability).ConfigureAwait(false)
             && !await IsStoredAsync(Saved.OnDisk).ConfigureAwait(false)) throw NotStored();
 
@@ -141,7 +151,10 @@ internal sealed class JobCommand(Flood flood, MessageId id, string? group, Cance
         + $"{JsonSerializer.Serialize(status.State, JobJsonContext.Default.JobState)}."
         + (status.State == JobState.DeadLettered ? " Retry or discard its dead letter." : ""));
 
-    /// <summary>Creates a result. With a <paramref name="risk"/>, it names the unconfirmed members.</summary>
+    /// <summary>
+    /// Creates a result. If <paramref name="risk"/> is given, the result names the members that have not confirmed the
+    /// command, and warns of what they may do, such as "still run the job".
+    /// </summary>
     private JobCommandResult Result(JobCommandOutcome outcome, string text, string? risk = null)
     {
         string[] nodes = risk is null ? []

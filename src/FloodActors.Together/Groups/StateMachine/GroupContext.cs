@@ -69,7 +69,10 @@ internal sealed class GroupContext
     /// <summary>Whether this member leaves its partitions to the others, for any reason.</summary>
     public bool DeclinesPartitions => IsOnStandby || Types.IsYielding;
 
-    /// <summary>The log position of the oldest open cancellation request, which a restarted member must read.</summary>
+    /// <summary>
+    /// Returns the log position of the oldest open cancellation request, or <c>long.MaxValue</c> if there is none. A
+    /// restarted member must resume reading at or before this position, so that it finds the request again.
+    /// </summary>
     public long OldestCancellation() => Cancellations.Values.Select(one => one.Position).Append(long.MaxValue).Min();
 
     public void Report(GroupDiagnosticEventKind kind, string text, Exception? error = null) =>

@@ -103,8 +103,8 @@ internal sealed partial class GroupMemberStateMachine
     }
 
     /// <summary>
-    /// Receives a cancellation request from the replicated copy of a postponed message. Retention may have deleted the
-    /// original request from the log.
+    /// Receives a cancellation request that is noted in a mirror, which is the replicated copy that the group keeps of
+    /// a postponed message. The request gets no log position, because retention may have deleted it from the log.
     /// </summary>
     public void OnMirrorCancelled(MessageId id) => _canceller.OnRequested(id, long.MaxValue);
 
@@ -209,9 +209,9 @@ internal sealed partial class GroupMemberStateMachine
         viewNumber <= Math.Max(MaxViewNumber, (View?.Id.Number ?? 0) + MaxViewStep);
 
     /// <summary>
-    /// Whether a completion record proves that a handler has succeeded. Not every record does, because a discarded dead
-    /// letter and a message that is passed over for its type also get one. Checkpoints have an exact count of
-    /// successes, but members of early releases do not write that count.
+    /// Whether a completion record proves that a handler has succeeded. Not every record does, because one is also
+    /// written for a discarded dead letter, and for a message that is skipped because of its type. The count of
+    /// successes in a member's checkpoint is exact, but cannot replace this test, because early releases omit it.
     /// </summary>
     private bool ShowsSuccess(WorkCompleted record) => _context.Types.PassedOver == 0
         && !record.Ids.Concat(record.ContentIds).Any(_deadLetters.Contains);
@@ -223,7 +223,8 @@ internal sealed partial class GroupMemberStateMachine
         {
             case WorkCompleted { Outcomes: { Count: > 0 } outcomes } completed
                 when hasMessages && outcomes.Values.All(one => one.Kind == MessageOutcomeKind.Cancelled):
-                // A cancelled message does not show whether the handler works.
+                // A cancelled message does not show whether the handler works. Unlike the next case, this one therefore
+                // reports no success to the circuit breaker or to UnresolvedFailures.
                 _outcomes.OnCompleted(completed);
                 break;
             case WorkCompleted completed when hasMessages:

@@ -77,7 +77,10 @@ internal sealed partial class GroupMemberStateMachine
             : report with { State = JobState.Retrying, UnixMs = history.NextTryUnixMs };
     }
 
-    /// <summary>An attempt that was interrupted by a rebalance or a shutdown does not count.</summary>
+    /// <summary>
+    /// Whether a message has had a counted attempt or has been postponed. A history can exist without either, because
+    /// an attempt that a rebalance or a shutdown has interrupted is not counted.
+    /// </summary>
     private static bool IsBetweenAttempts(AttemptHistory history) => history is not { Count: 0, Postponement: null };
 
     private long StartOf(MessageHandlerInvocation call) =>

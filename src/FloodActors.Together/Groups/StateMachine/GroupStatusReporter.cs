@@ -275,8 +275,9 @@ internal sealed class GroupStatusReporter(
         public bool RepeatsWarning { get; init; }
 
         /// <summary>
-        /// Whether this problem is a symptom of a failing handler. Such problems replace each other while the work
-        /// moves between members, so the end of one is logged only once the handler works again.
+        /// Whether this problem is a symptom of a failing handler. One such symptom replaces another while the work
+        /// moves between members. The end of a symptom is therefore not logged while this member's failures are
+        /// unresolved.
         /// </summary>
         public bool IsAboutFailures { get; init; }
 

@@ -86,10 +86,15 @@ internal interface IGroupDriver
     /// <summary>Calls the handler, and then <see cref="GroupMemberStateMachine.OnCallEnded"/>.</summary>
     void Start(MessageHandlerInvocation call);
 
-    /// <summary>Fires a call's token. The member repeats this if the call's job is cancelled afterwards.</summary>
+    /// <summary>
+    /// Fires a call's cancellation token. If the token has fired for another reason and the job is then cancelled, the
+    /// member calls this method again, so that the handler can find out that its job is cancelled.
+    /// </summary>
     void Cancel(MessageHandlerInvocation call);
 
-    /// <summary>Called before this member finishes a cancelled message. The payload is null unless in memory.</summary>
+    /// <summary>
+    /// Called before this member records a message as cancelled. The payload is null unless the message is in memory.
+    /// </summary>
     void OnJobCancelled(MessageId id, object? payload)
     {
     }
@@ -124,7 +129,10 @@ internal sealed record DeadLetterWriteRequest(
 /// <param name="IsSuspected">Whether an outage may be the cause, so that the message is retried automatically.</param>
 internal readonly record struct ReplicatedDeadLetter(MessageId Id, MessageId SequenceId, bool IsSuspected = false)
 {
-    /// <summary>When the message was first dead-lettered. Only a received value has this time.</summary>
+    /// <summary>
+    /// When the message was first dead-lettered. This is set only when the driver passes a replicated dead letter to
+    /// the member, and is null when the member asks the driver to replicate one.
+    /// </summary>
     public long? SinceUnixMs { get; init; }
 }
 

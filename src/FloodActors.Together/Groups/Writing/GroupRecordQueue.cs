@@ -21,12 +21,16 @@ internal interface IGroupRecordLog
 }
 
 /// <summary>
-/// Decides when a member's records and flushes go to the log, when a flush fails, and when a stop gives up on them. The
-/// class has no clock or threads, so the group simulator drives it as production does. It is not thread-safe.
+/// Decides when a group member's records are appended to the log, when a flush (a request to make those records
+/// durable) fails, and how long a stopping member waits for its last records. The class has no clock or threads, so the
+/// group simulator can run the same code as production. It is not thread-safe.
 /// </summary>
 internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logger)
 {
-    /// <summary>The interval of <see cref="Send"/> while records wait, and of <see cref="MayStop"/>.</summary>
+    /// <summary>
+    /// The interval at which the driver calls <see cref="Send"/> while records are unsent, and <see cref="MayStop"/>
+    /// while the member is stopping.
+    /// </summary>
     public const int PollMs = 20;
 
     public const int RejectedRetryMs = 250;
@@ -43,7 +47,9 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
 
     public void Add(GroupMessageDto record) => _unsent.AddLast((record, null));
 
-    /// <summary>Queues a flush, which appends an empty record.</summary>
+    /// <summary>
+    /// Queues a flush, which makes the earlier records durable by appending an empty record and waiting for the disk.
+    /// </summary>
     public void AddFlush(GroupMessageDto envelope, long ticket) => _unsent.AddLast((envelope, ticket));
 
     /// <summary>Drops the unsent records of a member that has failed.</summary>
@@ -69,7 +75,10 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
         }
     }
 
-    /// <summary>Returns true if a waiting record may now be sent.</summary>
+    /// <summary>
+    /// Notes that the node has accepted a record. Returns true if the caller should call <see cref="Send"/> again,
+    /// because all started appends have been accepted and further records are queued.
+    /// </summary>
     public bool OnAccepted()
     {
         if (--_unconfirmed > 0) return false;
@@ -78,9 +87,9 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
     }
 
     /// <summary>
-    /// Logs that the node has rejected a record, and fails the flushes to disk that are queued behind it. Calls wait
-    /// for those flushes, so a failing store would otherwise stop all deliveries. Only the last flush of a stopped
-    /// member keeps waiting.
+    /// Logs that the node has rejected a record, and fails the flushes that are queued behind that record. Handler
+    /// calls wait for those flushes before they start, so a failing store would otherwise stop all deliveries. If the
+    /// member has stopped, its last flush stays in the queue instead.
     /// </summary>
     public void OnRejected(GroupMemberStateMachine member, FloodRejection rejection)
     {
@@ -98,8 +107,8 @@ internal sealed class GroupRecordQueue(IGroupRecordLog log, ILoggingAdapter logg
     }
 
     /// <summary>
-    /// Returns whether a stopped member may end: everything is stored, or <see cref="StopTimeoutMs"/> has passed since
-    /// the first call.
+    /// Returns whether the driver of a stopped member may shut down: everything is stored, or
+    /// <see cref="StopTimeoutMs"/> has passed since the first call of this method.
     /// </summary>
     /// <param name="now">The monotonic time in milliseconds.</param>
     /// <param name="isStoreWriting">Whether a flush or the copy of a message is still being written.</param>

@@ -10,7 +10,10 @@ internal sealed class GroupRecordWriter(Flood flood, MemberGate gate, ILoggingAd
 
     public GroupRecordQueue Queue => field ??= new(this, log);
 
-    /// <summary>Waits for a stopped member's last records and for <paramref name="copies"/>, within a limit.</summary>
+    /// <summary>
+    /// Waits until a stopped member's last records are stored and its pending writes of message copies
+    /// (<paramref name="copies"/>) have ended, for at most <see cref="GroupRecordQueue.StopTimeoutMs"/>.
+    /// </summary>
     public async Task DrainAsync(Task copies)
     {
         while (true)

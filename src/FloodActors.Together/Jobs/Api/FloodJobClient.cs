@@ -4,7 +4,10 @@ namespace FloodActors.Jobs;
 
 // The API of jobs has its own namespace, because many applications have their own types and methods with these names.
 
-/// <summary>Shows and controls single messages of consumer groups. The calls work on any node of the flood.</summary>
+/// <summary>
+/// Shows the status of jobs, and cancels or retries them. A job is one message in one consumer group. The methods work
+/// on any node of the flood.
+/// </summary>
 /// <remarks>An application with a host injects <c>IFloodJobs</c>, which has the same methods.</remarks>
 /// <param name="flood">The flood.</param>
 public sealed class FloodJobClient(Flood flood)
@@ -12,7 +15,10 @@ public sealed class FloodJobClient(Flood flood)
     private readonly Flood _flood = flood ?? throw new ArgumentNullException(nameof(flood));
 
     /// <summary>Returns the state and history of a message in each consumer group of its topic.</summary>
-    /// <remarks>A message that is still in an outbox, has not arrived or has left retention is unknown.</remarks>
+    /// <remarks>
+    /// The state is <see cref="JobState.Unknown"/> if the message is still in an outbox, has not arrived yet, or has
+    /// been deleted by retention.
+    /// </remarks>
     /// <param name="id">The id that the call to enqueue or publish has returned.</param>
     /// <param name="cancellation">Cancels the wait.</param>
     /// <exception cref="FloodStoreException">This node's store cannot be read.</exception>
@@ -36,8 +42,8 @@ public sealed class FloodJobClient(Flood flood)
         new JobCommand(_flood, id, group, cancellation).CancelAsync();
 
     /// <summary>
-    /// Ends the delay of a retrying or postponed job. The job keeps its place in its ordering key, and its count of
-    /// attempts.
+    /// Ends the delay of a retrying or postponed job. The job keeps its position among the jobs with the same ordering
+    /// key, and its count of attempts is not reset.
     /// </summary>
     /// <param name="id">The id that the call to enqueue or publish has returned.</param>
     /// <param name="group">The consumer group. It may be omitted if the message's topic has only one.</param>

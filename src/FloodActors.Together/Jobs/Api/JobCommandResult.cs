@@ -29,7 +29,10 @@ public enum JobCommandOutcome
     [JsonStringEnumMemberName("unchanged")]
     Unchanged,
 
-    /// <summary>The command is stored, and takes effect when the job's handler ends or its owner reads it.</summary>
+    /// <summary>
+    /// The command is stored, but has not been seen to take effect. It does so when the job's running handler ends, or
+    /// when the group member that is responsible for the job reads the command.
+    /// </summary>
     [JsonStringEnumMemberName("requested")]
     Requested,
 

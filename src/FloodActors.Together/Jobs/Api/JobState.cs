@@ -47,11 +47,16 @@ public enum JobState
     [JsonStringEnumMemberName("discarded")]
     Discarded,
 
-    /// <summary>The group does not receive the message's type, or starts with later messages.</summary>
+    /// <summary>
+    /// The group skips the message, because it does not receive the message's type, or because the group's starting
+    /// position is after the message.
+    /// </summary>
     [JsonStringEnumMemberName("passed-over")]
     PassedOver,
 
-    /// <summary>An earlier release has ended the job, and has not recorded how.</summary>
+    /// <summary>
+    /// The job has ended on a node with an earlier release of this library, which does not record the outcome.
+    /// </summary>
     [JsonStringEnumMemberName("finished")]
     Finished,
 }

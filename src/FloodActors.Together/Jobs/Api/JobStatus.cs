@@ -8,13 +8,13 @@ namespace FloodActors.Jobs;
 public sealed record JobStatus
 {
     /// <summary>
-    /// The state in the only group of a job's topic. For several groups, it is the one of their states that comes first
-    /// in <see cref="JobState"/>. It is <see cref="JobState.Unknown"/> if there is no group.
+    /// The job's state in the consumer group of its topic. If the topic has several groups, this is whichever of their
+    /// states is declared first in <see cref="JobState"/>. It is <see cref="JobState.Unknown"/> if there is no group.
     /// </summary>
     [JsonPropertyName("state")]
     public JobState State => Groups.Select(group => group.State).DefaultIfEmpty().Min();
 
-    /// <summary>Whether the job has an outcome in every group, of which there is at least one.</summary>
+    /// <summary>Whether the topic has at least one group, and the job has an outcome in every group.</summary>
     [JsonPropertyName("hasEnded")]
     public bool HasEnded => State >= JobState.Succeeded;
 

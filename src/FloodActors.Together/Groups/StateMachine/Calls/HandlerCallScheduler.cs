@@ -1,7 +1,8 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Decides when handler calls start, time out and are cancelled. <see cref="AttemptLifecycle"/> has the steps of each.
+/// Decides when handler calls start, time out and are cancelled. <see cref="AttemptLifecycle"/> carries out the steps
+/// before and after each call.
 /// </summary>
 internal sealed class HandlerCallScheduler(
     GroupContext context, GroupCoordinator coordinator, DeliveryAttemptTracker attempts, HandlerCircuitBreaker breaker,
@@ -38,7 +39,10 @@ internal sealed class HandlerCallScheduler(
     /// </summary>
     public bool IsTurningWorkAway => _newestUnsuccessful > _newestSuccess;
 
-    /// <summary>Calls that ignored their time-out or their job's cancellation, and still run.</summary>
+    /// <summary>
+    /// The number of abandoned calls: calls that still run, but that the member no longer waits for, because they
+    /// ignored their timeout or their job's cancellation. It is always 0 if the handler is an actor.
+    /// </summary>
     public int AbandonedCount => context.Policy.CallsQueueInMailbox ? 0 : _abandoned.Count;
 
     /// <summary>An abandoned call whose job has been cancelled; null if there is none.</summary>
@@ -76,15 +80,18 @@ internal sealed class HandlerCallScheduler(
 
     private PendingWorkQueues Queues => context.Queues;
 
-    /// <summary>The calls that make their messages count as running, including those of cancelled jobs.</summary>
+    /// <summary>
+    /// The calls whose messages are reported as running: the calls that the member waits for, and the abandoned calls
+    /// of cancelled jobs. Calls whose messages are already finished or dead-lettered are left out.
+    /// </summary>
     public IEnumerable<MessageHandlerInvocation> Running =>
         _calls.Concat(_abandoned.Where(call => call.JobCancelledAt is not null)).Where(call => !call.Item.IsClosed);
 
     public bool IsRunning(MessageId id) => _calls.Exists(call => call.Item.Id == id);
 
     /// <summary>
-    /// Whether a call for a cancelled message is still running, on this member or on another member that has reported
-    /// it.
+    /// Whether a cancelled message may still succeed, because a handler call for it has not ended. That call runs on
+    /// this member, or on a reachable member that has reported that its handler ignores the cancellation.
     /// </summary>
     public bool MaySucceed(MessageId id) => IsRunning(id) || IsAbandoned(id)
         || (context.Cancellations.GetValueOrDefault(id).IgnoredBy is { } member && coordinator.CanReach(member));
@@ -154,8 +161,9 @@ internal sealed class HandlerCallScheduler(
         }
         _abandoned.Remove(call);
         if (result.Outcome == HandlerCallOutcome.Succeeded) lifecycle.OnLateSuccess(call);
-        // A cancelled message is never attempted again. This member therefore records the outcome of its call even if
-        // it has lost the message's partition.
+        // A call that was abandoned without a timeout had ignored its job's cancellation, and has now ended without
+        // success. No member attempts a cancelled message again, so this member records the message as cancelled even
+        // if it has lost the message's partition.
         else if (call is { TimedOutAt: null, Item.IsClosed: false } && !MaySucceed(call.Item.Id))
             lifecycle.OnCancelled(call.Item, call, result.Error);
     }
@@ -169,8 +177,8 @@ internal sealed class HandlerCallScheduler(
         foreach (var call in _calls.Concat(_abandoned).Where(call => call.Item.Id == id))
         {
             (call.JobCancelledAt, call.IsCancelled) = (context.Now, true);
-            // Tell the driver even if the token has already fired, as for a timeout, so that the handler can learn of
-            // the cancellation.
+            // Tell the driver even if a timeout or a shutdown has already fired the token. The driver then marks the
+            // token, so that IsJobCancelled returns true in the handler.
             if (call.AwaitedFlush is null) context.Driver.Cancel(call);
         }
     }

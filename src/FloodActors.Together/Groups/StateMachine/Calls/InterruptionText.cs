@@ -5,7 +5,10 @@ internal static class InterruptionText
 {
     private const int MaxNamed = 50;
 
-    /// <summary>Returns null if every call has been cancelled before, has not started or is no longer needed.</summary>
+    /// <summary>
+    /// Returns the text of the log entry, or null if there is no call to name. A call is left out if it is already
+    /// cancelled, if its handler has not started, or if its message is already finished or dead-lettered.
+    /// </summary>
     public static string? Of(IEnumerable<MessageHandlerInvocation> calls, string reason)
     {
         var ids = calls.Where(call => call is { IsCancelled: false, AwaitedFlush: null, Item.IsClosed: false })

@@ -8,10 +8,11 @@ internal readonly record struct OpenCancellation(long Position, long ReadAt, ulo
 
 /// <summary>Serves the requests to cancel a message.</summary>
 /// <remarks>
-/// Every member keeps a request until the message is finished, so a request survives the failure of its owner. Only a
-/// member that could start the message finishes it, under the same handover rule. The cancellation therefore cannot
-/// contradict a success on the previous owner. A call that is running decides the outcome itself, in
-/// <see cref="AttemptLifecycle"/>.
+/// Every member keeps a request until the message is finished, so the request survives the failure of the member that
+/// owns the message's partition. A member records a waiting message as cancelled only when it would also be allowed to
+/// start that message, which is after the partition's previous owner has handed the message over. The cancellation
+/// therefore cannot contradict a success on the previous owner. If a handler call is running,
+/// <see cref="AttemptLifecycle"/> derives the outcome from the result of that call.
 /// </remarks>
 internal sealed class JobCanceller(
     GroupContext context, GroupCoordinator coordinator, UnfinishedMessageLoader loader, HandlerCallScheduler calls,
@@ -53,8 +54,8 @@ internal sealed class JobCanceller(
         }
         else if (deadLetters.Contains(id))
         {
-            // The message became a dead letter while the request was in transit. If its retry has been requested,
-            // it will get a work item, which the branch above cancels.
+            // The message became a dead letter while the cancellation request was in transit. If a retry of the dead
+            // letter has been requested, the message will be queued again, and the branch above then cancels it.
             if (deadLetters.RequestsFor(id).Length > 0 || !deadLetters.HasCopyOf(id) || calls.MaySucceed(id)) return;
             var letter = new WorkItem(id, request.Position, deadLetters.KeyHashOf(id));
             if (coordinator.Owned.Contains(letter.Partition) && !context.Queues.IsRunningElsewhere(letter))

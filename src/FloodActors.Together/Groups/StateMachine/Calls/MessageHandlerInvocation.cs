@@ -115,12 +115,14 @@ internal enum HandlerCallOutcome
     Sibling,
 
     /// <summary>
-    /// The handler was not called, because another flood may hold the lease of the outbox that published the message.
+    /// The handler was not called, because another flood may hold the lease in the database of the outbox that
+    /// published the message. That lease lets only one flood handle the outbox's work. The member tries again later.
     /// </summary>
     Withheld,
 
     /// <summary>
-    /// The handler was not called, because the message's outbox row is gone, so another flood has finished the message.
+    /// The handler was not called, because the message's row has been deleted from the outbox's database. Such a row
+    /// stays until its work is finished or cancelled, so there is nothing left to do.
     /// </summary>
     Obsolete,
 }

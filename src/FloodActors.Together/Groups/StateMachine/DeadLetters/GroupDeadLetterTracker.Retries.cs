@@ -14,7 +14,10 @@ internal sealed partial class GroupDeadLetterTracker
     public MessageId[] RequestsFor(MessageId message) => _requests.Count > 0
         && _requestsByMessage.TryGetValue(message, out var open) ? [.. open.Select(one => one.Request.Id)] : [];
 
-    /// <summary>Returns the hash that selects the member which would retry a dead letter.</summary>
+    /// <summary>
+    /// Returns the hash of a dead letter's ordering key, or of its id if the key is unknown. The hash selects a
+    /// partition, and the owner of that partition would retry the dead letter.
+    /// </summary>
     public ulong KeyHashOf(MessageId message) => KeyHashOf(_entries[message]);
 
     /// <summary>

@@ -70,8 +70,8 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
     public bool HasCopyOf(MessageId id) => _entries.TryGetValue(id, out var entry) && entry.HasCopy;
 
     /// <summary>
-    /// Returns the oldest dead letters, which the caller evicts so that the given number remain. Dead letters whose
-    /// retry has been requested are never returned.
+    /// Returns the oldest dead letters in excess of <paramref name="count"/>, for the caller to evict. Dead letters
+    /// whose retry has been requested are left out, so more than <paramref name="count"/> may remain.
     /// </summary>
     public List<MessageId> FindOldestBeyond(int count) => DeadCount <= count ? [] :
     [
@@ -320,7 +320,10 @@ internal sealed partial class GroupDeadLetterTracker(GroupContext context)
 
         public long SeenAtPosition { get; } = seenAtPosition;
 
-        /// <summary>When the message was first dead-lettered, or else when this member learnt of that.</summary>
+        /// <summary>
+        /// When the message was first dead-lettered. If neither the local table nor the replicated dead letter has
+        /// supplied that time, this is when this member created the entry.
+        /// </summary>
         public long SinceUnixMs { get; set; }
 
         public string Reason { get; set; } = "";

@@ -107,8 +107,9 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
     }
 
     /// <summary>
-    /// After a crash, a partition's next few attempts are recorded before they start. This method gives one of them
-    /// back to the partition, because the attempt for which <see cref="TakeRecordedStart"/> took it has not run.
+    /// Undoes <see cref="TakeRecordedStart"/> for an attempt whose handler was not called after all. After a crash, a
+    /// limited number of attempts in each partition are recorded before they start, and an attempt that has not run
+    /// must not use up one of them.
     /// </summary>
     public void ReturnRecordedStart(WorkItem item) => _startsToRecord[item.Partition]++;
 
@@ -148,11 +149,14 @@ internal sealed class DeliveryAttemptTracker(GroupContext context)
         if (context.Queues.Find(id) is { } item) context.Queues.Expedite(item);
     }
 
-    /// <summary>Notes the text of a failure that the job's history and the list of jobs show.</summary>
+    /// <summary>Keeps the detailed text of the latest failure, which the job's history and the job list show.</summary>
     public static void Describe(AttemptHistory history, string detail) =>
         history.LastDetail = GroupMessageCodec.Truncate(detail, MaxRecordedDetailLength);
 
-    /// <summary>Records the state of an attempt, and the detail of one that has just failed.</summary>
+    /// <summary>
+    /// Queues a log record that tells the other members the state of a message's latest attempt. If that attempt has
+    /// just failed, the record also carries the failure's detailed text, unless that text equals the short error.
+    /// </summary>
     public void Publish(MessageId id, AttemptHistory history, long delayMs = 0, bool hasFailed = false)
     {
         var record = new AttemptRecord(id, history.Count, history.State, history.Crashes)

@@ -2,8 +2,8 @@ namespace FloodActors.Together.Groups;
 
 /// <summary>
 /// Remembers that the handler kept failing on this member, until a call succeeds on any member or the failed messages
-/// are gone or postponed. Otherwise the problem would end whenever the work moves to another member. A member never
-/// reports a failure that it did not have itself.
+/// have left the queue or been postponed. Without this record, the member would stop reporting the failing handler
+/// whenever the work moves to another member. A member never reports a failure that it did not have itself.
 /// </summary>
 /// <remarks>
 /// A singleton task is one message that is never finished, so <see cref="SingletonFailureTracker"/> decides when its

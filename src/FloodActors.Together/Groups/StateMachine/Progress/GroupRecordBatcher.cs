@@ -10,8 +10,9 @@ internal sealed class GroupRecordBatcher(GroupContext context)
     public const int MaxBatch = 500;
 
     /// <summary>
-    /// A batch ends when its errors have this many characters. JSON can take six bytes for each, and a record is lost
-    /// if it exceeds the topic's limit of 256 KiB, or a peer's <c>max-message-size</c>.
+    /// A batch is sent as soon as its error texts total this many characters. The limit keeps the batch's record small:
+    /// JSON can take six bytes for each character, and a record is lost if it exceeds the topic's limit of 256 KiB, or
+    /// a peer's <c>max-message-size</c>.
     /// </summary>
     private const int MaxErrorChars = 4_000;
 
