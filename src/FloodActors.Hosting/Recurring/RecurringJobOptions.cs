@@ -32,8 +32,8 @@ public sealed record RecurringJobOptions
         JobDefaults.Backoff;
 
     /// <summary>
-    /// The job keeps this many dead letters, and a further one evicts the oldest with a warning. The default is 100,
-    /// because all groups of a flood share the room for 8,000 replicated dead letters.
+    /// The job keeps this many dead letters, and a further one evicts the oldest with a warning. The default is only
+    /// 100, because all jobs and consumer groups of a flood share one limit of 8,000 replicated dead letters.
     /// </summary>
     public int MaxDeadLetters { get; init => field = OptionCheck.Positive(value); } = 100;
 

@@ -20,7 +20,10 @@ internal sealed class ZonedCronExpression
     private readonly CronExpression? _expression; // null if the job has no schedule
     private readonly TimeZoneInfo _zone;
 
-    /// <summary>Whether the job runs twice in the hour that is repeated when the clocks go back.</summary>
+    /// <summary>
+    /// Whether the expression describes an interval: its second, minute or hour is a wildcard, a range or a step. Only
+    /// such a job runs in both passes of the hour that is repeated when the clocks go back.
+    /// </summary>
     private readonly bool _isInterval;
 
     private ZonedCronExpression(string[] fields, CronExpression? expression, TimeZoneInfo zone)
@@ -40,7 +43,7 @@ internal sealed class ZonedCronExpression
     /// <param name="job">The job's name, for the errors.</param>
     /// <param name="cron">The expression.</param>
     /// <param name="timeZone">The name of the zone.</param>
-    /// <param name="zoneParameter">The caller's parameter that has the zone.</param>
+    /// <param name="zoneParameter">The name of the caller's time zone parameter, for the exception.</param>
     /// <exception cref="ArgumentException">The expression or the time zone is invalid.</exception>
     public static ZonedCronExpression Parse(
         string job, string? cron, string timeZone, string zoneParameter = "timeZone")
@@ -100,8 +103,9 @@ internal sealed class ZonedCronExpression
     }
 
     /// <summary>
-    /// Returns the first occurrence that follows a time both in UTC and on the zone's wall clock. It thus skips the
-    /// second pass of a repeated hour.
+    /// Returns the first occurrence that follows a time both in UTC and on a wall clock with the given offset. From the
+    /// first pass of a repeated hour, the search thus skips the second pass, which <see cref="NextAfter"/> checks
+    /// separately.
     /// </summary>
     private DateTimeOffset NextInLocalOrder(DateTimeOffset time, TimeSpan offset)
     {
@@ -109,13 +113,17 @@ internal sealed class ZonedCronExpression
         {
             var first = FirstInstantOf(match);
             if (first > time) return first;
-            // The clocks have gone back, and show the matching time again.
+            // The clocks first showed the matching time before they went back. An interval also runs when they show
+            // that time again.
             if (_isInterval) return match - offset;
         }
         return DateTimeOffset.MaxValue;
     }
 
-    /// <summary>Returns when the zone's clocks first show a local time, or when they skip it.</summary>
+    /// <summary>
+    /// Returns the instant at which the zone's clocks first show a local time. If the clocks skip that time, the result
+    /// is the instant at which they go forward.
+    /// </summary>
     private DateTimeOffset FirstInstantOf(DateTimeOffset local)
     {
         var (dayBefore, dayAfter) = (local.AddDays(-1), local.AddDays(1));
@@ -124,7 +132,7 @@ internal sealed class ZonedCronExpression
         return FindChange(dayBefore, dayAfter);
     }
 
-    /// <summary>Bisects the time between two instants with different offsets, to the second.</summary>
+    /// <summary>Returns the instant, to the second, at which the zone's offset changes between two instants.</summary>
     private DateTimeOffset FindChange(DateTimeOffset before, DateTimeOffset after)
     {
         var (offset, low, high) = (_zone.GetUtcOffset(before), before.ToUnixTimeSeconds(), after.ToUnixTimeSeconds());

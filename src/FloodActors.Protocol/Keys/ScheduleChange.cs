@@ -39,7 +39,10 @@ internal sealed record ScheduleChange(Origin Author, byte[] Header, ReadOnlyMemo
         MessageHeader.CreateTombstone(message.Record.Header, MessageHeader.VersionOf(message.Record.Header, out _) + 1),
         default);
 
-    /// <summary>Whether a value is the tombstone of a cancellation, and not a <see cref="RemovalOf"/>.</summary>
+    /// <summary>
+    /// Whether a value is the tombstone that cancels a scheduled message. The tombstone that <see cref="RemovalOf"/>
+    /// creates is told apart by its author, whose incarnation is shortened to 32 bits.
+    /// </summary>
     public static bool IsCancellation(FloodMessage value) =>
         value.IsRemoval && !ExpiryTombstones.IsShortened(value.Author);
 

@@ -66,7 +66,10 @@ internal static class ConsumerGroupKeyFormat
     /// <summary>The key of a recurring job's latest attempt.</summary>
     public static string JobRun(string hash) => $"r:{hash}:run";
 
-    /// <summary>The key of the schedule that replaces the one in a recurring job's code.</summary>
+    /// <summary>
+    /// The key of a recurring job's override: a schedule that is set at run time, and replaces the schedule in the
+    /// application's code.
+    /// </summary>
     public static string JobOverride(string hash) => $"o:{hash}:override";
 
     public static bool IsJobSchedule(string key) => key.StartsWith("j:", StringComparison.Ordinal);

@@ -12,7 +12,10 @@ internal sealed partial class Node
     public Saved ScheduleDurability => Saved.OnPeers(Expected.PeerStores.IsScheduleCopied ? 1 : 0)
         with { Within = ScheduleCopyTimeout, EndsWhenRefused = true };
 
-    /// <summary>The counterpart of <see cref="ScheduleDurability"/> for a job that is due at once.</summary>
+    /// <summary>
+    /// What the append of a job that is due at once waits for: this node's store, and one peer's store if a peer with a
+    /// store is linked. Such a job bypasses the schedule, so any peer's store will do.
+    /// </summary>
     public static Saved JobDurability =>
         Saved.OnPeers(1) with { Within = ScheduleCopyTimeout, EndsWhenRefused = true, NeedsLinkedStore = true };
 
@@ -82,13 +85,17 @@ internal sealed partial class Node
         RunPendingWork();
     }
 
-    /// <summary>Delays some due messages, and removes others without publishing them.</summary>
+    /// <summary>
+    /// Holds back due messages that their outbox does not let this node publish. The withheld messages are offered
+    /// again later. The obsolete ones, whose outbox rows are gone, are removed without being published.
+    /// </summary>
     public void HoldBackScheduled(
         IEnumerable<ScheduledMessage> withheld, IEnumerable<ScheduledMessage> obsolete, MonotonicAndWallTime at)
     {
         if (!Begin(at)) return;
         foreach (var message in obsolete) State.Apply(ScheduleChange.RemovalOf(message), at);
-        // If the node refuses to remove a message, the message is delayed like the others, and tried again.
+        // Withhold ignores the messages that were just removed. An obsolete message whose removal the node has refused
+        // is delayed like the withheld ones, so that the removal is tried again.
         foreach (var message in withheld.Concat(obsolete)) State.Keys.Schedule.Withhold(message, at.Now);
         RunPendingWork();
     }

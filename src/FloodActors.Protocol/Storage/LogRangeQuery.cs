@@ -32,8 +32,8 @@ internal record LogRangeQuery(long From, long Before)
     public IReadOnlySet<MessageId>? Wanted { get; init; }
 
     /// <summary>
-    /// Whether the query is part of a search, which may scan the whole log. A store keeps searches from delaying the
-    /// reads of peers and subscribers.
+    /// Whether the query is part of a search, which may scan the whole log. The SQLite store runs searches on a
+    /// separate connection, so that they do not delay the reads of peers and subscribers.
     /// </summary>
     public bool IsSearch { get; init; }
 

@@ -26,7 +26,10 @@ public static partial class FloodTogether
     /// <exception cref="KeyNotFoundException">This node knows no such group or task.</exception>
     /// <exception cref="FloodRejectedException">The node has rejected the change.</exception>
     /// <exception cref="TimeoutException">The change is applied, but no store has confirmed it.</exception>
-    /// <exception cref="InvalidOperationException">Another flood holds the lease of this node's outbox.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// This node's outbox has <c>KeepUntilFinished</c>, and another flood does that outbox's work, because that flood
+    /// holds the lease in the outbox's database.
+    /// </exception>
     public static async Task<GroupPauseResult> PauseGroupAsync(
         this Flood flood, string name, TimeSpan? duration = null, string? topic = null,
         CancellationToken cancellation = default)
@@ -63,8 +66,8 @@ public static partial class FloodTogether
 
     /// <summary>
     /// Deletes a consumer group that has no running member. Every node discards the group's dead letters, stops keeping
-    /// messages for the group, and stops listing it. The call works on any node of the flood, unless another
-    /// flood holds the lease of that node's outbox.
+    /// messages for the group, and stops listing it. The call works on any node of the flood, unless that node's outbox
+    /// has <c>KeepUntilFinished</c> and another flood holds the database lease for doing the outbox's work.
     /// </summary>
     /// <remarks>
     /// A member that joins later creates the group again, and skips the messages that the group had finished. To handle
@@ -75,7 +78,9 @@ public static partial class FloodTogether
     /// <param name="group">The name of the group.</param>
     /// <param name="cancellation">Cancels the wait. The group may still be deleted.</param>
     /// <returns>False if the flood has no such group.</returns>
-    /// <exception cref="InvalidOperationException">A reachable node runs a member of the group.</exception>
+    /// <exception cref="InvalidOperationException">
+    /// A reachable node runs a member of the group, or another flood does the work of this node's outbox.
+    /// </exception>
     public static async Task<bool> DeleteGroupAsync(
         this Flood flood, string topic, string group, CancellationToken cancellation = default)
     {

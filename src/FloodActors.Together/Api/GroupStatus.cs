@@ -42,9 +42,9 @@ public sealed record GroupStatus(string Name, string? Topic)
     internal DateTimeOffset? OldestWaitingSince { get; init; }
 
     /// <summary>
-    /// The minimum number of messages that the group has skipped on the guess that their type is meant for other
-    /// consumers. Every member sees every message, so the value is the highest count of any present or former member,
-    /// and not their sum.
+    /// A lower bound on the number of messages that the group has skipped on the guess that their type is meant for
+    /// other consumers. Every member sees every message, so the value is the highest count of any present or former
+    /// member, and not the sum of the counts.
     /// </summary>
     internal long PassedOverByGuess { get; init; }
 
@@ -59,7 +59,7 @@ public sealed record GroupStatus(string Name, string? Topic)
 
     /// <summary>
     /// The problems of the other reachable members, if this node has a member. They are not among the
-    /// <see cref="Problems"/>, because health checks follow those, and must not blame a node for another's failure.
+    /// <see cref="Problems"/>, because this node's health check must not fail for a problem on another node.
     /// </summary>
     internal IReadOnlyList<string> OtherMembersProblems { get; init; } = [];
 
@@ -69,7 +69,10 @@ public sealed record GroupStatus(string Name, string? Topic)
     /// </summary>
     public IReadOnlyList<string> Problems { get; init; } = [];
 
-    /// <summary>The <see cref="Problems"/> of this node's member, with only the type of an inner exception.</summary>
+    /// <summary>
+    /// The <see cref="Problems"/> of this node's member, worded for health checks. A sentence names an inner
+    /// exception's type instead of quoting its message, which can hold a secret.
+    /// </summary>
     internal IReadOnlyList<string> ProblemsForHealthChecks { get; init; } = [];
 
     /// <summary>Whether there are no <see cref="Problems"/>.</summary>

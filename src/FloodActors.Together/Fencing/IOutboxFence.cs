@@ -10,7 +10,8 @@ internal enum FenceVerdict
     Deliver,
 
     /// <summary>
-    /// Another flood may hold the database's lease, so the node must not handle the message now. It asks again later.
+    /// The node must not handle the message now, and asks again later. Either another flood may hold the lease that
+    /// lets only one flood handle the outbox's work, or the outbox's database cannot be read.
     /// </summary>
     Withhold,
 
@@ -22,8 +23,9 @@ internal enum FenceVerdict
 internal readonly record struct PendingDelivery(GroupNameDto Group, DateTimeOffset? PublishedAt);
 
 /// <summary>
-/// Keeps a node from handling an outbox's messages while another flood holds the lease in that outbox's database. An
-/// outbox that keeps its rows implements the interface. See docs/internals/kept-rows.md.
+/// Keeps a node from handling an outbox's messages while another flood holds the lease in that outbox's database. The
+/// lease lets only one of the floods that share the database handle the outbox's work. Each outbox with
+/// <c>KeepUntilFinished</c> has a fence. See docs/internals/kept-rows.md.
 /// </summary>
 internal interface IOutboxFence
 {
@@ -39,11 +41,17 @@ internal interface IOutboxFence
     /// <summary>Says in a sentence which instance holds the lease.</summary>
     string Description { get; }
 
-    /// <summary>Judges a message. The call does not throw, and delivers the messages of other outboxes.</summary>
-    /// <param name="mark">The message's row.</param>
+    /// <summary>
+    /// Decides whether this node may handle a message now. The call does not throw. Once the fence has read its lease,
+    /// it returns <see cref="FenceVerdict.Deliver"/> for the messages of other outboxes.
+    /// </summary>
+    /// <param name="mark">The outbox row from which the message comes.</param>
     /// <param name="delivery">Null if the scheduler is about to publish the message.</param>
     ValueTask<FenceVerdict> CheckAsync(KeptRowMark mark, PendingDelivery? delivery);
 
-    /// <summary>Returns a recurring job's schedule as of its last finished run; null if none is saved.</summary>
+    /// <summary>
+    /// Reads a recurring job's schedule from the outbox's database, where the lease's holder saves it whenever the job
+    /// has no unfinished run. Returns null if none is saved.
+    /// </summary>
     Task<JobScheduleDto?> ReadScheduleAsync(string job, CancellationToken cancellation);
 }

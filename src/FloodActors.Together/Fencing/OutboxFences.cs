@@ -3,8 +3,8 @@ using System.Collections.Immutable;
 namespace FloodActors.Together.Fencing;
 
 /// <summary>
-/// The <see cref="IOutboxFence"/> of each of the application's outboxes that has <c>KeepUntilFinished</c>. Most nodes
-/// have none.
+/// Holds a node's <see cref="IOutboxFence"/>s, one for each outbox that has <c>KeepUntilFinished</c>. Most nodes have
+/// none. Such an outbox has a lease in its database, which lets only one flood handle the outbox's work.
 /// </summary>
 internal sealed class OutboxFences
 {
@@ -28,8 +28,8 @@ internal sealed class OutboxFences
     public IEnumerable<string> DescribeLeases() => _all.Select(fence => fence.Description);
 
     /// <summary>
-    /// Refuses an operator's command on a node whose flood does not hold the lease. The command would change only this
-    /// flood, whereas another one does the work.
+    /// Refuses an operator's command if other floods hold the leases of all of this node's outboxes. The command would
+    /// change only this flood, and so would not reach the floods that do the work.
     /// </summary>
     /// <exception cref="InvalidOperationException">Another flood holds the lease.</exception>
     public void ThrowIfStandby(string command)
@@ -38,7 +38,10 @@ internal sealed class OutboxFences
             throw new InvalidOperationException($"{command} would have no effect here.{hint}");
     }
 
-    /// <summary>Asks each fence. A message without a kept row is always delivered.</summary>
+    /// <summary>
+    /// Returns the first verdict of a fence that forbids delivery, if there is one. A message that names no outbox row
+    /// has no mark, and is always delivered.
+    /// </summary>
     public async ValueTask<FenceVerdict> CheckAsync(KeptRowMark? mark, PendingDelivery? delivery)
     {
         if (mark is null) return FenceVerdict.Deliver;

@@ -7,7 +7,10 @@ internal readonly record struct OutboxRowId(long Outbox, long Id);
 
 /// <summary>Identifies a row that its outbox keeps until the row's work is finished.</summary>
 /// <param name="Row">The row.</param>
-/// <param name="Term">The term of the database's lease in which the row was published.</param>
+/// <param name="Term">
+/// The term in which the row was published. A term is one holder's tenure of the lease in the outbox's database, which
+/// lets only one flood handle that outbox's work.
+/// </param>
 internal readonly record struct KeptRowMark(OutboxRowId Row, long Term);
 
 /// <content>The fields that a transactional outbox adds.</content>
@@ -42,8 +45,9 @@ internal static partial class MessageHeader
         BinaryPrimitives.WriteInt64BigEndian(field.AsSpan(8), mark.Row.Id);
         BinaryPrimitives.WriteInt64BigEndian(field.AsSpan(16), mark.Term);
         if (BaseLength(header) + 2 + KeptRowLength <= MaxLength) return WithField(header, KeptRowTag, field);
-        // The header is too full for the field, because of a long trace state or baggage. The field then goes into the
-        // header's extension, which an empty field begins if there is none yet.
+        // The field would exceed MaxLength, because of a long trace state or baggage. It therefore goes into the
+        // header's extension, to which that limit does not apply. The empty LargeHeadersTag field starts the extension
+        // if the header has none yet.
         return [.. header, LargeHeadersTag, 0, KeptRowTag, KeptRowLength, .. field];
     }
 

@@ -25,7 +25,8 @@ public readonly record struct MessageId(ulong High, ulong Low)
     internal static MessageId Read(ReadOnlySpan<byte> source) =>
         new(BinaryPrimitives.ReadUInt64BigEndian(source), BinaryPrimitives.ReadUInt64BigEndian(source[8..]));
 
-    // A method named TryParse would change how ASP.NET Core binds the applications' existing parameters of this type.
+    // FromText is not named TryParse, because ASP.NET Core looks for that name, and would then bind the applications'
+    // existing parameters of this type differently.
 
     /// <summary>Reverses <see cref="ToString"/>. Returns null unless the text has 32 hexadecimal digits.</summary>
     /// <param name="text">The text.</param>

@@ -37,8 +37,8 @@ internal sealed class ScheduledMessage
     public string Id => Encoding.UTF8.GetString(Record.Encoded.Span[IdOffset..HeaderOffset]);
 
     /// <summary>
-    /// If this is a scheduled job, the id that its message will have; otherwise null. A job's <see cref="Id"/> is the
-    /// text of that id.
+    /// If this is a scheduled job, the id that its message will have once it is published; otherwise null. For a job,
+    /// <see cref="Id"/> holds that message id as 32 hexadecimal digits.
     /// </summary>
     public MessageId? JobId
     {
@@ -101,10 +101,12 @@ internal sealed class ScheduledMessage
         return bytes;
     }
 
-    /// <summary>Returns the due time in a result of <see cref="Encode"/>.</summary>
+    /// <summary>Reads the due time from bytes that <see cref="Encode"/> has produced.</summary>
     public static long DueTicksOf(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadInt64BigEndian(bytes[DueOffset..]);
 
-    /// <summary>Returns the message in a result of <see cref="Encode"/>; null if the bytes are malformed.</summary>
+    /// <summary>
+    /// Reads the message from bytes that <see cref="Encode"/> has produced; null if they are malformed.
+    /// </summary>
     public static (PayloadKind Kind, byte[] Header, byte[] Body)? TryDecode(ReadOnlySpan<byte> bytes)
     {
         if (bytes is not ([Format, ..] and { Length: >= IdOffset })) return null;

@@ -11,7 +11,10 @@ internal sealed class GroupPauseCommand(Flood flood, string name, string? topic)
 {
     private const int MaxListedGroups = 20;
 
-    /// <summary>The time limit for the initial sync, and again for the members' confirmations.</summary>
+    /// <summary>
+    /// The time limit for each of two waits: for this node's initial sync with its peers, and for the group's members
+    /// to confirm the change.
+    /// </summary>
     private static readonly TimeSpan StepTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>True to pause the groups, and false to resume them.</summary>

@@ -2,12 +2,18 @@ using FloodActors.Nodes;
 
 namespace FloodActors.Together.Groups;
 
-/// <summary>Writes a keyed value that must survive a restart, such as a pause or the override of a schedule.</summary>
+/// <summary>
+/// Writes an operator's setting, such as a group's pause or the override of a recurring job's schedule, as a keyed
+/// value that must survive a restart of the nodes.
+/// </summary>
 internal static class OperatorValueWriter
 {
     private static readonly TimeSpan StoreTimeout = TimeSpan.FromSeconds(5);
 
-    /// <summary>Writes the value, and waits for this node's store and that of a linked peer.</summary>
+    /// <summary>
+    /// Writes the value. A node with a store then waits until the value is in that store, and also in one peer's store
+    /// if a peer with a store is linked.
+    /// </summary>
     /// <exception cref="FloodRejectedException">The node has rejected the value.</exception>
     /// <exception cref="TimeoutException">The value applies, but no store has confirmed it.</exception>
     public static async Task WriteAsync(Flood flood, string key, GroupValueDto value, TimeSpan? lifetime, string effect)

@@ -14,8 +14,9 @@ internal readonly record struct ReachableMember(Member Member, string Rule, bool
     public string? JobSchedule { get; init; }
 
     /// <summary>
-    /// Whether the member may have stopped long ago, because this node has no direct link to the member's process.
-    /// Stores keep the nodes' advertisements, so after a restart a stopped node can briefly look reachable.
+    /// Whether the member may have stopped long ago, because this node has no direct link to the member's process. Each
+    /// node lists its members in an advertisement, which stores keep. A node that restarts reads old advertisements
+    /// from its store, so a stopped node can briefly look reachable.
     /// </summary>
     public bool MayBeStale { get; init; }
 }

@@ -168,9 +168,9 @@ internal sealed class RebalanceProposer(
     /// until a timeout. It also waits for members that have announced their start, because presence can lag by seconds.
     /// </summary>
     /// <remarks>
-    /// A starting member stops waiting when another member advertises that it is working, but only if that
-    /// advertisement cannot be outdated. If the other member really works, it ends the wait anyway, by proposing a view
-    /// that includes this member.
+    /// A starting member stops waiting when the presence service reports another member as working, but only if this
+    /// node has a direct link to that member's process, because other reports can be outdated. A working member without
+    /// such a link ends the wait anyway, by proposing a view that includes this member.
     /// </remarks>
     private bool MayProposeFirstView(View? view, long joinedAt)
     {
@@ -184,8 +184,9 @@ internal sealed class RebalanceProposer(
     }
 
     /// <summary>
-    /// Whether a member that was working before is known to run still, or has been replaced by a member on the same
-    /// node or store.
+    /// Whether a member that was working before is known to be still running, or has been replaced by a member on the
+    /// same node or store. A report that may be outdated counts only if it shows a different member that is not working
+    /// yet.
     /// </summary>
     private bool IsBack(Member member) => detector.IsPredecessor(member) || detector.Reachable.Values.Any(
         one => one.Member.Node == member.Node && (!one.MayBeStale || (one.Member != member && !one.IsActive)));

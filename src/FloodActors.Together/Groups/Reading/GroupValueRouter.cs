@@ -6,9 +6,10 @@ using FloodActors.Nodes;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Routes a node's checkpoints, dead letters, mirrors and votes to the member of their group, and measures the space
-/// that the dead letters and mirrors of all groups take. A value is queued in the same step in which the node accepts
-/// it, so a member that has taken its <see cref="UnreadValues"/> knows every value of a completed sync.
+/// Routes a node's checkpoints, dead letters, mirrors (replicated copies of postponed messages) and lease votes to the
+/// member of their group, and measures the space that the dead letters and mirrors of all groups take. A value is
+/// queued in the same step in which the node accepts it. Once a sync with a peer has ended, a member therefore gets all
+/// of that sync's values by emptying its <see cref="UnreadValues"/>.
 /// </summary>
 internal sealed class GroupValueRouter
 {
@@ -68,8 +69,8 @@ internal sealed class GroupValueRouter
     }
 
     /// <summary>
-    /// The values that one member has yet to read. It holds only the latest value of each key. Each member has its own
-    /// instance, because application code can block a member, and must not delay the votes of other groups.
+    /// The values that one member has yet to read, with only the latest value of each key. Each member has its own
+    /// instance, so that a member which application code has blocked does not delay the votes of other groups.
     /// </summary>
     internal sealed class UnreadValues(GroupValueRouter router, GroupDefinition group) : IAsyncDisposable
     {

@@ -5,8 +5,8 @@ using FloodActors.Together.Presence;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Feeds the node's log to a <see cref="GroupMemberStateMachine"/>: its new entries, and the messages that the member
-/// has left in the store.
+/// Feeds the node's log to a <see cref="GroupMemberStateMachine"/>: the log's new entries, and the earlier messages
+/// that the member has not kept in memory, and needs again from the store.
 /// </summary>
 internal sealed class MemberLogReader(
     Flood flood, GroupDefinition definition, DateTimeOffset startFrom, MemberGate gate, MemberValueReader values,
@@ -54,8 +54,8 @@ internal sealed class MemberLogReader(
     public Task HasReadLog => _hasReadLog.Task;
 
     /// <summary>
-    /// Makes the reader check the log at once. That is needed because only messages of the group's topic wake the
-    /// reader.
+    /// Makes the reader check the log at once. A caller that waits for the reader to reach the log's end needs this,
+    /// because messages of unrelated topics extend the log without waking the reader.
     /// </summary>
     public void Wake() => _readSignal.Set();
 

@@ -32,7 +32,10 @@ internal sealed class MemberValueReader(
         while (await _unread!.WaitAsync(gate.Ended).ConfigureAwait(false)) PassValues();
     }
 
-    /// <summary>Passes the unread values to the member, after any concurrent call has passed its own.</summary>
+    /// <summary>
+    /// Passes the unread values to the member. Concurrent calls run one at a time, so on return the member also has the
+    /// values that another call had already taken from the queue.
+    /// </summary>
     public void PassValues()
     {
         lock (_passing)

@@ -22,7 +22,10 @@ internal sealed record RetryingQuestion(
     [property: JsonPropertyName("id")] string? Id = null,
     [property: JsonPropertyName("maxBytes")] int MaxBytes = 0)
 {
-    /// <summary>Whether to list the running jobs too. A node without <c>controlsJobs</c> ignores this.</summary>
+    /// <summary>
+    /// Whether to list the running jobs too. A node of an earlier release, which does not announce <c>controlsJobs</c>
+    /// to its peers, ignores this.
+    /// </summary>
     [JsonPropertyName("running"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IncludesRunning { get; init; }
 
@@ -59,7 +62,10 @@ internal sealed record RetryingJob(
     [JsonPropertyName("running"), JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public bool IsRunning { get; init; }
 
-    /// <summary>Returns a key that sorts running jobs first, and then by the time, message and group.</summary>
+    /// <summary>
+    /// Returns a key that sorts running jobs first, and then by the time of the next or running attempt, the message's
+    /// id and the group.
+    /// </summary>
     public static string KeyOf(RetryingItem job, GroupDefinition group) => string.Create(
         CultureInfo.InvariantCulture,
         $"{(job.IsRunning ? "-" : "")}{Math.Max(0, job.NextTryUnixMs):x16}{job.Item.Id}{group.KeyHash}");

@@ -120,7 +120,8 @@ internal sealed class GroupDriver(
     }
 
     /// <summary>
-    /// Adds this member to the node's presence advertisement, so that the running members know of it before it joins.
+    /// Appends a <see cref="MemberStarting"/> record to the log, so that members which start at the same time know of
+    /// this member before it joins.
     /// </summary>
     public async Task AnnounceStartAsync()
     {
@@ -130,7 +131,7 @@ internal sealed class GroupDriver(
             throw new InvalidOperationException($"This node cannot join '{definition.Id}': {rejection.Message}");
     }
 
-    /// <summary>Removes the member from the presence advertisement.</summary>
+    /// <summary>Removes this member from the list of members that the node advertises to the other nodes.</summary>
     public Task WithdrawAsync() => presence.PublishAsync(WithoutSelf);
 
     /// <summary>Saves the position from which the store keeps the log. Returns the reason for a refusal.</summary>

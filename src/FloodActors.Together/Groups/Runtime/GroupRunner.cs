@@ -199,7 +199,10 @@ internal sealed class GroupRunner
         }
     }
 
-    /// <summary>Whether the member has read the log up to a position, and has no work within a horizon.</summary>
+    /// <summary>
+    /// Whether the member has read the log up to <paramref name="end"/>, runs no call, and has no message to handle
+    /// within <paramref name="horizon"/> from now. A singleton task always counts as idle.
+    /// </summary>
     public bool IsIdle(long end, TimeSpan horizon)
     {
         lock (_gate.Lock)
@@ -252,7 +255,9 @@ internal sealed class GroupRunner
         return runner;
     }
 
-    /// <summary>Restores what the previous member left in this node's store.</summary>
+    /// <summary>
+    /// Restores what the group's previous member on this node left in the store, and announces this member's start.
+    /// </summary>
     private async Task RecoverAsync()
     {
         await _reader.ResumeAsync().ConfigureAwait(false);

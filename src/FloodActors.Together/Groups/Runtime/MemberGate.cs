@@ -35,7 +35,7 @@ internal sealed class MemberGate : IAsyncDisposable
     /// <summary>Completes when the member has left the group, or has failed.</summary>
     public Task Stopped => _stopped.Task;
 
-    /// <summary>Fires when the gate is disposed of, and ends the member's loops.</summary>
+    /// <summary>Is cancelled when the gate is disposed of, which ends the member's background loops.</summary>
     public CancellationToken Ended => _ended.Token;
 
     public bool IsClosed => _finalStatus is not null;

@@ -1,7 +1,8 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Ends the delays that handlers have requested when a test advances its clock. The member's lock guards the class.
+/// Ends a retry delay that a handler has requested as soon as a test has advanced its clock to the delay's end. The
+/// member's lock guards the class.
 /// </summary>
 internal sealed class TestClockDelays(TimeProvider clock)
 {

@@ -1,8 +1,9 @@
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// Supervises the running calls of all members on one dedicated thread. The members' timers and inputs use the thread
-/// pool, so an application that starves the pool would otherwise keep its calls running without a lease.
+/// Cancels the running handler calls whose timeout or quorum lease has expired. One dedicated thread does this for all
+/// members. The members' timers and inputs use the thread pool, so an application that starves the pool would otherwise
+/// keep its calls running after the member has lost the right to run them.
 /// </summary>
 /// <param name="gate">The member that this instance supervises.</param>
 /// <param name="running">The member's running calls.</param>

@@ -3,9 +3,9 @@ using System.Collections.Concurrent;
 namespace FloodActors.Together.Groups;
 
 /// <summary>
-/// The tokens of the running handler calls whose job has been cancelled. A handler's context looks its token up here,
-/// because a new field would change the public record <see cref="MessageContext{T}"/>. A token is removed when its call
-/// ends.
+/// The cancellation tokens of the running handler calls whose job has been cancelled. A <see cref="MessageContext{T}"/>
+/// learns whether its job is cancelled by looking its token up here, because a field for that would change the public
+/// record. A token is removed when its call ends.
 /// </summary>
 internal static class CancelledJobTokens
 {

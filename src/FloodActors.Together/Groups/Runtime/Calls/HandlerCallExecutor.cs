@@ -20,7 +20,10 @@ internal sealed class HandlerCallExecutor(
     /// </summary>
     private const long DelayedStartMs = 500;
 
-    /// <summary>How long a pause may hold the member's lock while a cancellation waits for its thread.</summary>
+    /// <summary>
+    /// When a singleton task is paused, <see cref="Cancel"/> waits at most this long for another thread to cancel the
+    /// running call's token. The member's lock is held during that wait.
+    /// </summary>
     private const int CancellationWaitMs = 5_000;
 
     private static readonly AsyncLocal<MessageHandlerInvocation?> CurrentCall = new();
@@ -118,7 +121,9 @@ internal sealed class HandlerCallExecutor(
     }
 
     /// <summary>
-    /// Returns a call's result if the outbox's lease forbids calling the handler; otherwise null. The method may block.
+    /// Returns null if the handler may be called. If an <see cref="IOutboxFence"/> forbids the call, because another
+    /// flood may be doing the outbox's work or the message's work is finished, returns the result to report instead.
+    /// The method may block on a database query.
     /// </summary>
     private HandlerCallResult? FindRefusal(FloodMessage? message)
     {

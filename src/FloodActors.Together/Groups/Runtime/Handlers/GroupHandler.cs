@@ -61,7 +61,9 @@ internal abstract class GroupHandler : IDisposable
     public abstract Task InvokeAsync(
         FloodMessage? message, MessageHandlerInvocation call, CancellationToken cancellation);
 
-    /// <summary>Called under the member's lock, before the member finishes a cancelled message.</summary>
+    /// <summary>
+    /// Called under the member's lock, before the member records a cancelled job's message as finished.
+    /// </summary>
     /// <param name="id">The message's id.</param>
     /// <param name="message">The message; null if it is not in memory.</param>
     public virtual void OnJobCancelled(MessageId id, FloodMessage? message)

@@ -39,7 +39,8 @@ internal sealed class AttemptLifecycle(
     private const long WithheldRetryMs = 2_000;
 
     /// <summary>
-    /// How often a message is checked while it waits for a member with its type's handler, or for an abandoned call.
+    /// The interval at which a held message is checked again. A message is held while it waits for a member that has a
+    /// handler for its type, or for the end of an abandoned call (one that was given up but still runs).
     /// </summary>
     private const long HoldMs = 5_000;
 
@@ -110,7 +111,9 @@ internal sealed class AttemptLifecycle(
     /// <summary>Returns the time of the next attempt, or null if the message needs no delay.</summary>
     /// <param name="call">The call, which has ended or is abandoned.</param>
     /// <param name="result">The call's result.</param>
-    /// <param name="maySucceedLate">Whether this or an earlier call for the message is abandoned and runs.</param>
+    /// <param name="maySucceedLate">
+    /// Whether this call, or an earlier one for the message, was abandoned but is still running.
+    /// </param>
     public long? End(MessageHandlerInvocation call, HandlerCallResult result, bool maySucceedLate)
     {
         var item = call.Item;
@@ -130,15 +133,16 @@ internal sealed class AttemptLifecycle(
         if (call.IsAbandoned && !context.Definition.IsSingleton)
             context.Driver.OnJobFailed(
                 item.Id, item.Payload, $"{ReasonOf(call, result)} It has ignored its cancellation token.");
-        // A message that a later one replaces is dead-lettered like a rejected one, so its last failure does not open
-        // the circuit breaker.
+        // If a later message replaces this one before its retry, the failure is treated as a rejection. The message is
+        // then dead-lettered at once, and the failure does not open the circuit breaker.
         return OnFailure(
             call, IsSuperseded(call, result) ? result with { Outcome = HandlerCallOutcome.Rejected } : result);
     }
 
     /// <summary>
-    /// Whether a later message is due before this one's retry. An abandoned call is never superseded, because it may
-    /// still succeed, and the later message would run beside it.
+    /// Whether a message that replaces this one, such as a recurring job's next occurrence, is due before this one's
+    /// retry. An abandoned call is never superseded, because it is still running and may succeed, and the later message
+    /// would run beside it.
     /// </summary>
     private bool IsSuperseded(MessageHandlerInvocation call, HandlerCallResult result) =>
         !call.IsAbandoned && Policy.TimeUntilSuperseded?.Invoke(call)?.TotalMilliseconds
@@ -217,8 +221,9 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Lets the ordering key of a cancelled message move on, while an abandoned call can still succeed. The message
-    /// stays unfinished, because its outcome is not known yet. Returns the time at which to look at it again.
+    /// Lets the later messages with a cancelled message's ordering key start, although an abandoned call for the
+    /// cancelled message is still running. That message stays unfinished, because the call can still succeed. Returns
+    /// the time at which to check the message again.
     /// </summary>
     public long AwaitAbandonedCall(WorkItem item)
     {
@@ -267,8 +272,9 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Undoes the start of a call that has not reached its handler. If the message is suspected of crashing a process,
-    /// it stays suspected: a restarted process always withholds it until the crashed process's lease has expired.
+    /// Undoes the start of a call that was withheld from its handler, because another flood may hold the lease for its
+    /// outbox's work. A message that is suspected of crashing a process stays suspected. A restarted process withholds
+    /// the message until the crashed process's lease has expired, and would otherwise forget each crash.
     /// </summary>
     private long OnWithheld(MessageHandlerInvocation call)
     {
@@ -278,8 +284,8 @@ internal sealed class AttemptLifecycle(
     }
 
     /// <summary>
-    /// Finishes a message that another flood has already finished or cancelled. The outcome is unknown here, so none is
-    /// recorded.
+    /// Finishes a message whose outbox row is gone, because another flood that shares the outbox's database has
+    /// finished or cancelled the work. The outcome is unknown here, so none is recorded.
     /// </summary>
     private long? OnObsolete(WorkItem item)
     {
