@@ -50,8 +50,8 @@ internal static class RetryingJobResponder
         GroupRunner runner, RetryingItem job, string key, RetryingQuestion question)
     {
         var (group, message) = (runner.Definition, await runner.PeekAsync(job.Item).ConfigureAwait(false));
-        // Detail adds the inner exception's message to Error. A question for only the retrying jobs gets Error, because
-        // earlier releases offered that list without inner exceptions.
+        // Detail is a fuller text that can quote an inner exception. A question for only the retrying jobs gets Error,
+        // because earlier releases offered that list without inner exceptions.
         var error = question.IncludesRunning ? job.Detail ?? job.Error : job.Error;
         if (!$"{group.Name}\n{error}".Contains(question.Find, StringComparison.OrdinalIgnoreCase)
             && (message is null || !MessageSearch.MatchesExceptOrigin(message, question.Find))) return null;
